@@ -70,6 +70,10 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     reports contradict each other.
     """
     require_writable(json_path)
+    if (target := options.adapter.target).has_threads and target.has_own_adapter:
+        from model_check.cli.conform_threads import self_test_threads  # few tests need it
+
+        return self_test_threads(target, options.adapter.unbuilt(options.bounds.servers), json_path)
     adapter = options.adapter.with_servers(options.bounds.servers)
     adapter = replace(adapter, voters=options.bounds.voters)
     result = with_diverged_logs(with_contradictions(self_test(adapter)))

@@ -1,31 +1,48 @@
-"""The arguments of ``raft-ref conform`` and of its replay, for a Raft that owns its threads."""
+"""``raft-ref conform``, its replay and ``adapter test``, for a Raft that owns its threads."""
 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import show_lines
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.building import build_session
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import usable
+from model_check.cli.output import readable, usable, write_json
 from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
 from model_check.conform.options import CheckOptions
+from model_check.conform.output.threads.text import (
+    cause_text,
+    threaded_answer,
+    verdict_reason,
+    verdict_rows,
+)
 from model_check.conform.threads import ThreadedCheck
+from model_check.present.json.self_test import SelfTestReport
+from model_check.present.text.rows import as_line, as_rows
+from model_check.recorded.threaded.world.saved import read_saved
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.self_test.checks import SelfTestVerdict
 from model_check.targets.target import Target
 
 _APPLICABLE = frozenset(
     {
         *("path", "library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
         *("max_seconds", "workers", "stop_at_first", "verbose", "json_path", "junit_path"),
-        *("github", "schedule_path", "coverage_path", "against", "adapter_options"),
+        *("github", "schedule_path", "coverage_path", "against", "adapter_options", "html_path"),
     }
 )
 """The parameters that apply to such a Raft. All others are refused."""
+_OF_PROJECTS = frozenset({"servers", "profile", "fail_on"})
+"""The further parameters that apply if the user has written the adapter."""
+_OF_FAULTS = "limits", "left out"
+"""The labels of the rows that mean nothing for runs without faults."""
 _LARGEST_SEED = (1 << 63) - 1
 
 
@@ -41,19 +58,26 @@ def prepare_threaded_check(target: Target, seed: int, recordings: Path | None) -
             recordings.mkdir(parents=True, exist_ok=True)
 
 
-def replay_threads(target: Target, name: str, settings: Adapter, sinks: Sinks) -> int:
-    """Show a run of the known bug of this ``name``, or that of a seed, and return the exit code."""
+def replay_threads(target: Target, name: str, options: CheckOptions, sinks: Sinks) -> int:
+    """Show the run in the file ``name``, that of a known bug, or that of a seed, and return the
+    exit code."""
     bugs = {bug.name: bug for bug in target.known_bugs}
     is_seed = re.fullmatch("[0-9]{1,19}", name) and int(name) <= _LARGEST_SEED
-    if not is_seed and name not in bugs:
+    is_file = target.has_own_adapter and (Path(name).is_file() or not (is_seed or name in bugs))
+    if not (is_seed or is_file) and name not in bugs:
         raise click.UsageError(
             f"{target.name} owns its threads, so it takes no schedule: give the seed of a run, "
             f"or one of the known bugs {', '.join(bugs)}"
         )
     _require_applicable(target)
     sinks.require_usable()
-    options = CheckOptions(settings=settings, seed=int(name) if is_seed else 0)
+    options = replace(options, seed=int(name) if is_seed else 0)
     check = ThreadedCheck(target, options, build_session(), ShownProgress())
+    if is_file:
+        refuse(given("baseline_path"), "does not apply to the replay of a run with threads")
+        with readable(Path(name)):
+            saved = read_saved(Path(name))
+        return sinks.write(check.replay_file(saved))
     if is_seed:
         refuse(given("baseline_path"), "does not apply to the replay of a seed")
         return sinks.write(check.replay_seed())
@@ -61,8 +85,39 @@ def replay_threads(target: Target, name: str, settings: Adapter, sinks: Sinks) -
     return sinks.write(check.replay_bug(bugs[name]))
 
 
+def self_test_threads(target: Target, settings: Adapter, json_path: Path | None) -> int:
+    """Test a user's adapter by runs without faults, and return the exit code."""
+    _require_applicable(target)
+    options = CheckOptions(settings=settings, keeps_servers=bool(chosen("servers")))
+    outcome = ThreadedCheck(target, options, build_session(), ShownProgress()).self_test()
+    verdict: SelfTestVerdict = "passed" if outcome.status == "passed" else "inconclusive"
+    reason = "the adapter runs the Raft, which commits commands"
+    if verdict != "passed":
+        reason = f"even without faults, {verdict_reason(outcome)}"
+    rows = [row for row in verdict_rows(outcome) if row[0] not in _OF_FAULTS]
+    report = SelfTestReport(
+        verdict=verdict,
+        passed=(),
+        failure=None,
+        shortfalls=[reason] * (verdict != "passed"),
+        warnings=[f"{label}: {text}" for label, text in rows if label in ("not judged", "warning")],
+        events=outcome.result.reached,
+        kinds={},
+        visibility=None,
+    )
+    if write_json(report, json_path):
+        headline = f"{verdict}: {reason}"
+        advice = "raft-ref conform adds faults" if verdict == "passed" else ""
+        answer = replace(threaded_answer(outcome), headline=headline, advice=advice)
+        caveats = [caveat for caveat in answer.caveats if caveat[0] not in _OF_FAULTS]
+        causes = (f"\n{cause_text(cause, outcome)}" for cause in outcome.causes)
+        lines = [as_line(headline), *as_rows(rows), *causes]
+        show_lines(lambda: replace(answer, caveats=caveats), lines)
+    return EXIT_CODES[verdict]
+
+
 def _require_applicable(target: Target) -> None:
     reason = f"does not apply to {target.name}, which runs on its own threads and is not stepped"
-    refuse(given("html_path"), f"{reason}; raft-ref wire FILE --html draws a recording")
+    applicable = _APPLICABLE | _OF_PROJECTS if target.has_own_adapter else _APPLICABLE
     names = (param.name or "" for param in click.get_current_context().command.params)
-    refuse(chosen(*(name for name in names if name not in _APPLICABLE)), reason)
+    refuse(chosen(*(name for name in names if name not in applicable)), reason)

@@ -27,6 +27,7 @@ from model_check.cli.output import readable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.conform.locations import located
+from model_check.conform.options import CheckOptions
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.findings.signature import Baseline
@@ -105,7 +106,7 @@ def conform_replay_command(
     one in the schedule. If the run has several findings, the saved one is shown.
 
     With --library, FILE may also be the name of a known bug; --library list -v has the names.
-    For hashicorp-raft, it may be the seed of a run.
+    For a Raft with threads, it is a saved run or a seed; --verbose adds the servers' output.
 
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
@@ -114,7 +115,9 @@ def conform_replay_command(
     if target.has_threads:
         from model_check.cli.conform_threads import replay_threads  # few replays need it
 
-        return replay_threads(target, str(path), judged.adapter.unbuilt(Bounds().servers), sinks)
+        settings = judged.adapter.unbuilt(Bounds().servers)
+        options = CheckOptions(settings=settings, profile=judged.profile)
+        return replay_threads(target, str(path), options, sinks)
     known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
         target, sinks.json_path, sinks.html_path
     )

@@ -109,6 +109,11 @@ class Sinks:
         """`_write_stepped` for a Raft with threads."""
         from model_check.conform.output.threads import ci, report, text  # slow to load
 
+        if self.html_path is not None:
+            from model_check.web.pages.threads import write_threaded_verdict  # see `_write_files`
+
+            with usable(self.html_path):
+                write_threaded_verdict(outcome, self.html_path)
         if write_json(report.threaded_report(outcome), self.json_path):
             if outcome.is_one_seed:
                 click.echo("\n".join(text.threaded_lines(outcome)))

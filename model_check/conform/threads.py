@@ -5,6 +5,9 @@ random faults that a seed chooses, and `model_check.recorded.threaded` checks wh
 `ThreadedCheck.check` starts that search and turns its result into an outcome: it names the known
 bugs, updates the baseline, and locates crashes in the source. `replay_seed` and `replay_bug` do
 less: they repeat one run, or look for one known bug.
+
+The harness of a user's own Raft is the *world* (`model_check.recorded.threaded.world`). Its runs
+can be saved, which `replay_file` repeats, and made without faults, which `self_test` does.
 """
 
 from __future__ import annotations
@@ -13,8 +16,8 @@ import shlex
 import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import chain
-from pathlib import Path
 
 from msgspec import structs
 
@@ -23,7 +26,13 @@ from model_check.conform.locations import with_locations
 from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
-from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome, CheckVerdict
+from model_check.conform.outcome import (
+    BaselineUse,
+    BaseResult,
+    CheckOutcome,
+    CheckStatus,
+    CheckVerdict,
+)
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
@@ -37,19 +46,28 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.runner.process import printed_text
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.causes import FindingGroup
-from model_check.recorded.threaded.functions import unshared_functions
+from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.search import (
     RUNS,
+    WORLD_RUNS,
     ThreadedResult,
     ThreadedSearch,
     findings_of_seed,
     search_runs,
 )
+from model_check.recorded.threaded.sources import Crash
+from model_check.recorded.threaded.world.calm import CALM_RUNS, calibrated
+from model_check.recorded.threaded.world.replay import replay_saved
+from model_check.recorded.threaded.world.saved import Replay, SavedRun
 from model_check.targets.base import BuiltBase
 from model_check.targets.known_bugs import KnownBug, signatures_of
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
+
+_WORLD_UNUSUAL = frozenset({"power loss"})
+"""Many Rafts sync nothing. What follows a power loss is then one cause, and hides no other."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,13 +79,37 @@ class ThreadedOutcome(CheckOutcome[FindingGroup]):
     """The work that was done."""
     is_one_seed: bool = False
     """Whether the user has asked for a single run, which is then shown in full."""
+    replay: Replay | None = None
+    """The comparison with the saved run, if one was repeated."""
+    wire_doubt: str = ""
+    """The evidence that the messages are misread."""
 
-    def replay_command(self, group: FindingGroup) -> list[str]:
+    @property
+    def is_tolerated(self) -> bool:
+        """Whether there are causes, but none is bad enough for ``--fail-on``."""
+        return bool(self.causes) and not any(cause.fails for cause in self.causes)
+
+    @property
+    def status(self) -> CheckStatus:
+        """Whether the check passes. Tolerated causes pass only if all runs were judged."""
+        if self.is_tolerated:
+            return "inconclusive" if self.result.inconclusive_reasons else "passed"
+        return super().status
+
+    def replay_command(self, group: FindingGroup, file: str | None = None) -> list[str]:
         """Return the command that shows the example of ``group`` again.
 
-        It checks the saved file that proves the finding. For a finding of the harness, it repeats
-        the run, if the seed does so.
+        It repeats a saved run, or its copy in ``file``. Without one, it checks the saved record
+        that proves the finding. For a finding of the harness, it repeats the run, if the seed does.
         """
+        if group.saved:
+            return [
+                "raft-ref",
+                "conform",
+                "replay",
+                file or str(group.saved),
+                *self.target.arguments,
+            ]
         run, judge = group.run, group.finding.judge
         if judge == "history":
             return ["raft-ref", "linearizable", str(run.files["history"])]
@@ -90,9 +132,11 @@ class ThreadedCheck:
         """Return the outcome of random runs. A finding that ``base`` has too is no cause."""
         options = self.options
         measurement = Measurement(self.target, options, base, self.session)
+        harness, doubt = self._calibrated(base)
         search = replace(
-            self._search(RUNS[options.plan.depth]),
-            harness=Path(measurement.command[0]),
+            self._search((WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]),
+            harness=replace(harness, command=tuple(measurement.command)),
+            fail_on=options.plan.fail_on,
             workers=options.plan.local_workers,
             stop_at_first=options.plan.stop_at_first,
             baseline=options.baseline.entries,
@@ -100,16 +144,39 @@ class ThreadedCheck:
             keep=options.recordings,
         )
         if base:
-            harness = Path(base.command[0])
-            unshared = unshared_functions(self.target.package, self._harness, harness)
-            search = replace(search, base=ThreadedBase(base.name, harness, base.known, unshared))
+            old = replace(harness, command=tuple(base.command))
+            unshared = unshared_functions(self.target.package, harness.program, old.program)
+            search = replace(search, base=ThreadedBase(base.name, old, base.known, unshared))
         outcome = self._outcome(self._with_baseline_updated(self._named_result(search)))
-        outcome = replace(outcome, reached_code=measurement.finish(fails=bool(outcome.causes)))
+        reached_code = measurement.finish(fails=bool(outcome.causes))
+        outcome = replace(outcome, reached_code=reached_code, wire_doubt=doubt)
         return with_locations(outcome, self._crash_locations(outcome))
 
     def replay_seed(self) -> ThreadedOutcome:
         """Return the outcome of the one run that the seed and the settings of `options` choose."""
-        return replace(self._outcome(self._named_result(self._search(1))), is_one_seed=True)
+        harness, doubt = self._calibrated(None)
+        search = replace(self._search(1), harness=harness, shortens=False)
+        outcome = self._outcome(self._named_result(search))
+        return replace(outcome, is_one_seed=True, wire_doubt=doubt)
+
+    def replay_file(self, saved: SavedRun) -> ThreadedOutcome:
+        """Return the outcome of a saved run. Options of the user's replace those in the file."""
+        search = self._search(1)
+        harness = replace(search.harness, servers=saved.servers, doubted=frozenset(saved.unchecked))
+        search = replace(search, harness=harness, options={**saved.options, **search.options})
+        with self.observer.status("repeating the run"):
+            result, replay = replay_saved(saved, search)
+        outcome = replace(self._outcome(result), replay=replay)
+        if outcome.search_verdict == "conforms":
+            outcome = replace(outcome, search_verdict="not reproduced")
+        return with_locations(outcome, self._crash_locations(outcome))
+
+    def self_test(self) -> ThreadedOutcome:
+        """Return the outcome of a few runs of the world without faults, each of which is made
+        twice."""
+        harness, doubt = self._calibrated(None)
+        search = replace(self._search(CALM_RUNS), harness=harness, is_calm=True, shortens=False)
+        return replace(self._outcome(self._named_result(search)), wire_doubt=doubt)
 
     def replay_bug(self, bug: KnownBug) -> ThreadedOutcome:
         """Return the outcome of a search for ``bug`` alone; inconclusive if no run shows it.
@@ -125,14 +192,35 @@ class ThreadedCheck:
             result = replace(result, inconclusive_reasons=[unseen, *result.inconclusive_reasons])
         return self._outcome(result)
 
-    @property
-    def _harness(self) -> Path:
-        return Path(self.target.command(self.session)[0])
+    @cached_property
+    def _harness(self) -> Harness:
+        harness, options = Harness(self.target.command(self.session)), self.options
+        if not harness.is_world:
+            return harness
+        return replace(
+            harness.with_profile(options.profile),
+            servers=options.settings.servers if options.keeps_servers else 0,
+            may_snapshot=has_snapshots(harness.program),
+        )
+
+    def _calibrated(self, base: BuiltBase | None) -> tuple[Harness, str]:
+        """Return the harness without the rules for which its messages are probably misread, and
+        the evidence. A rule that the ``base`` keeps is not in doubt, but broken by the change."""
+        harness, options = self._harness, dict(self.options.settings.options)
+        if not harness.is_world:
+            return harness, ""
+        with self.observer.status("making runs without faults"):
+            tested, doubt = calibrated(harness, options)
+            if doubt and base:
+                old, _ = calibrated(replace(harness, command=tuple(base.command)), options)
+                tested = replace(tested, doubted=tested.doubted & old.doubted)
+        return tested, doubt
 
     def _search(self, runs: int) -> ThreadedSearch:
+        unusual = _WORLD_UNUSUAL if self._harness.is_world else self.target.unusual_conditions
         return ThreadedSearch(
             harness=self._harness,
-            unusual=self.target.unusual_conditions,
+            unusual=unusual,
             runs=runs,
             seed=self.options.seed,
             options=dict(self.options.settings.options),
@@ -148,7 +236,7 @@ class ThreadedCheck:
             return result
         names = BugNames(self.target, self.options.settings, self.session, deadline)
         seen = frozenset(chain.from_iterable(result.run_counts))
-        causes = [_named(cause, names, seen) for cause in result.causes]
+        causes = [_named(cause, names, seen, search.harness) for cause in result.causes]
         causes.sort(key=lambda cause: (unknown_first(cause.known), bool(cause.candidates)))
         return replace(result, causes=numbered(causes))
 
@@ -157,7 +245,10 @@ class ThreadedCheck:
         them accepted. A baseline changes no run, so no run is made again."""
         if (extend := self.options.baseline.extend) is None:
             return result
-        search, groups = result.search, [cause.worst for cause in result.causes]
+        search, groups = (
+            result.search,
+            [group for cause in result.causes for group in cause.findings],
+        )
         if search.keep is None:  # the answer names none of these recordings
             for folder in {group.run.files["wire"].parent for group in groups}:
                 shutil.rmtree(folder)
@@ -196,15 +287,23 @@ class ThreadedCheck:
     def _crash_locations(self, outcome: ThreadedOutcome) -> Iterator[CauseLocation]:
         """Yield the stack in the target's source for each cause that is a crash."""
         for cause in outcome.causes if self.target.has_sources else ():
-            output = cause.worst.run.files.get("harness")
-            if cause.worst.finding.rule == TOTALITY and output:
+            if traceback := _traceback(cause.worst):
                 build = self.target.probed(self.options.settings, self.session)
                 if build.table.sources:
-                    yield build.crash_location(cause.number, printed_text(output))
+                    yield build.crash_location(cause.number, traceback)
+
+
+def _traceback(group: FindingGroup) -> str:
+    """Return the text with the stack of the example's crash; empty if it has none."""
+    for finding in filter(None, (group.finding, group.finding.harm)):
+        if isinstance(finding.evidence, Crash) and group.run.world:
+            return finding.evidence.traceback
+    output = group.run.files.get("harness")
+    return printed_text(output) if output and group.finding.rule == TOTALITY else ""
 
 
 def _named(
-    cause: Cause[FindingGroup], names: BugNames, seen: frozenset[Signature]
+    cause: Cause[FindingGroup], names: BugNames, seen: frozenset[Signature], harness: Harness
 ) -> Cause[FindingGroup]:
     """Return ``cause`` with the known bugs that it matches, given the findings ``seen`` in all
     runs. Only the conditions that all its runs have count."""
@@ -214,7 +313,8 @@ def _named(
     run, found = group.run, replace(group.finding.signature, needs=group.needs)
 
     def is_shown_by(command: tuple[str, ...]) -> bool:
-        shown = findings_of_seed(Path(command[0]), run.seed, None, run.unusual, run.options)
+        other = replace(harness, command=command)
+        shown = findings_of_seed(other, run.seed, None, run.unusual, run.options)
         return kind_of(found) in map(kind_of, shown or ())
 
     known, candidates = names.of_threaded_cause(found, run.settings, seen, is_shown_by)

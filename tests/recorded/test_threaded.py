@@ -23,6 +23,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.checking import PlanSettings
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.against import ThreadedBase
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import run_and_check
 from model_check.targets.catalogue import choose
 from model_check.targets.loaders.library import load_library
@@ -142,7 +143,7 @@ def test_each_judge_has_a_replay(found, command, shown, harness, answer):
 @pytest.mark.parametrize("found", [given(script=two_leaders), given(("history", [WRITE, STALE]))])
 def test_a_worker_can_send_the_evidence_of_a_finding(found, tmp_path):
     program = recorded_program(tmp_path / "program", {0: found})
-    findings = run_and_check(program, 0, tmp_path, frozenset()).findings
+    findings = run_and_check(Harness.of(program), 0, tmp_path, frozenset()).findings
     assert findings
     assert pickle.loads(pickle.dumps(findings)) == findings  # noqa: S301
 
@@ -210,9 +211,10 @@ def test_a_limit_hides_no_later_finding(checked):
 @pytest.mark.parametrize("base_stalls", [False, True])
 def test_a_limit_fails_only_if_the_base_makes_progress(base_stalls, tmp_path):
     stalling = recorded_program(tmp_path / "stalling", {"other": given(limit())})
-    base = ThreadedBase("base", stalling if base_stalls else recorded_program(tmp_path / "b", {}))
+    program = stalling if base_stalls else recorded_program(tmp_path / "b", {})
+    base = ThreadedBase("base", Harness.of(program))
     runs = search.ThreadedSearch(
-        harness=stalling, unusual=frozenset(), runs=2, base=base, keep=tmp_path
+        harness=Harness.of(stalling), unusual=frozenset(), runs=2, base=base, keep=tmp_path
     )
     outcome = search.search_runs(runs, Deadline())
     assert (len(outcome.causes), len(outcome.limits)) == (not base_stalls, base_stalls)
@@ -428,7 +430,7 @@ def test_every_cause_is_named_on_one_screen(harness, answer):
     ("words", "error"),
     [
         ("conform --servers 5", "--servers does not apply to hashicorp-raft"),
-        ("conform --html page.html", "raft-ref wire FILE --html"),
+        ("conform --fail-on safety", "--fail-on does not apply to hashicorp-raft"),
         ("conform play", "check it with raft-ref conform --library hashicorp-raft@"),
         ("adapter test", "no adapter can step it"),
     ],

@@ -18,7 +18,7 @@ import subprocess
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from multiprocessing.connection import wait
@@ -49,12 +49,15 @@ class ClusterProgram:
     """A built program that makes one run of a cluster each time it is started."""
 
     binary: Path
+    arguments: tuple[str, ...] = ()
     root: Path
     """The directory below which each run gets its working directory."""
     is_virtual: bool
     """Whether the program was built to run in virtual time."""
     folders: tuple[str, ...] = ()
     """The folders that it may expect in its working directory, for its logs."""
+    has_own_limits: bool = False
+    """Whether it ends an endless loop by itself, so that its files need not keep growing."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -86,6 +89,8 @@ class EndedRun:
     wire: Path
     printed: Path
     """The file with the standard output and standard error."""
+    noted: Sequence[tuple[str, str]] = ()
+    """The kind and the text of each note, in the order of the file."""
 
     @property
     def is_clock_stuck(self) -> bool:
@@ -135,7 +140,7 @@ def run_once(
     if program.is_virtual:  # so that nothing but the seed decides the order of goroutines
         environment |= {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "2GiB"}
         environment["GODEBUG"] += ",asyncpreemptoff=1"
-    command = [str(program.binary)]
+    command = [str(program.binary), *program.arguments]
     if spec.test:
         command += [f"-test.run=^{spec.test}$", f"-test.timeout={TEST_LIMIT}s"]
     # A student's Raft may write logs here, and the newest lab finds its server program from here.
@@ -155,13 +160,14 @@ def run_once(
         ) as process,
     ):
         try:
-            stopped_by = _watch(process, (wire, notes) if program.is_virtual else (), printed, stop)
+            is_watched = program.is_virtual and not program.has_own_limits
+            stopped_by = _watch(process, (wire, notes) if is_watched else (), printed, stop)
         finally:
             kill_group(process)
     shutil.rmtree(directory, ignore_errors=True)
-    notes_by_kind = defaultdict(list)
-    for line in notes.read_text("utf-8", "replace").splitlines():
-        kind, _, text = line.partition("\t")
+    lines = (line.decode("utf-8", "replace") for line in notes.read_bytes().splitlines())
+    noted, notes_by_kind = [line.partition("\t")[::2] for line in lines], defaultdict(list)
+    for kind, text in noted:
         notes_by_kind[kind].append(text)
     notes.unlink()
     return EndedRun(
@@ -171,6 +177,7 @@ def run_once(
         notes=dict(notes_by_kind),
         wire=wire,
         printed=printed,
+        noted=noted,
     )
 
 

@@ -18,6 +18,7 @@ A finding's ``needs`` are the conditions that its run had met by then. *Unusual*
 rare, and identify races; see `model_check.findings.races`.
 
 - `search`: the entry point, which makes all runs in parallel.
+- `harness`: the program of a run. `world` checks those of a user's own Raft.
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
 - `sources`: turns each record into findings.
 - `causes`: groups the findings of all runs, and compares them with the baseline.

@@ -25,12 +25,12 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import count, cycle, islice
-from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from model_check.findings.base import OldEvidence, OldViolations, kind_of
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import varied
 from model_check.recorded.threaded.sources import RunFinding
 
@@ -49,7 +49,9 @@ MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
 """The maximum number of pairs in one test, the further pairs for each unit of `PairedTest.lead`,
 and the pairs that run in parallel."""
 
-MakeRuns: TypeAlias = Callable[[Sequence[tuple[Path, int]]], Iterable[frozenset[Signature] | None]]
+MakeRuns: TypeAlias = Callable[
+    [Sequence[tuple[Harness, int]]], Iterable[frozenset[Signature] | None]
+]
 """Makes a run for each harness and seed, and returns the signatures of each run's findings;
 None for a run that has no finding and cannot be judged."""
 
@@ -58,7 +60,7 @@ class ThreadedBase(NamedTuple):
     """The base's name and harness, and the signatures of the known bugs that it may have."""
 
     name: str
-    harness: Path
+    harness: Harness
     known: Baseline = ()
     unshared: frozenset[str] = frozenset()
     """The target's functions that only one of the two builds has."""
@@ -117,7 +119,7 @@ class FrequencyComparison:
     the rare conditions, such as a torn write, that the target's known races need."""
 
     def __init__(
-        self, changed: Path, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
+        self, changed: Harness, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
     ) -> None:
         self._changed, self._base = changed, base
         self._unusual, self._make_runs = unusual, make_runs

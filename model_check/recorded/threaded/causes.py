@@ -16,13 +16,21 @@ bug. An entry also stops accepting a finding that has become much more frequent.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator, Mapping
-from dataclasses import dataclass, replace
-from functools import partial
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial, reduce
 from itertools import chain
+from operator import or_
+from pathlib import Path
 from typing import TypeAlias, TypeVar
 
-from model_check.findings.consequence import SAFETY_VIOLATIONS, rank
+from model_check.findings.consequence import (
+    CONSEQUENCES,
+    SAFETY_VIOLATIONS,
+    Consequence,
+    FailOn,
+    rank,
+)
 from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
@@ -52,6 +60,10 @@ class FindingGroup:
     """The option names of the settings that differ from the default in all runs of the group."""
     exceeded: Signature | None = None
     """The baseline entry that matches these findings, but allows them in fewer runs."""
+    followers: Counter[str] = field(default_factory=Counter)
+    """For each rule or property, the number of the group's runs that go on to violate it."""
+    saved: Path | None = None
+    """The file that repeats the example, if the world has made its run."""
 
     @property
     def runs(self) -> int:
@@ -115,14 +127,31 @@ class FindingGroup:
             run_bits=self.run_bits | other.run_bits,
             needs=self.needs & other.needs,
             common_settings=self.common_settings & other.common_settings,
+            followers=self.followers + other.followers,
         )
 
 
-def _example_order(group: FindingGroup) -> tuple[int, ...]:
+def runs_of(groups: Iterable[FindingGroup]) -> int:
+    """Return the number of runs with a finding of any of the ``groups``."""
+    return reduce(or_, (group.run_bits for group in groups)).bit_count()
+
+
+def consequence_of(findings: Iterable[RunFinding], fail_on: FailOn) -> Consequence:
+    """Return the consequences that the runs of ``findings`` have shown."""
+    names = [each.rule for finding in findings for each in (finding, finding.harm) if each]
+    return Consequence(
+        rules=tuple(dict.fromkeys(name for name in names if name not in CONSEQUENCES)),
+        violated=tuple(sorted(CONSEQUENCES.keys() & names, key=rank)),
+        fail_on=fail_on,
+    )
+
+
+def _example_order(group: FindingGroup) -> tuple[float, ...]:
     """Return the sort key for examples of one kind: the worst, nearest to the default settings,
     proved by a file, and earliest."""
     finding = group.finding
-    return group.severity, len(group.run.changed_options), finding.judge == "harness", finding.line
+    options, needs_harness = len(group.run.changed_options), finding.judge == "harness"
+    return group.severity, options, needs_harness, (finding.harm or finding).time, finding.line
 
 
 def _merge_into(groups: dict[_KeyT, FindingGroup], key: _KeyT, group: FindingGroup) -> None:
@@ -166,6 +195,7 @@ class FindingTally:
                 run_bits=bit,
                 needs=found.needs,
                 common_settings=run.changed_options,
+                followers=Counter(finding.later_rules),
             )
             if indexes := [
                 index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)

@@ -1,4 +1,4 @@
-"""Finds the functions of a Go library that only one of two builds has.
+"""Reads the names of the functions in a Go program.
 
 The key of a panic or of a blocked goroutine names a function. A change that renames, extracts or
 inlines that function must not make an old finding new.
@@ -8,6 +8,26 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+
+_FOREIGN = re.compile(
+    rb"(?:runtime|internal/|net[./]|os[./]|crypto/|text/|vendor/|raftref/|encoding/|slices\."
+    rb"|compress/|google\.golang\.org/"
+    rb"|golang\.org/x/)"
+)
+"""Matches the names in Go's own packages, in gRPC and in the kit."""
+_FUNCTION = re.compile(rb"[\w./%-]+\.[\w.()*\[\]-]+")
+
+
+def has_snapshots(program: Path) -> bool:
+    """Return whether the Raft in ``program`` may have snapshots, judging by its functions' names.
+    A program that is not in Go may."""
+    content = program.read_bytes() if program.is_file() else b""
+    for match in re.finditer(rb"[Ss]nap(?!py)|[Cc]heckpoint|[Cc]ompact", content):
+        start = content.rfind(b"\0", max(match.start() - 300, 0), match.start()) + 1
+        name = content[start : content.find(b"\0", match.end())] if start else b""
+        if _FUNCTION.fullmatch(name) and not _FOREIGN.match(name):
+            return True
+    return b"\0runtime.main\0" not in content
 
 
 def unshared_functions(package: str, first: Path, second: Path) -> frozenset[str]:

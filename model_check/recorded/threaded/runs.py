@@ -1,8 +1,8 @@
 """Makes one run of a harness, and checks its records.
 
 `run_and_check` collects findings from the wire, the harness's notes, the servers' steps, a crash,
-and the clients' history. It tags each with the conditions that the run had met by then, and sorts
-them by line.
+and the clients' history; for a run of the world, `world.judges` does. It tags each with the
+conditions that the run had met by then, and sorts them by time and line.
 
 The list ends at the first finding that *corrupts* the cluster, since even correct code may break
 rules after that. The worst later finding becomes its *consequence*: a second vote and then two
@@ -15,9 +15,10 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from threading import Event
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -25,15 +26,15 @@ from model_check.findings.consequence import CONSEQUENCES, rank, risks_no_data
 from model_check.findings.promises import is_promise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.stall import PROGRESS
-from model_check.linearizability.check import SearchBudget
-from model_check.linearizability.files import HistoryFile, read_history
-from model_check.linearizability.judging import JudgedHistory, judge_history, verdict_of
-from model_check.recorded.runner.process import ClusterProgram, RunSpec, run_once
+from model_check.linearizability.judging import JudgedHistory, verdict_of
+from model_check.recorded.runner.process import ClusterProgram, EndedRun, RunSpec, run_once
 from model_check.recorded.runner.series import event_counts
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.sources import (
     STALE_READ,
     FindingSource,
     RunFinding,
+    checked_history,
     crash_findings,
     harness_findings,
     history_findings,
@@ -41,6 +42,9 @@ from model_check.recorded.threaded.sources import (
     wire_finding,
 )
 from model_check.recorded.threaded.steps import broken_steps
+from model_check.recorded.threaded.world.judges import WorldRun, judge_run
+from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.recorded.wire.files import check_wire_file
 from model_check.targets.errors import TargetError
 
@@ -50,13 +54,28 @@ _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 _FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """The rules that a request breaks if it misstates its sender's log or commit index. From such a
 request on, the wire suggests a consequence that may not exist."""
-_HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _SETTINGS_BITS = 40
 """The number of low bits of a seed from which a harness draws its settings."""
 
 
 class RefusedSettings(TargetError):
-    """The harness does not take the options of a run."""
+    """The harness does not take the options of a run, or the world cannot run the adapter."""
+
+
+class RunManner(NamedTuple):
+    """How the world makes a run."""
+
+    schedule: RunSchedule | None = None
+    """The faults and commands; by default, those that the seed chooses."""
+    is_calm: bool = False
+    """Whether the seed chooses no faults."""
+    is_repeated: bool = False
+    """Whether to make the run twice, and to compare the records."""
+    is_detailed: bool = False
+    """Whether to keep the servers' output, and the events even of a run without findings."""
+
+
+_USUAL = RunManner()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,6 +96,8 @@ class HarnessRun:
     options: Mapping[str, str] = field(default_factory=dict)
     """The options that are needed, besides the seed, to repeat the run."""
     settings: Sequence[SettingValue] = ()
+    world: WorldRun | None = None
+    """The checks and the schedule, if the world has made the run."""
 
     @property
     def changed_options(self) -> frozenset[str]:
@@ -98,12 +119,48 @@ def varied(seed: int, variation: int) -> int:
     return seed ^ (variation << _SETTINGS_BITS)
 
 
+def start_run(
+    harness: Harness,
+    spec: RunSpec,
+    work_directory: Path,
+    options: Mapping[str, str] | None = None,
+    schedule: RunSchedule | None = None,
+    settings: Mapping[str, object] | None = None,
+) -> EndedRun:
+    """Make a run without checking it. ``settings`` are further variables for the harness.
+
+    Raises:
+        RefusedSettings: if the harness does not take the options, or the world the adapter.
+    """
+    binary, *arguments = harness.command
+    program = ClusterProgram(
+        binary=Path(binary),
+        arguments=tuple(arguments),
+        root=work_directory,
+        is_virtual=True,
+        has_own_limits=harness.is_world,
+    )
+    variables = {"OPTIONS": msgspec.json.encode(options or {}).decode(), **(settings or {})}
+    if harness.is_world:
+        variables |= {"SERVERS": harness.servers, "SCHEDULE": ""}
+    file = work_directory / f"{spec.name}.schedule"
+    if schedule:
+        file.write_bytes(msgspec.json.encode(schedule._asdict()))
+        variables["SCHEDULE"] = file
+    ended = run_once(program, spec, variables, work_directory, Event())
+    file.unlink(missing_ok=True)
+    for text in ended.notes.get("refused", ()):
+        raise RefusedSettings(msgspec.json.decode(text) if text.startswith('"') else text)
+    return ended
+
+
 def run_and_check(
-    harness: Path,
+    harness: Harness,
     seed: int,
     work_directory: Path,
     unusual: frozenset[str],
     options: Mapping[str, str] | None = None,
+    manner: RunManner = _USUAL,
 ) -> HarnessRun:
     """Make and check the run of this seed, with its files in ``work_directory``. The ``options``
     pin settings that the seed would otherwise choose.
@@ -111,37 +168,23 @@ def run_and_check(
     Raises:
         TargetError: if the harness cannot work.
     """
-    program = ClusterProgram(binary=harness, root=work_directory, is_virtual=True)
-    pinned = {"OPTIONS": msgspec.json.encode(options or {}).decode()}
-    ended = run_once(program, RunSpec(seed=seed), pinned, work_directory, Event())
-    if refusals := ended.notes.get("refused"):
-        raise RefusedSettings(refusals[0])
+    spec = RunSpec(seed=seed, is_calm=manner.is_calm)
+    settings = {"OUTPUT": int(manner.is_detailed)} if harness.is_world else {}
+    start = partial(start_run, harness, spec, work_directory, options, manner.schedule, settings)
+    first = records_of(start()) if manner.is_repeated else None
+    ended, world = start(), None
+    history = ended.wire.with_suffix(".history.ndjson")
+    if harness.is_world:
+        judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
+        found, reasons, reached, world = judged
+        if first is not None and not ended.stopped_by:
+            difference = first_difference(seed, first, records_of(ended))
+            world = replace(world, is_repeated=True, difference=difference)
+    else:
+        found, reasons, reached = _judge_library_run(ended, history)
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
-    wire = check_wire_file(ended.wire)
-    found = [
-        *map(wire_finding, wire.findings),
-        *harness_findings(ended),
-        *map(step_finding, broken_steps(ended.notes.get("step", ()))),
-        *crash_findings(ended, wire.lines),
-    ]
-    # `reading` lists the kinds of messages seen. A cluster of one member sends no requests.
-    has_requests = any(reading.method for reading in wire.reading)
-    # A membership change that the messages may hide leaves no doubt here, since the steps of the
-    # servers show all quorums.
-    reasons = [
-        reason for reason in wire.reasons if has_requests and reason not in wire.hidden_changes
-    ]
-    reasons += [*ended.notes.get("cut", ()), ended.stopped_by]
-    reached = event_counts(wire)
-    if noted := ended.notes.get("history"):
-        files["history"] = ended.wire.with_suffix(".history.ndjson")
-        history = _checked_history(noted, files["history"])
-        found += history_findings(history)
-        if verdict_of(history) == "linearizable" and (reads := ended.notes.get("unconfirmed")):
-            found = _with_stale_read(found, [noted[0], reads[0]], files["history"])
-        if verdict_of(history) == "undecided":
-            reasons.append("its history is too hard to check")
-        reached["operations"] = history.operations
+    if history.exists():
+        files["history"] = history
     conditions = [msgspec.json.decode(text) for text in ended.notes.get("condition", ())]
     reached |= {f"runs with {condition['name']}": 1 for condition in conditions}
     reached["recoveries"] = int("recovered" in ended.notes)
@@ -159,7 +202,40 @@ def run_and_check(
         settings=msgspec.json.decode(
             ended.notes.get("settings", ["[]"])[0], type=list[SettingValue]
         ),
+        world=world,
     )
+
+
+def _judge_library_run(
+    ended: EndedRun, history_file: Path
+) -> tuple[list[RunFinding], list[str], dict[str, int]]:
+    """Return all findings in the run of a library's own harness, the reasons why it could not be
+    checked in full, and the counts of its events."""
+    wire = check_wire_file(ended.wire)
+    found = [
+        *map(wire_finding, wire.findings),
+        *harness_findings(ended),
+        *map(step_finding, broken_steps(ended.notes.get("step", ()))),
+        *crash_findings(ended, wire.lines),
+    ]
+    # `reading` lists the kinds of messages seen. A cluster of one member sends no requests.
+    has_requests = any(reading.method for reading in wire.reading)
+    # A membership change that the messages may hide leaves no doubt here, since the steps of the
+    # servers show all quorums.
+    reasons = [
+        reason for reason in wire.reasons if has_requests and reason not in wire.hidden_changes
+    ]
+    reasons += [*ended.notes.get("cut", ()), ended.stopped_by]
+    reached = event_counts(wire)
+    if noted := ended.notes.get("history"):
+        history = _checked_history(noted, history_file)
+        found += history_findings(history)
+        if verdict_of(history) == "linearizable" and (reads := ended.notes.get("unconfirmed")):
+            found = _with_stale_read(found, [noted[0], reads[0]], history_file)
+        if verdict_of(history) == "undecided":
+            reasons.append("its history is too hard to check")
+        reached["operations"] = history.operations
+    return found, reasons, reached
 
 
 def _corrupts(finding: RunFinding) -> bool:
@@ -168,13 +244,13 @@ def _corrupts(finding: RunFinding) -> bool:
     return not (risks_no_data(rule) or is_promise(rule) or rule in _LATENT or finding.limit)
 
 
-def _time_order(finding: RunFinding) -> tuple[int, ...]:
+def _time_order(finding: RunFinding) -> tuple[float, ...]:
     """Return the key that sorts findings by line, and within a line by how likely they came first.
 
     The order is `_FALSE_REQUESTS`, the wire's other findings by severity, and then the rest.
     """
     severity = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
-    return finding.line, finding.rule not in _FALSE_REQUESTS, severity
+    return finding.time, finding.line, finding.rule not in _FALSE_REQUESTS, severity
 
 
 def _may_be_consequence(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
@@ -182,12 +258,14 @@ def _may_be_consequence(later: RunFinding, unusual: frozenset[str], *, of: RunFi
 
     The harness or a client must have observed ``later``, and it must be neither a broken promise
     nor a symptom, which have causes of their own. ``of`` must not be a stall. No unusual condition,
-    such as a torn write, may lie between the two, since that may be the real cause.
+    such as a torn write, may lie between the two, since that may be the real cause. In a run of
+    the world, which may have no other judge, the wire counts unless ``of`` is a false request.
     """
+    trusts_wire = bool(later.moments) and of.rule not in _FALSE_REQUESTS
     further = later.signature.needs - of.signature.needs
     is_seen = (
         later.rule in CONSEQUENCES
-        and later.judge != "wire"
+        and (trusts_wire or later.judge != "wire")
         and not (later.promise or later.symptom)
     )
     return is_seen and of.rule != PROGRESS and further.isdisjoint(unusual)
@@ -206,9 +284,9 @@ def _independent_findings(found: list[RunFinding], unusual: frozenset[str]) -> I
         ]
         worst = min(later, key=lambda other: rank(other.rule), default=None)
         if worst and _corrupts(finding) and rank(worst.rule) < rank(finding.rule):
-            yield replace(finding, consequence=(worst.rule, worst.line))
-        else:
-            yield finding
+            harm = worst if worst.moments else None
+            finding = replace(finding, consequence=(worst.rule, worst.line), harm=harm)
+        yield replace(finding, later_rules=frozenset(other.rule for other in later))
         if _corrupts(finding):
             return
 
@@ -245,10 +323,5 @@ def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> l
 
 def _checked_history(noted: list[str], path: Path) -> JudgedHistory:
     """Write the operations in the ``noted`` JSON lists to ``path``, and check linearizability."""
-    operations = [
-        text
-        for operation in noted
-        for text in msgspec.json.decode(operation, type=list[msgspec.Raw])
-    ]
-    path.write_bytes(b"".join(bytes(operation) + b"\n" for operation in operations))
-    return judge_history(read_history([HistoryFile(path)]), _HISTORY_BUDGET)
+    lists = (msgspec.json.decode(text, type=list[msgspec.Raw]) for text in noted)
+    return checked_history((bytes(operation) for each in lists for operation in each), path)

@@ -2,7 +2,8 @@
 
 `search_runs` makes the runs, groups their findings, and drops the groups that the base has too. It
 then *reduces* each group: it looks for an example with fewer non-default settings. Last, it keeps
-the examples' files, and checks that each example can be shown again.
+the examples' files, and checks that each example can be shown again. An example
+of the world is shortened instead, and saved; see `model_check.recorded.threaded.world`.
 """
 
 from __future__ import annotations
@@ -23,20 +24,34 @@ from typing import TypeVar
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause, numbered
+from model_check.findings.consequence import FailOn
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.recorded.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
-from model_check.recorded.threaded.causes import FindingGroup, FindingTally, RunCounts
+from model_check.recorded.threaded.causes import (
+    FindingGroup,
+    FindingTally,
+    RunCounts,
+    consequence_of,
+)
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.reduce import simpler_examples
-from model_check.recorded.threaded.runs import HarnessRun, run_and_check
+from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
+from model_check.recorded.threaded.world.examples import shortened_examples, with_saved_runs
+from model_check.recorded.threaded.world.merging import merged
+from model_check.recorded.threaded.world.scope import CheckScope
 
 _ResultT = TypeVar("_ResultT")
 
 RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
+WORLD_RUNS = {"quick": 200, "standard": 1_500, "deep": 15_000}
+"""The same for the world, whose runs take longer."""
+_REPEATED_ONE_IN = 25
+"""The world makes one in this many runs twice, beginning with the first."""
 REDUCING_RUNS = 100, 50, 25, 6
 """The most runs for reducing the settings of the first cause, the second, and so on."""
 REDUCING_RUNS_IF_KNOWN = 2
@@ -52,7 +67,7 @@ _QUEUED_PER_WORKER = 4
 class ThreadedSearch:
     """A search by random runs of a harness."""
 
-    harness: Path
+    harness: Harness
     unusual: frozenset[str]
     """The names of the rare events by which the target's races are identified."""
     runs: int
@@ -71,6 +86,12 @@ class ThreadedSearch:
     condition that an entry does not name must be covered by that entry (`Signature.covers`)."""
     known: Baseline = ()
     """The signatures of the target's known bugs, whose settings are reduced last."""
+    fail_on: FailOn = "any"
+    """The mildest consequence that fails the check."""
+    shortens: bool = True
+    """Whether to look for simpler examples."""
+    is_calm: bool = False
+    """Whether the world makes its runs without faults, and each twice."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -80,7 +101,7 @@ class ThreadedResult:
     search: ThreadedSearch
     runs: int
     causes: tuple[Cause[FindingGroup], ...]
-    """The new causes, the worst first. The evidence of each is one group."""
+    """The new causes, the worst first. The evidence of each is its groups."""
     seen: frozenset[int]
     """The indexes of the baseline's entries that have accepted a finding."""
     reached: Mapping[str, int]
@@ -94,10 +115,13 @@ class ThreadedResult:
     run_counts: RunCounts = field(default_factory=Counter)
     limits: Sequence[tuple[AvailabilityLimit, HarnessRun]] = ()
     """The limits of availability that are no `causes`, each with a run whose files are gone."""
+    scope: CheckScope | None = None
+    """The checks and faults that the runs have had, if the world has made them."""
 
     def repeats(self, group: FindingGroup) -> bool:
         """Return whether the finding of the group's example can be shown again."""
-        return group.finding.judge != "harness" or group.run.seed not in self.unrepeated
+        needs_run = group.finding.judge == "harness" or group.run.world is not None
+        return not (needs_run and group.run.seed in self.unrepeated)
 
 
 def seeds_from(seed: int) -> Iterator[int]:
@@ -128,6 +152,7 @@ def search_runs(
     tally, reached = FindingTally(search.baseline, search.unusual), Counter[str]()
     progress = RunProgress(planned=search.runs)
     reasons, unjudged = list[str](), list[str]()
+    scope, is_world = CheckScope(), search.harness.is_world
     comparison, limits = None, dict[str, tuple[AvailabilityLimit, HarnessRun]]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
@@ -141,6 +166,7 @@ def search_runs(
                 for run in progress.track(runner.planned(), deadline, on_progress):
                     reached.update(run.reached)
                     _note_limits(run, limits)
+                    scope.add(run.world)
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
                     if _add_run(run, search, tally, comparison):
@@ -155,6 +181,8 @@ def search_runs(
         if unjudged:
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
         reasons += comparison.undecided if comparison else ()
+        needs_evidence = is_world and is_complete and not unjudged
+        reasons += filter(None, [scope.obstacle(reached) if needs_evidence else ""])
         with deadline.finishing():
             if comparison:
                 tally.keep_only(comparison.why_new)
@@ -163,27 +191,20 @@ def search_runs(
                 comparison.why_new(group.finding.signature) if comparison else ""
                 for group in groups
             ]
-        # A search that ends after one run is taken for the replay of a seed, which is shown
-        # unchanged.
-        is_replay = progress.done == 1 and not (search.base or search.baseline)
-        if is_complete and not is_replay:
-            # Reducing only simplifies the examples, so an interrupt here loses no finding.
+        # A search that ends after one run is taken for the replay of a seed, which a library's
+        # harness shows unchanged.
+        is_replay = progress.done == 1 and not (search.base or search.baseline or is_world)
+        if is_complete and search.shortens and not is_replay:
+            # This only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), enforced(deadline):
-                on_progress("reducing the settings of the findings")
-                _reduce_settings(groups, search, Path(name), deadline)
+                _simplify(groups, search, Path(name), deadline, on_progress)
         with deadline.finishing():
-            groups = _with_kept_files(groups, search.keep)
-            unrepeated = {
-                group.run.seed for group in groups if not _repeats(group, search, Path(name))
-            }
+            groups, unrepeated = _kept_and_repeated(groups, search, Path(name))
             new = {group.finding.limit.name for group in groups if group.finding.limit}
             return ThreadedResult(
                 search=search,
                 runs=progress.done,
-                causes=numbered(
-                    Cause(findings=(group,), why_new=why)
-                    for group, why in zip(groups, why_new, strict=True)
-                ),
+                causes=numbered(causes_of(groups, why_new, search)),
                 seen=tally.seen,
                 reached=dict(reached),
                 inconclusive_reasons=reasons,
@@ -191,7 +212,50 @@ def search_runs(
                 old=comparison.old if comparison else Counter(),
                 run_counts=tally.run_counts,
                 limits=[limits[name] for name in sorted(limits.keys() - new)],
+                scope=scope if is_world else None,
             )
+
+
+def causes_of(
+    groups: Sequence[FindingGroup], why_new: Sequence[str], search: ThreadedSearch
+) -> Iterator[Cause[FindingGroup]]:
+    """Yield the causes of the ``groups``, for each of which ``why_new`` has a text."""
+    texts = dict(zip(map(id, groups), why_new, strict=True))
+    is_world = search.harness.is_world
+    for own in merged(groups) if is_world else ([group] for group in groups):
+        consequence = consequence_of([it.finding for it in own], search.fail_on)
+        yield Cause(
+            findings=tuple(own),
+            why_new=texts[id(own[0])],
+            consequence=consequence if is_world else None,
+        )
+
+
+def _simplify(
+    groups: list[FindingGroup],
+    search: ThreadedSearch,
+    directory: Path,
+    deadline: Deadline,
+    on_progress: Callable[[str], None],
+) -> None:
+    """Give the ``groups`` simpler examples, as far as the harness allows."""
+    if not search.harness.is_world:
+        on_progress("reducing the settings of the findings")
+        _reduce_settings(groups, search, directory, deadline)
+        return
+    on_progress("shortening the runs of the findings")
+    for place, shorter in shortened_examples(groups, search.harness, directory, deadline):
+        groups[place] = shorter
+
+
+def _kept_and_repeated(
+    groups: list[FindingGroup], search: ThreadedSearch, directory: Path
+) -> tuple[list[FindingGroup], set[int]]:
+    """Return the groups with files that last, and the seeds of the examples that do not repeat."""
+    if search.harness.is_world:
+        return with_saved_runs(groups, search.harness, directory, search.keep)
+    groups = _with_kept_files(groups, search.keep)
+    return groups, {group.run.seed for group in groups if not _repeats(group, search, directory)}
 
 
 def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, HarnessRun]]) -> None:
@@ -221,9 +285,10 @@ def _add_run(
     if search.wanted:
         wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
         run = replace(run, findings=wanted)
+    may_stop = search.stop_at_first and consequence_of(run.findings, search.fail_on).fails
     if comparison is None:
         tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
-        return search.stop_at_first and tally.has_new_finding
+        return may_stop and tally.has_new_finding
     tally.add(run)
     counted = (found for found in run.findings if not is_among(search.baseline, found.signature))
     comparison.add(
@@ -231,7 +296,7 @@ def _add_run(
         map(comparison.shared_signature, counted),
         limits={finding.signature for finding in run.findings if finding.limit},
     )
-    return search.stop_at_first and comparison.has_new_kind()
+    return may_stop and comparison.has_new_kind()
 
 
 def _reduce_settings(
@@ -276,9 +341,16 @@ class _Runner:
     def planned(self) -> Iterator[HarnessRun]:
         """Yield the checked runs of the search, in the order of their seeds."""
         seeds = islice(seeds_from(self.search.seed), self.search.runs)
-        return self._results(run_and_check, ((self.search.harness, seed) for seed in seeds))
+        harness, twice = self.search.harness, frozenset[int]()
+        if harness.is_world:
+            step = 1 if self.search.is_calm else _REPEATED_ONE_IN
+            twice = frozenset(islice(seeds_from(self.search.seed), 0, self.search.runs, step))
+        make = partial(_planned_run, twice=twice, is_calm=self.search.is_calm)
+        return self._results(make, ((harness, seed) for seed in seeds))
 
-    def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature] | None]:
+    def findings(
+        self, runs: Iterable[tuple[Harness, int]]
+    ) -> Iterator[frozenset[Signature] | None]:
         """Yield the findings of a run for each harness and seed."""
         unshared = self.search.base.unshared if self.search.base else frozenset()
         for found in self._results(partial(findings_of_seed, unshared=unshared), runs):
@@ -286,21 +358,38 @@ class _Runner:
             yield found
 
     def _results(
-        self, make: Callable[..., _ResultT], runs: Iterable[tuple[Path, int]]
+        self, make: Callable[..., _ResultT], runs: Iterable[tuple[Harness, int]]
     ) -> Iterator[_ResultT]:
         pool, others = self.pool, (self.directory, self.search.unusual, self.search.options)
         if pool is None:
             return (make(*run, *others) for run in runs)
 
-        def start(run: tuple[Path, int]) -> Future[_ResultT]:
+        def start(run: tuple[Harness, int]) -> Future[_ResultT]:
             with leaving_interrupts_to_the_parent():
                 return pool.submit(make, *run, *others)
 
         return results_in_order(start, runs, _QUEUED_PER_WORKER * self.search.workers)
 
 
+def _planned_run(
+    harness: Harness,
+    seed: int,
+    directory: Path,
+    unusual: frozenset[str],
+    options: Mapping[str, str],
+    *,
+    twice: frozenset[int],
+    is_calm: bool,
+) -> HarnessRun:
+    """Return the checked run of a seed, which is made twice if it is among those seeds."""
+    manner = RunManner(is_calm=is_calm, is_repeated=seed in twice)
+    run = run_and_check(harness, seed, directory, unusual, options, manner)
+    # The records are large, and only the run that is saved needs them.
+    return replace(run, world=replace(run.world, records=())) if run.world else run
+
+
 def findings_of_seed(
-    harness: Path,
+    harness: Harness,
     seed: int,
     directory: Path | None,
     unusual: frozenset[str],

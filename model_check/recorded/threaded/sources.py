@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
 import msgspec
@@ -13,8 +14,10 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
+from model_check.linearizability.check import SearchBudget
+from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.history import Completed
-from model_check.linearizability.judging import JudgedHistory
+from model_check.linearizability.judging import JudgedHistory, judge_history
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.recorded.runner.process import PANIC, EndedRun
 from model_check.recorded.threaded.steps import BrokenStep
@@ -31,6 +34,7 @@ _FRAME = re.compile(
 )
 """Matches a frame of the target in a Go traceback. The groups are its function and its place."""
 MOST_FRAMES = 5
+_HISTORY_BUDGET = SearchBudget(max_states=200_000)
 
 
 class StackFrame(msgspec.Struct):
@@ -44,6 +48,17 @@ class Crash(NamedTuple):
     """A panic or an endless loop, with the innermost calls in the target."""
 
     stack: Sequence[StackFrame]
+    traceback: str = ""
+    """The text that Go has printed, if the run's output does not end with it."""
+
+
+class Moment(NamedTuple):
+    """An event that helps to prove a finding. Its time is in milliseconds."""
+
+    time: float
+    line: int
+    server: int | None
+    text: str
 
 
 class _NotedStep(msgspec.Struct):
@@ -80,8 +95,8 @@ class RunFinding:
     """The line of the wire at which the violation is proved."""
     summary: str
     """The violation in words."""
-    evidence: WireFinding | RefutedLines | NotedFinding | BrokenStep | Crash
-    """The part of the record that shows how the violation came about."""
+    evidence: WireFinding | RefutedLines | NotedFinding | BrokenStep | Crash | None
+    """The part of the record that shows how the violation came about; None if `moments` do."""
     consequence: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
@@ -91,6 +106,17 @@ class RunFinding:
     against a base."""
     stack: tuple[str, ...] = ()
     """The target's functions in which a goroutine panics or is blocked, the innermost first."""
+    time: float = 0
+    """The time in milliseconds at which it is proved. This field and the following ones are set
+    only in a run of the world."""
+    server: int | None = None
+    """The server at which the violation shows."""
+    moments: tuple[Moment, ...] = ()
+    """The events that prove it. The last one is the violation itself."""
+    harm: RunFinding | None = None
+    """The finding that is its `consequence`."""
+    later_rules: frozenset[str] = frozenset()
+    """The rules and properties that the run goes on to violate."""
 
     @property
     def rule(self) -> str:
@@ -103,25 +129,42 @@ class RunFinding:
         place = re.fullmatch(r"(.*(?:/| in ))([\w#]+)", self.signature.key)
         if not (place and self.stack and self.stack[0] in functions):
             return self.signature
-        if _without_numbers(place[2]) != _without_numbers(self.stack[0]):
+        if without_numbers(place[2]) != without_numbers(self.stack[0]):
             return self.signature
         caller = next((name for name in self.stack if name not in functions), "")
         return replace(self.signature, key=place[1] + caller)
 
 
-def _without_numbers(text: str) -> str:
+def without_numbers(text: str) -> str:
     """Return ``text`` with ``#`` for its numbers, so that it fits other runs, too.
 
-    >>> _without_numbers("server 2 commits index 31, which only servers 0, 2 and 4 hold")
+    >>> without_numbers("server 2 commits index 31, which only servers 0, 2 and 4 hold")
     'server # commits index #, which only servers # hold'
     """
     return re.sub(r"0x[0-9a-f]+|\d+((, | and )\d+)*|%[dvq]", "#", text)
 
 
+def observed_finding(
+    rule: str, key: str, *moments: Moment, judge: FindingSource = "harness"
+) -> RunFinding:
+    """Return a violation that the notes of the world prove. The last moment describes it."""
+    time, line, server, summary = moments[-1]
+    return RunFinding(
+        signature=Signature(rule, key, detail=without_numbers(summary)),
+        judge=judge,
+        line=line,
+        summary=summary,
+        evidence=None,
+        time=time,
+        server=server,
+        moments=moments,
+    )
+
+
 def wire_finding(finding: WireFinding) -> RunFinding:
     """Return a violation that the messages prove."""
     return RunFinding(
-        signature=Signature(finding.rule, finding.key, detail=_without_numbers(finding.summary)),
+        signature=Signature(finding.rule, finding.key, detail=without_numbers(finding.summary)),
         judge="wire",
         line=max([finding.line, *(message.line for message in finding.messages)]),
         summary=finding.summary,
@@ -133,11 +176,11 @@ def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
     """Yield the violations and broken promises that the harness has noted."""
     for text in ended.notes.get("finding", ()):
         noted = msgspec.json.decode(text, type=NotedFinding)
-        rule, key = noted.rule, _without_numbers(noted.key)
+        rule, key = noted.rule, without_numbers(noted.key)
         if promise := noted.promise:
             rule, key = promise.violates, f"{promise.name}/{key}" if key else promise.name
         yield RunFinding(
-            signature=Signature(rule, key, detail=_without_numbers(noted.format)),
+            signature=Signature(rule, key, detail=without_numbers(noted.format)),
             judge="harness",
             line=noted.line,
             summary=noted.summary,
@@ -152,7 +195,7 @@ def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
 def step_finding(broken: BrokenStep) -> RunFinding:
     """Return a rule that a step of one server breaks."""
     line, _ = broken.steps[-1]
-    detail = _without_numbers(broken.mismatch.conjunct)
+    detail = without_numbers(broken.mismatch.conjunct)
     return RunFinding(
         signature=Signature(broken.rule, broken.key, detail=detail),
         judge="harness",
@@ -173,7 +216,7 @@ def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
     elif panic := PANIC.search(output):
         summary, stack = f"panic: {abridged(panic[1], 200)}", output[panic.end() :]
         # Baselines store the key, so it must stay as it is if the summary is reworded.
-        key = _without_numbers(f"panic: {abridged(panic[1], 200)}")
+        key = without_numbers(f"panic: {abridged(panic[1], 200)}")
     else:
         last = abridged("".join(output.strip().splitlines()[-1:]), 200) or "no message"
         raise TargetError(
@@ -184,13 +227,19 @@ def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
     frames = [StackFrame(function.rpartition(".")[2], place) for function, place in calls]
     location = f" in {frames[0].function}" if frames else ""
     yield RunFinding(
-        signature=Signature(TOTALITY, key + location, detail=_without_numbers(summary) + location),
+        signature=Signature(TOTALITY, key + location, detail=without_numbers(summary) + location),
         judge="harness",
         line=lines + 1,
         summary=summary,
         evidence=Crash(frames),
         stack=tuple(frame.function for frame in frames),
     )
+
+
+def checked_history(operations: Iterable[bytes], path: Path) -> JudgedHistory:
+    """Write the ``operations``, each of which is JSON, to ``path``, and check linearizability."""
+    path.write_bytes(b"".join(operation + b"\n" for operation in operations))
+    return judge_history(read_history([HistoryFile(path)]), _HISTORY_BUDGET)
 
 
 def history_findings(history: JudgedHistory) -> Iterator[RunFinding]:
@@ -203,11 +252,11 @@ def history_findings(history: JudgedHistory) -> Iterator[RunFinding]:
         # stuck.
         refused = history.found.found.impasse.refusals[0]
         assert isinstance(refused.operation, Completed)
-        method = _without_numbers(str(refused.operation.client).rpartition(" ")[2])
+        method = without_numbers(str(refused.operation.client).rpartition(" ")[2])
         summary = f"a read at {refused.operation.client} returns a wrong value"
         yield RunFinding(
             signature=Signature(
-                STALE_READ, f"wrong-value/{method}", detail=_without_numbers(summary)
+                STALE_READ, f"wrong-value/{method}", detail=without_numbers(summary)
             ),
             judge="history",
             line=int(refused.operation.responded),

@@ -23,7 +23,7 @@ from model_check.recorded.wire.calls import (
     TappedReturn,
     TappedStart,
 )
-from model_check.recorded.wire.checks import WireFindings
+from model_check.recorded.wire.checks import Allowance, WireFindings
 from model_check.recorded.wire.commits import CommitChecks
 from model_check.recorded.wire.completeness import check_completeness
 from model_check.recorded.wire.elections import ElectionChecks
@@ -43,9 +43,9 @@ from model_check.recorded.wire.snapshots import SnapshotReplies
 class AllChecks:
     """Runs every check on construction, and keeps the violations in `findings`."""
 
-    def __init__(self, wire: WireRecording) -> None:
+    def __init__(self, wire: WireRecording, allowance: Allowance | None = None) -> None:
         self._wire, origins, one_way = wire, wire.origins, wire.messages.is_one_way
-        self.findings = findings = WireFindings()
+        self.findings = findings = WireFindings(allowance)
         self.tree = tree = EntryTree(wire, findings)
         self.members = members = Membership(wire, tree, findings)
         self.late_start = late_start = LateStart(wire, tree, findings) if wire.begins_late else None

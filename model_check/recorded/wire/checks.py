@@ -6,6 +6,7 @@ The checks are in other modules, and all report to one `WireFindings`.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, TypeAlias
 
 Citation: TypeAlias = tuple[int, str]
@@ -100,11 +101,32 @@ class WireViolation(NamedTuple):
     """Another cause that the messages allow."""
 
 
+OWN_VOTE_CLEARED = "loser-clears-its-vote", "loser-forgets-its-vote"
+VOTE_MOVED, COMMITTED_BY_ALL = "moves-its-vote-to-the-leader", "commits-what-all-hold"
+RECOGNISED_DEVIATIONS = frozenset({*OWN_VOTE_CLEARED, VOTE_MOVED, COMMITTED_BY_ALL})
+"""The built-in deviations that break a rule of the wire, and whose conditions messages show."""
+
+
+@dataclass
+class Allowance:
+    """The ids of the deviations that a check allows, and of those that a run has needed."""
+
+    allowed: frozenset[str] = frozenset()
+    used: set[str] = field(default_factory=set)
+
+    def allows(self, *deviations: str) -> bool:
+        """Return whether one of ``deviations`` is allowed, and note that it is needed."""
+        chosen = [name for name in deviations if name in self.allowed][:1]
+        self.used.update(chosen)
+        return bool(chosen)
+
+
 class WireFindings:
     """The earliest violation of each rule, the withheld possible violations, and notes for the
     user."""
 
-    def __init__(self) -> None:
+    def __init__(self, allowance: Allowance | None = None) -> None:
+        self.allowance = allowance or Allowance()
         self.violations: dict[str, WireViolation] = {}
         self.withheld: dict[WithheldTopic, str] = {}
         """By topic, the first reason why a possible violation could not be decided."""

@@ -24,7 +24,7 @@ from __future__ import annotations
 from typing import Any, Literal, TypeAlias
 
 from model_check.recorded.wire.calls import NO_TERM, TappedApply, TappedRequest
-from model_check.recorded.wire.checks import WireFindings
+from model_check.recorded.wire.checks import COMMITTED_BY_ALL, WireFindings
 from model_check.recorded.wire.elections import ShownTerms
 from model_check.recorded.wire.format import ServerLabel
 from model_check.recorded.wire.knowledge import ClusterKnowledge, CommitKnowledge
@@ -177,7 +177,8 @@ class CommitChecks:
             # followers do not count for an entry of an earlier term (§5.4.2).
             matches = {server: ANY_INDEX} if found and found[0] != term else progress.matches
             if self._quorum_index(term, matches) < index:
-                if not self._lacks_evidence(term, index, line):
+                is_allowed = self._may_commit_what_all_hold(server, term, index)
+                if not (is_allowed or self._lacks_evidence(term, index, line)):
                     self._report_early_commit(server, term, index, line, sign)
                 return
         if found and found[0] == term and not members.inconclusive_reason:
@@ -193,6 +194,15 @@ class CommitChecks:
                     f"line {line} commits with half of the voters. That is no majority, but safe "
                     "while the members never change"
                 )
+
+    def _may_commit_what_all_hold(self, server: ServerLabel, term: int, index: int) -> bool:
+        """Return whether all servers have acknowledged an entry, and a deviation allows that to
+        commit it."""
+        matches = self._progress[server, term].matches
+        others = self._members.at(term, index).everyone - {server}
+        is_on_all = all(matches.get(other, NO_TERM) >= index for other in others)
+        is_fixed = not self._members.changes
+        return is_on_all and is_fixed and self._findings.allowance.allows(COMMITTED_BY_ALL)
 
     def _may_have_learnt(self, known: CommitKnowledge, term: int, index: int, line: int) -> bool:
         """Return whether the leader of ``term`` may know of a commit without a recorded quorum:

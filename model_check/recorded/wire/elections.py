@@ -25,7 +25,7 @@ from model_check.recorded.wire.calls import (
     TappedRequest,
     TappedStart,
 )
-from model_check.recorded.wire.checks import Citation, WireFindings
+from model_check.recorded.wire.checks import OWN_VOTE_CLEARED, VOTE_MOVED, Citation, WireFindings
 from model_check.recorded.wire.format import ServerLabel
 from model_check.recorded.wire.late_start import LateStart
 from model_check.recorded.wire.membership import Membership
@@ -118,6 +118,9 @@ class ElectionChecks:
         self._votes: dict[tuple[ServerLabel, int], dict[ServerLabel, CastVote]] = defaultdict(dict)
         """The votes cast, by voter and term, and then by candidate."""
         self._leaders: set[tuple[ServerLabel, int]] = set()
+        self._heard: dict[tuple[ServerLabel, int], ServerLabel] = {}
+        """By server and term, the leader whose request has reached it; only if any deviation is
+        allowed."""
 
     def started(self, start: TappedStart) -> None:
         """Record the start of a server, which may have lost its unstored terms and own votes."""
@@ -212,6 +215,8 @@ class ElectionChecks:
                 terms.stale[key] = call, terms.shown
             else:
                 terms.timely[key] = max(terms.timely.get(key, NO_TERM), request.end)
+        if request.kind != "vote" and self._findings.allowance.allowed:
+            self._heard[request.receiver, request.term] = request.sender
         terms.before_calls[call.line] = terms.shown
         if len(terms.before_calls) > MOST_OPEN_CALLS:
             del terms.before_calls[next(iter(terms.before_calls))]
@@ -248,10 +253,21 @@ class ElectionChecks:
                 votes[vote.candidate] = vote
             return
         if votes:
-            self._report_second_vote(
-                server, term, max(votes.values(), key=lambda cast: cast.line), vote
-            )
+            first = max(votes.values(), key=lambda cast: cast.line)
+            if not self._is_allowed(server, term, first, vote):
+                self._report_second_vote(server, term, first, vote)
         votes[vote.candidate] = vote
+
+    def _is_allowed(
+        self, server: ServerLabel, term: int, first: CastVote, second: CastVote
+    ) -> bool:
+        """Return whether an allowed deviation explains a second vote. Each needs a request of
+        another server that leads the term."""
+        leader = self._heard.get((server, term))
+        if leader is None:
+            return False
+        own = OWN_VOTE_CLEARED if first.candidate == server else ()
+        return self._findings.allowance.allows(*own, *[VOTE_MOVED] * (second.candidate == leader))
 
     def _report_second_vote(
         self, server: ServerLabel, term: int, first: CastVote, second: CastVote

@@ -15,6 +15,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
+from model_check.recorded.wire.checks import Allowance
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.format import MalformedWire, WireRecord
 from model_check.recorded.wire.recording import WireRecording
@@ -43,7 +44,7 @@ def check_wire_file(path: Path, corrections: FieldCorrections | None = None) -> 
 
 
 def read_and_check_wire(
-    path: Path, corrections: FieldCorrections | None = None
+    path: Path, corrections: FieldCorrections | None = None, allowance: Allowance | None = None
 ) -> tuple[WireRecording | None, WireVerdict]:
     """Return the parsed recording in a file, or None if it is malformed, and the verdict on it.
 
@@ -58,7 +59,7 @@ def read_and_check_wire(
     try:
         first = _records_in(source, skipped, notes)
         wire = WireRecording(first, corrections or FieldCorrections(), again)
-        verdict = check_recording(wire)
+        verdict = check_recording(wire, allowance)
         if not verdict.lines:
             raise source.error("it has no line of a wire", _SEE)
     except MalformedWire as error:

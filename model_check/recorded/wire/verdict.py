@@ -15,7 +15,7 @@ from typing import Any
 
 from model_check.recorded.wire.all_checks import AllChecks
 from model_check.recorded.wire.calls import TappedRequest
-from model_check.recorded.wire.checks import REASONS, Citation, WireViolation
+from model_check.recorded.wire.checks import REASONS, Allowance, Citation, WireViolation
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.format import NumberedRecords
 from model_check.recorded.wire.recording import WireRecording
@@ -55,9 +55,9 @@ def check_wire(
     return check_recording(WireRecording(records, corrections or FieldCorrections()))
 
 
-def check_recording(wire: WireRecording) -> WireVerdict:
+def check_recording(wire: WireRecording, allowance: Allowance | None = None) -> WireVerdict:
     """Check a parsed recording, and return the verdict."""
-    checks = AllChecks(wire)
+    checks = AllChecks(wire, allowance)
     problems, withheld = list(_parsing_problems(wire)), list(checks.findings.withheld.values())
     violations = sorted(checks.findings.violations.values(), key=lambda violation: violation.line)
     if problems:

@@ -62,7 +62,7 @@ def write_verdict(outcome: SteppedOutcome, text: VerdictText, path: Path) -> Non
         actions_of=lambda finding: _actions(finding, outcome.hidden),
         schedule_of=lambda finding: schedule_text(outcome.setup, finding.run),
         settings_in=lambda run: settings_phrase(settings_of(run.initial)),
-        link_to=_link_to,
+        link_to=link_to,
         command_with=lambda file: shlex.join(replay_command(outcome.setup, file)),
         explorer_with=lambda file: shlex.join(explore_command(outcome.setup, file)),
     )
@@ -81,6 +81,6 @@ def _actions(
         yield row, then, alarms.get(number, ())
 
 
-def _link_to(schedule: str) -> str:
+def link_to(schedule: str) -> str:
     """A schedule as a data URL."""
     return f"data:text/plain;base64,{b64encode(schedule.encode()).decode()}"

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from model_check.findings.settings import changed_settings
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import RefusedSettings, run_and_check, varied
 from model_check.recorded.threaded.search import DIRECTED
 from model_check.targets.build import adapter_variants, built
@@ -23,7 +24,9 @@ from tests.support.libraries import LIBRARIES, require_tools
 def run_with(tmp_path):
     require_tools(NAME)
     harness = Path(built(choose(RELEASE))[0])
-    return lambda seed=0, **options: run_and_check(harness, seed, tmp_path, frozenset(), options)
+    return lambda seed=0, **options: run_and_check(
+        Harness.of(harness), seed, tmp_path, frozenset(), options
+    )
 
 
 def test_each_clause_that_it_checks_itself(tmp_path):
@@ -54,7 +57,7 @@ def test_each_broken_promise_is_reported_under_its_key(tmp_path):
     harness = Path(built(choose(NAME, edited_copy(tmp_path / "broken", BROKEN_PROMISES)))[0])
     missing = {*BROKEN_PROMISES}
     for seed in range(500):
-        run = run_and_check(harness, seed, tmp_path, frozenset())
+        run = run_and_check(Harness.of(harness), seed, tmp_path, frozenset())
         run.discard()
         if not (missing := missing - {finding.signature.key for finding in run.findings}):
             break
@@ -63,7 +66,9 @@ def test_each_broken_promise_is_reported_under_its_key(tmp_path):
 
 def test_each_broken_part_is_reported_under_its_key(tmp_path):
     harness = Path(built(choose(NAME, edited_copy(tmp_path / "broken", BROKEN_PARTS)))[0])
-    run = run_and_check(harness, DIRECTED + 15, tmp_path, frozenset())  # see scenarios.go
+    run = run_and_check(
+        Harness.of(harness), DIRECTED + 15, tmp_path, frozenset()
+    )  # see scenarios.go
     assert {*BROKEN_PARTS} - {finding.signature.key for finding in run.findings} == set()
 
 

@@ -13,7 +13,7 @@ from model_check.plan.junit import causes_as_junit
 
 def threaded_junit(outcome: ThreadedOutcome) -> str:
     """Return the XML, which has a test case for each cause."""
-    texts = [cause_text(cause, outcome) for cause in outcome.causes]
+    texts = [cause_text(cause, outcome) for cause in outcome.causes if cause.fails]
     error = threaded_headline(outcome) if outcome.status == "inconclusive" else None
     return causes_as_junit(texts, error, compared_base(outcome))
 

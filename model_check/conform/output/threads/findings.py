@@ -41,6 +41,8 @@ def described(finding: RunFinding) -> AnswerCause:
                 for depth, frame in enumerate(evidence.stack)
             ]
             return AnswerCause(severity="CRASH", title=finding.summary, steps=steps)
+        case None:
+            raise ValueError("a finding of the world is told as a story")
 
 
 def _noted(rule: str, noted: NotedFinding) -> AnswerCause:

@@ -7,6 +7,8 @@ from typing import Literal
 
 from model_check.conform.output.text import compared_base
 from model_check.conform.output.threads.findings import described
+from model_check.conform.output.threads.scope import checks_left_out, judges_of
+from model_check.conform.output.threads.story import story_steps, whole_story
 from model_check.conform.output.threads.text import threaded_notes, verdict_reason
 from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.availability import AvailabilityLimit
@@ -18,8 +20,10 @@ from model_check.findings.settings import SettingValue, changed_settings
 from model_check.present.json.against import AgainstPart
 from model_check.present.json.conform import AcceptedPart, CheckedLibrary, accepted_parts
 from model_check.present.json.report import Count, Report, ReportPart
-from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.causes import FindingGroup, runs_of
 from model_check.recorded.threaded.sources import FindingSource
+from model_check.recorded.threaded.world.notes import LeftOut
+from model_check.recorded.threaded.world.records import Difference
 from model_check.targets.coverage.meter import CodeCoverage
 
 
@@ -71,13 +75,32 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     one is at fault, if any. `known` is then empty."""
     why_new: str | None = None
     """With `--against`, the runs of both builds by which it counts as new."""
+    saved_run: str | None = None
+    """For a project: the path of the file that `raft-ref conform replay` repeats."""
+    fails: bool = True
+    """Whether it is bad enough for `--fail-on`."""
+
+
+class ThreadedScope(ReportPart, frozen=True, kw_only=True):
+    """How much the runs of a project have checked."""
+
+    judges: Mapping[str, Sequence[str]]
+    """The checks that have applied, for each of `clients`, `states` and `messages` with any."""
+    checks_left_out: Sequence[LeftOut]
+    faults_left_out: Sequence[LeftOut]
+    deviations: Sequence[str]
+    """The ids of the allowed deviations that runs have needed."""
+    repeated: Count
+    """The number of runs that were made twice."""
+    differences: Sequence[Difference]
+    """Those of them that have differed."""
 
 
 class ThreadedReport(Report, frozen=True, kw_only=True):
-    """The verdict of `raft-ref conform` on a library that owns its threads."""
+    """The verdict of `raft-ref conform` on a Raft that owns its threads."""
 
     command: Literal["conform threads"] = "conform threads"
-    verdict: Literal["violates", "inconclusive", "conforms"]
+    verdict: Literal["violates", "inconclusive", "conforms", "not reproduced"]
     """The verdict. With accepted findings alone it is `violates`, but the exit code is 0."""
     reason: str
     library: CheckedLibrary
@@ -98,12 +121,14 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """The stalls under a lasting fault that the library does not promise to avoid."""
     notes: Sequence[str] = ()
     """Warnings, such as on changed lines that no run has reached."""
+    scope: ThreadedScope | None = None
+    """Null for a library."""
 
 
 def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
     """Return the report on all runs."""
     result, verdict = outcome.result, outcome.verdict
-    assert verdict in ("violates", "inconclusive", "conforms")
+    assert verdict in ("violates", "inconclusive", "conforms", "not reproduced")
     return ThreadedReport(
         verdict=verdict,
         reason=verdict_reason(outcome),
@@ -120,21 +145,37 @@ def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
         code_coverage=outcome.reached_code.coverage,
         availability_limits=outcome.availability_limits,
         notes=[*map(str, threaded_notes(outcome))],
+        scope=_scope_part(outcome),
+    )
+
+
+def _scope_part(outcome: ThreadedOutcome) -> ThreadedScope | None:
+    if (scope := outcome.result.scope) is None:
+        return None
+    return ThreadedScope(
+        judges=judges_of(scope),
+        checks_left_out=[*checks_left_out(outcome)],
+        faults_left_out=scope.faults_left_out,
+        deviations=sorted(scope.deviations),
+        repeated=scope.repeated,
+        differences=scope.differences,
     )
 
 
 def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> ThreadedCause:
     group, finding = cause.worst, cause.worst.finding
     files = {judge: str(path) for judge, path in group.run.files.items()}
+    steps = story_steps(whole_story(group)) if group.run.world else described(finding).steps
+    others = {rule for each in cause.findings for rule in (each.finding.rule, *each.also)}
     return ThreadedCause(
         name=group.name,
         violates=finding.rule,
         key=finding.signature.key,
         detail=finding.signature.detail,
         needs=sorted(group.signature.needs),
-        runs=group.runs,
+        runs=runs_of(cause.findings),
         max_rate=group.exceeded.max_rate if group.exceeded else None,
-        also=sorted(group.also - {finding.rule}),
+        also=sorted(others - {finding.rule}),
         summary=finding.summary,
         consequence=finding.consequence[0] if finding.consequence else None,
         seed=group.run.seed,
@@ -145,9 +186,11 @@ def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> Threade
         why_new=cause.why_new or None,
         judge=finding.judge,
         line=finding.line,
-        steps=[f"{step.place}: {step.text}" for step in described(finding).steps],
+        steps=[f"{step.place}: {step.text}" for step in steps],
         recording=files["wire"],
         history=files.get("history"),
         output=files.get("harness"),
         replay=outcome.replay_command(group),
+        saved_run=str(group.saved) if group.saved else None,
+        fails=cause.fails,
     )

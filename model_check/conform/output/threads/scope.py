@@ -1,0 +1,87 @@
+"""The rows that say how much a check of a user's own Raft has covered, and what would add more."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from model_check.conform.threads import ThreadedOutcome
+from model_check.present.text.answer import Caveat
+from model_check.present.text.summary import count
+from model_check.recorded.threaded.world.notes import LeftOut
+from model_check.recorded.threaded.world.scope import FIGURE_3, CheckScope
+from model_check.recorded.threaded.world.story import time_text
+
+_SOURCES_OF_DIFFERENCE = (
+    "Look for the use of a pointer's address, a process id, a path, or a file that outlasts a run"
+)
+
+
+def judges_of(scope: CheckScope) -> dict[str, list[str]]:
+    """Return the judges that have applied to any run, each with its checks."""
+    checks = {
+        "clients": ["reads", "acknowledged writes"],
+        "states": [*sorted(FIGURE_3), "applied entries"],
+        "messages": ["messages"],
+    }
+    applied = {judge: [it for it in own if scope.checks[it]] for judge, own in checks.items()}
+    return {judge: own for judge, own in applied.items() if own}
+
+
+def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
+    """Yield the checks that have not applied, or only in part."""
+    harness = outcome.result.search.harness
+    if scope := outcome.result.scope:
+        yield from scope.checks_left_out
+    if harness.doubted:
+        why = outcome.wire_doubt or "they were probably misread when the run was saved"
+        yield LeftOut(what=f"{count(len(harness.doubted), 'rule')} on messages", why=why)
+    if harness.weakened:
+        why = "messages do not show the conditions of the profile's deviations"
+        yield LeftOut(what=", ".join(sorted(harness.weakened)), why=why)
+
+
+def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
+    """Yield the judges that have applied, what was left out, and whether runs repeat."""
+    if (scope := outcome.result.scope) is None:
+        return
+    if not outcome.causes or outcome.status == "passed":
+        for judge, checks in judges_of(scope).items():
+            own = checks
+            if FIGURE_3.issubset(checks):
+                own = ["Figure 3", *(check for check in checks if check not in FIGURE_3)]
+            yield "judges", judge if own == [judge] else f"{judge} ({', '.join(own)})", judge
+        if not outcome.replay:
+            yield from (("not judged", *_wordings(it)) for it in checks_left_out(outcome))
+            yield from (("left out", *_wordings(it)) for it in scope.faults_left_out)
+    if scope.deviations:
+        yield "allowed", f"deviations that runs have needed: {', '.join(sorted(scope.deviations))}"
+    if scope.differences:
+        first = scope.differences[0]
+        brief = f"{len(scope.differences)} of {scope.repeated} runs that were made twice differ"
+        effect = "Each run was still judged as it happened, but a replay may show another run"
+        yield (
+            "warning",
+            f"{brief}: seed {first.seed} at {time_text(first.time)}, in {first.first} against "
+            f"{first.second}. {_SOURCES_OF_DIFFERENCE}. {effect}",
+            f"{brief}, from {time_text(first.time)} on. {effect}",
+            f"{brief}, so a replay may show another run",
+        )
+
+
+def _wordings(left_out: LeftOut) -> tuple[str, ...]:
+    what, why, how = left_out.what, left_out.why, left_out.how
+    whole = "; ".join(filter(None, (why, how)))
+    return tuple(dict.fromkeys([f"{what} ({whole})", f"{what} ({how})" if how else what, what]))
+
+
+def replay_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
+    """Yield how a replay compares with its saved run."""
+    if (replay := outcome.replay) is None:
+        return
+    saved = replay.saved.finding
+    if not replay.is_shown:
+        yield "saved for", f"{saved.violates}: {saved.summary}"
+    if outcome.causes and replay.same_until is not None:
+        timing = "; this run has its faults, with another timing" * (outcome.result.runs > 1)
+        yield "note", f"the Raft acts differently after {time_text(replay.same_until)}{timing}"
+    yield "output", f"{replay.output} (--verbose prints it)"

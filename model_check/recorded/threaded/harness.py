@@ -1,0 +1,59 @@
+"""`Harness`: the program that makes the runs, and how its records are to be checked."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from model_check.recorded.wire.checks import REASONS, RECOGNISED_DEVIATIONS
+from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.profiles import Profile
+
+
+@dataclass(frozen=True)
+class Harness:
+    """A built harness. All fields but the command concern only the world."""
+
+    command: tuple[str, ...]
+    servers: int = 0
+    """The size of the cluster; 0 leaves it to the adapter and the seed."""
+    allowed: frozenset[str] = frozenset()
+    """The ids of the allowed deviations."""
+    weakened: frozenset[str] = frozenset()
+    """The rules that a profile weakens by conditions which messages do not show."""
+    doubted: frozenset[str] = frozenset()
+    """The rules for which the messages are probably misread."""
+    may_snapshot: bool = True
+    """Whether the Raft may have snapshots."""
+
+    @classmethod
+    def of(cls, program: Path) -> Harness:
+        """Return the harness that is this one program."""
+        return cls((str(program),))
+
+    def with_profile(self, profile: Profile | None) -> Harness:
+        """Return the harness that allows the deviations of the user's ``profile``, and the built-in
+        ones that a check may enable beside them."""
+        own = profile.deviations if profile else ()
+        allowed = {deviation.id for deviation in (*own, *fallbacks_for(profile))}
+        weakened = {it.rule.id for it in own if it.id not in RECOGNISED_DEVIATIONS}
+        return replace(
+            self,
+            allowed=RECOGNISED_DEVIATIONS & allowed,
+            weakened=frozenset(weakened & REASONS.keys()),
+        )
+
+    @property
+    def is_world(self) -> bool:
+        """Whether it is the harness of the kit for goroutines: ``world -- ADAPTER...``."""
+        return "--" in self.command
+
+    @property
+    def program(self) -> Path:
+        """The executable that contains the Raft."""
+        return Path(self.command[self.command.index("--") + 1 if self.is_world else 0])
+
+    @property
+    def unchecked(self) -> frozenset[str]:
+        """The rules that are not checked on the messages."""
+        return self.weakened | self.doubted

@@ -1,0 +1,241 @@
+"""Checks that all state machines apply the same entries in the same order, each once.
+
+The entries that a life applies between two snapshots form a *segment*. A segment may begin anywhere
+in the log, since a state machine may be durable. A command may be in the log twice, since a Raft
+may retry it.
+
+An adapter may not report that a snapshot has replaced its state machine. So a gap or a repetition
+is a violation only if no snapshot can explain it; see `AppliedJudge._excludes_snapshot`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import combinations, pairwise
+
+from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
+from model_check.recorded.threaded.world.notes import AppliedNote, LifeId, values_in
+from model_check.recorded.threaded.world.states import ReportedLife
+
+_ORDER, _SAFETY = "StateMachineOrder", "StateMachineSafety"
+
+
+@dataclass
+class Segment:
+    """The entries that one life has applied in a row."""
+
+    life: LifeId
+    follows_snapshot: bool
+    notes: list[AppliedNote] = field(default_factory=list)
+    values: list[tuple[str, AppliedNote]] = field(default_factory=list)
+    """The clients' values in those entries."""
+
+
+class AppliedJudge:
+    """Checks the applied entries of a run on construction.
+
+    ``lives`` are the servers' reported states. ``may_snapshot`` is false if the run is known to
+    have no snapshots.
+    """
+
+    def __init__(
+        self,
+        notes: Sequence[AppliedNote],
+        lives: Mapping[LifeId, ReportedLife],
+        *,
+        may_snapshot: bool,
+    ) -> None:
+        self._lives = lives
+        self._hides_snapshots = may_snapshot and not any(note.restore for note in notes)
+        self.segments = _segments(notes)
+        self.findings: list[RunFinding] = []
+        self.has_unjudged_gap = False
+        """Whether only an unreported snapshot would explain what some life has applied."""
+        self._repeated = {
+            value
+            for segment in self.segments
+            for value, count in Counter(value for value, _ in segment.values).items()
+            if count > 1
+        }
+        self._replays_log = self._restarts_from_first_value()
+        if all(note.index is not None for segment in self.segments for note in segment.notes):
+            self._check_indexes()
+        else:
+            for first, second in combinations(self.segments, 2):
+                self._compare(first, second)
+            self._check_repeats()
+
+    @property
+    def whole_segments(self) -> Iterator[Segment]:
+        """The segments that lack no entry since the beginning of the log."""
+        for segment in self.segments:
+            is_first = segment.life[1] <= 1 or self._replays_log
+            if is_first and not segment.follows_snapshot and self._excludes_snapshot(segment.life):
+                yield segment
+
+    def _restarts_from_first_value(self) -> bool:
+        """Return whether the run shows that a restarted server applies its whole log again.
+
+        A durable state machine may repeat its last value. One that is stored now and then, as in a
+        snapshot, resumes in the middle of what it had applied.
+        """
+        if self._hides_snapshots or any(segment.follows_snapshot for segment in self.segments):
+            return False
+        orders = {it.life: [value for value, _ in it.values] for it in self.segments if it.values}
+        resumed = [
+            (first.index(order[0]), len(first))
+            for (server, life), order in orders.items()
+            if life > 1 and order[0] in (first := orders.get((server, 1), []))
+        ]
+        return not any(at for at, _ in resumed) and any(length > 1 for _, length in resumed)
+
+    def _excludes_snapshot(self, life: LifeId, since: float = 0, until: float = 0) -> bool:
+        """Return whether ``life`` has installed no snapshot that the adapter has left unreported,
+        at least between two times. A log shows each snapshot, and a leader installs none."""
+        if not self._hides_snapshots:
+            return True
+        if (state := self._lives.get(life)) is None:
+            return False
+        if state.log and not state.is_compacted:
+            return True
+        return until > 0 and any(start <= since and until < end for start, end in state.leaderships)
+
+    def _is_proved(self, before: AppliedNote, after: AppliedNote) -> bool:
+        """Return whether no snapshot lies between two entries of a life, or else note the doubt."""
+        is_proved = self._excludes_snapshot(after.life_id, before.t, after.t)
+        self.has_unjudged_gap |= not is_proved
+        return is_proved
+
+    def _check_indexes(self) -> None:
+        """Check entries that have their indexes. The commands of a batch share an index."""
+        first: dict[int, tuple[set[str], AppliedNote]] = {}
+        for segment in self.segments:
+            batches = defaultdict[int, list[AppliedNote]](list)
+            for note in segment.notes:
+                batches[note.index or 0].append(note)
+            for index, batch in batches.items():
+                values = {value for note in batch for value in values_in(note.value)}
+                known, other = first.setdefault(index, (values, batch[0]))
+                # A crash may cut a batch short.
+                if values != known and not (values and known and values & known):
+                    self._report_conflict(other, batch[0], f"at index {index}")
+        for segment in self.segments:
+            for before, after in pairwise(segment.notes):
+                self._check_successor(before, after, first)
+
+    def _check_successor(
+        self,
+        before: AppliedNote,
+        after: AppliedNote,
+        applied: Mapping[int, tuple[set[str], AppliedNote]],
+    ) -> None:
+        last, index = before.index or 0, after.index or 0
+        does = f"server {after.server} applies index {index} after index {last}"
+        if index < last or (index == last and after.value and after.value == before.value):
+            if self._is_proved(before, after):
+                self._report(_ORDER, "repeated", _moment(before), _moment(after, does))
+        elif index > last + 1:
+            # No-ops and configurations need not reach the state machine.
+            missed = (it for at, (values, it) in applied.items() if last < at < index and values)
+            if (skipped := next(missed, None)) and self._is_proved(before, after):
+                text = f"{does}, and skips {skipped.value} at index {skipped.index}"
+                self._report(_ORDER, "skipped", _moment(skipped), _moment(after, text))
+
+    def _compare(self, first: Segment, second: Segment) -> None:
+        """Compare two segments without indexes, from the first value that they share."""
+        if (starts := self._alignment(first, second)) is None:
+            return
+        one, other = first.values[starts[0] :], second.values[starts[1] :]
+        pairs = enumerate(zip(one, other, strict=False))
+        if (at := next((at for at, (a, b) in pairs if a[0] != b[0]), None)) is None:
+            return
+        (value, note), (other_value, other_note) = one[at], other[at]
+        one_skips = any(later == value for later, _ in other[at:])
+        other_skips = any(later == other_value for later, _ in one[at:])
+        place = f"after {one[at - 1][0]}" if at else "first"
+        suspects = [one] * (not other_skips or one_skips) + [other] * (not one_skips or other_skips)
+        is_swap = one_skips and other_skips and not {value, other_value} & self._repeated
+        if not is_swap and not all(
+            self._is_proved(it[max(at - 1, 0)][1], it[at][1]) for it in suspects
+        ):
+            return
+        if one_skips == other_skips:
+            self._report_conflict(note, other_note, place)
+            return
+        wrong, right = (note, other_note) if one_skips else (other_note, note)
+        if any(right.value == earlier for earlier, _ in (other if one_skips else one)[:at]):
+            text = (
+                f"server {right.server} applies {right.value} twice, unlike server {wrong.server}"
+            )
+            self._report(_ORDER, "repeated", _moment(right, text))
+        else:
+            text = f"server {wrong.server} applies {wrong.value} {place}, and skips {right.value}"
+            self._report(_ORDER, "skipped", _moment(right), _moment(wrong, text))
+
+    def _alignment(self, first: Segment, second: Segment) -> tuple[int, int] | None:
+        """Return a position in each segment at which both apply the same entry of the log."""
+        whole = [id(segment) for segment in self.whole_segments]
+        if id(first) in whole and id(second) in whole:
+            return 0, 0
+        positions = {value: at for at, (value, _) in enumerate(second.values)}
+        for at, (value, _) in enumerate(first.values):
+            if value in positions and value not in self._repeated:
+                return at, positions[value]
+        return None
+
+    def _check_repeats(self) -> None:
+        """Report a value that a life applies more often than its whole log has it."""
+        for segment in self.segments if self._repeated else ():
+            state = self._lives.get(segment.life)
+            if state is None or state.is_compacted:
+                continue
+            left = Counter(value for _, joined in state.log.values() for value in values_in(joined))
+            for value, note in segment.values:
+                # The last sample of a life may be older than its last applied entry.
+                if left.get(value) == 0 and not self._is_logged_twice(value):
+                    text = f"server {note.server} applies {value} twice, but its log has it once"
+                    self._report(_ORDER, "repeated", _moment(note, text))
+                    break
+                if value in left:
+                    left[value] -= 1
+
+    def _is_logged_twice(self, value: str) -> bool:
+        return any(
+            sum(values_in(joined).count(value) for _, joined in life.log.values()) > 1
+            for life in self._lives.values()
+        )
+
+    def _report_conflict(self, one: AppliedNote, other: AppliedNote, place: str) -> None:
+        earlier, later = sorted([one, other], key=lambda note: note.t)
+        text = (
+            f"server {later.server} applies {later.value or 'no command'} {place}, where server "
+            f"{earlier.server} has applied {earlier.value or 'no command'}"
+        )
+        self._report(_SAFETY, "applied-entry", _moment(earlier), _moment(later, text))
+
+    def _report(self, rule: str, key: str, *moments: Moment) -> None:
+        """Keep a finding, unless one of its kind is proved earlier."""
+        new = observed_finding(rule, key, *moments)
+        alike = [found for found in self.findings if found.signature == new.signature]
+        if all(new.time < found.time for found in alike):
+            self.findings = [*(found for found in self.findings if found not in alike), new]
+
+
+def _segments(notes: Sequence[AppliedNote]) -> list[Segment]:
+    segments, current = list[Segment](), dict[LifeId, Segment]()
+    for note in notes:
+        if note.restore or note.life_id not in current:
+            current[note.life_id] = Segment(note.life_id, note.restore)
+            segments.append(current[note.life_id])
+        if not note.restore:
+            current[note.life_id].notes.append(note)
+            current[note.life_id].values += ((value, note) for value in values_in(note.value))
+    return segments
+
+
+def _moment(note: AppliedNote, text: str = "") -> Moment:
+    place = "" if note.index is None else f" at index {note.index}"
+    text = text or f"server {note.server} applies {note.value or 'no command'}{place}"
+    return Moment(note.t, note.line, note.server, text)

@@ -1,0 +1,79 @@
+"""Shortens the example of each group of findings, repeats it once more, and saves its files."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain, repeat
+from pathlib import Path
+from tempfile import mkdtemp
+
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.runner.series import keep_directory
+from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
+from model_check.recorded.threaded.sources import FindingSource
+from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.saved import saved_text
+from model_check.recorded.threaded.world.shorten import shorter_examples, shown_by
+
+SHORTENING_RUNS = 120, 50, 30, 15
+"""The most runs for shortening the example of the first group, the second, and so on."""
+_SUFFIXES: dict[FindingSource, str] = {
+    "wire": "wire.ndjson",
+    "history": "history.ndjson",
+    "harness": "output.txt",
+}
+
+
+def played(run: HarnessRun, harness: Harness, directory: Path, manner: RunManner) -> HarnessRun:
+    """Return the run with the seed and options of ``run``, in a new folder of ``directory``."""
+    own = Path(mkdtemp(dir=directory))
+    return run_and_check(harness, run.seed, own, run.unusual, run.options, manner)
+
+
+def shortened_examples(
+    groups: Sequence[FindingGroup], harness: Harness, directory: Path, deadline: Deadline
+) -> Iterator[tuple[int, FindingGroup]]:
+    """Yield the position of a group with a shorter example for it, as often as one is found."""
+
+    def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
+        deadline.check()
+        return played(run, harness, directory, RunManner(schedule))
+
+    limits = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1]))
+    for place, (group, limit) in enumerate(zip([*groups], limits, strict=False)):
+        for shorter in shorter_examples(group, partial(play, group.run), limit):
+            yield place, shorter
+
+
+def with_saved_runs(
+    groups: Sequence[FindingGroup], harness: Harness, directory: Path, keep: Path | None
+) -> tuple[list[FindingGroup], set[int]]:
+    """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
+    has not shown again. That replay adds the servers' output."""
+    kept, unrepeated = list[FindingGroup](), set[int]()
+    folder = keep_directory(keep, "raft-ref-findings-") if groups else directory
+    for number, group in enumerate(groups, start=1):
+        assert group.run.world is not None
+        manner = RunManner(group.run.world.schedule, is_detailed=True)
+        try:
+            again = shown_by(played(group.run, harness, directory, manner), group)
+        except KeyboardInterrupt:  # the finding must not be lost
+            again = None
+        if again is None:
+            unrepeated.add(group.run.seed)
+        example = again or group
+        stem = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', example.finding.rule)}"
+        files = {
+            source: shutil.copyfile(path, folder / f"{stem}.{_SUFFIXES[source]}")
+            for source, path in example.run.files.items()
+            if source == "wire" or path.stat().st_size
+        }
+        (saved := folder / f"{stem}.json").write_text(saved_text(example, harness), "utf-8")
+        kept.append(replace(example, run=replace(example.run, files=files), saved=saved))
+    return kept, unrepeated

@@ -1,0 +1,103 @@
+"""Turns a server's failure, and a cluster that does not recover, into findings with stacks."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from model_check.findings.stall import PROGRESS
+from model_check.kernel.monitor import TOTALITY
+from model_check.recorded.threaded.sources import (
+    MOST_FRAMES,
+    Crash,
+    Moment,
+    RunFinding,
+    StackFrame,
+    observed_finding,
+    without_numbers,
+)
+from model_check.recorded.threaded.world.notes import FailureNote, Note, StallNote
+from raft_ref.files.text import abridged
+
+_FRAME = re.compile(r"^(\S+)\(.*\)\n\t(\S+\.go):(\d+)", re.MULTILINE)
+"""Matches a frame of a Go traceback. The groups are its function, its file and its line."""
+_FOREIGN = re.compile(
+    r"(?:raftref/|bufio/|bytes/|compress/|container/|context/|crypto/|encoding/|errors/|fmt/|hash/"
+    r"|internal/|io/|iter/|log/|maps/|math/|net/|os/|path/|reflect/|regexp/|runtime/|slices/|sort/"
+    r"|strconv/|strings/|sync/|syscall/|text/|time/|vendor/|google\.golang\.org/|golang\.org/x/)"
+    r"|.*/raftrefprobes/"
+)
+"""Matches the files of the kit, of Go's standard library and of gRPC, as ``-trimpath`` names
+them."""
+_BLOCKED = re.compile(r"goroutine \d+ [^\[\n]*\[(?:sync\.(?:RW)?Mutex|semacquire|chan send)")
+"""Matches the head of a goroutine that waits for something which should soon be free."""
+_WORDS = {
+    "panic": "panics",
+    "exit": "keeps exiting",
+    "start": "cannot start again",
+    "spin": "has a goroutine that runs without end",
+    "memory": "uses ever more memory",
+}
+
+
+def own_frames(traceback: str) -> list[StackFrame]:
+    """Return the innermost frames of the program's own code, in the first goroutine with any."""
+    for goroutine in traceback.split("\n\n"):
+        frames = [
+            StackFrame(_function_name(function), f"{file.rpartition('/')[2]}:{line}")
+            for function, file, line in _FRAME.findall(goroutine)
+            if not _FOREIGN.match(file)
+        ]
+        if frames:
+            return frames[:MOST_FRAMES]
+    return []
+
+
+def _function_name(symbol: str) -> str:
+    """Return the name of a function, or of the function around a literal.
+
+    >>> _function_name("example.com/raft.(*Node).replicate.func1.2")
+    'replicate'
+    """
+    return re.sub(r"(?:\.(?:func|gowrap|deferwrap)?\d+|\[\.\.\.\]|-fm)+$", "", symbol).rpartition(
+        "."
+    )[2]
+
+
+def failure_findings(notes: Iterable[Note]) -> Iterator[RunFinding]:
+    """Yield a finding for each failure and stall."""
+    for note in notes:
+        if type(note) is FailureNote:
+            yield _failure(note)
+        elif type(note) is StallNote:
+            yield _stall(note)
+
+
+def _failure(note: FailureNote) -> RunFinding:
+    frames, key = own_frames(note.stack), str(note.kind)
+    summary = f"server {note.server} {_WORDS[note.kind]}"
+    # A limit interrupts a loop anywhere, so its message and its stack identify nothing.
+    if note.kind not in ("spin", "memory"):
+        message = abridged(note.message.partition("\n")[0].removeprefix("panic: "), 200)
+        summary += f": {message}" if message else ""
+        place = f" in {frames[0].function}" if frames else ""
+        key = f"{key}: {without_numbers(message)}{place}"
+    finding = observed_finding(TOTALITY, key, Moment(note.t, note.line, note.server, summary))
+    return _with_stack(finding, frames, note.stack)
+
+
+def _stall(note: StallNote) -> RunFinding:
+    server, stack = next(iter(note.servers or ()), None), ""
+    for name, dump in (note.stacks or {}).items():
+        blocked = (it for it in dump.split("\n\n") if _BLOCKED.match(it.strip()) and own_frames(it))
+        if stack := next(blocked, ""):
+            server = int(name)
+            break
+    finding = observed_finding(PROGRESS, note.key, Moment(note.t, note.line, server, note.text))
+    return _with_stack(finding, own_frames(stack), stack)
+
+
+def _with_stack(finding: RunFinding, frames: list[StackFrame], traceback: str) -> RunFinding:
+    functions = tuple(frame.function for frame in frames)
+    return replace(finding, evidence=Crash(frames, traceback), stack=functions)

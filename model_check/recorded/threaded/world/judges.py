@@ -1,0 +1,195 @@
+"""Applies the three judges to one run of the world, and says which of them applied."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import msgspec
+
+from model_check.linearizability.judging import verdict_of
+from model_check.recorded.runner.process import EndedRun
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
+from model_check.recorded.threaded.world.applied import AppliedJudge
+from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
+from model_check.recorded.threaded.world.failures import failure_findings
+from model_check.recorded.threaded.world.messages import JudgedMessages, judge_messages
+from model_check.recorded.threaded.world.notes import (
+    AcknowledgedNote,
+    AppliedNote,
+    ItemNote,
+    LeftOut,
+    LifeNote,
+    Note,
+    RunSchedule,
+    WorldNote,
+    notes_of,
+    read_notes,
+)
+from model_check.recorded.threaded.world.records import Difference, Record, records_of
+from model_check.recorded.threaded.world.states import StateJudge
+from model_check.recorded.threaded.world.story import StoryEvent, events_of
+from model_check.targets.errors import TargetError
+from raft_ref.files.text import abridged
+
+_CHECKS_BY_KEY = {
+    "wrong-value": "reads",
+    "lost-write": "acknowledged writes",
+    **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorldRun:
+    """What a run of the world has checked. A run with findings also has its details."""
+
+    checks: frozenset[str]
+    """The names of the judges' parts that have applied; see `check_of`."""
+    has: frozenset[str] = frozenset()
+    """The optional functions that the adapter has."""
+    left_out: Sequence[LeftOut] = ()
+    wire_obstacle: str = ""
+    """The reason why the messages were not checked."""
+    deviations: frozenset[str] = frozenset()
+    has_unjudged_gap: bool = False
+    is_repeated: bool = False
+    """Whether the run was made twice."""
+    difference: Difference | None = None
+    servers: int = 0
+    schedule: RunSchedule | None = None
+    events: Sequence[StoryEvent] = ()
+    records: Sequence[Record] = field(default=(), repr=False)
+
+
+class JudgedRun(NamedTuple):
+    """All findings of a run, including those that follow from others."""
+
+    found: list[RunFinding]
+    reasons: list[str]
+    """The reasons why the run could not be checked in full."""
+    reached: dict[str, int]
+    world: WorldRun
+
+
+def judge_run(
+    ended: EndedRun, harness: Harness, history_file: Path, *, is_detailed: bool = False
+) -> JudgedRun:
+    """Check a run, and write its history to ``history_file``.
+
+    Raises:
+        TargetError: if the world itself has failed.
+    """
+    if "done" not in ended.notes:
+        if ended.stopped_by:
+            return JudgedRun([], [ended.stopped_by], {}, WorldRun(checks=frozenset()))
+        last = abridged(" ".join(ended.output().strip().splitlines()[-3:]), 300) or "no message"
+        raise TargetError(
+            f"the run of seed {ended.spec.seed} has ended with code {ended.exit_code} ({last}): "
+            "check the free memory and disk space, and run the command again"
+        )
+    notes, reasons = read_notes(ended.noted), [*ended.notes.get("cut", ())]
+    world = next(notes_of(WorldNote, notes), WorldNote())
+    items = [*notes_of(ItemNote, notes)]
+    messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
+    states = StateJudge(notes)
+    wire_shows_none = not (messages.has_other_calls or messages.reached.get("snapshots"))
+    applied = AppliedJudge(
+        [*notes_of(AppliedNote, notes)],
+        states.lives,
+        may_snapshot=harness.may_snapshot and not wire_shows_none,
+    )
+    all_applied = [pair for segment in applied.segments for pair in segment.values]
+    whole: list[ValueOrder] = [segment.values for segment in applied.whole_segments]
+    whole += (life.committed for life in states.lives.values() if not life.is_compacted)
+    found = [*messages.findings, *states.findings, *applied.findings]
+    found += lost_writes(notes, whole, all_applied)
+    operations: list[dict[str, Any]] = [
+        operation for text in ended.notes.get("history", ()) for operation in _decoded(text) or ()
+    ]
+    reads = sum(it["operation"] == "get" and "result" in it for it in operations)
+    if reads:
+        lines = [{name: it[name] for name in it if name != "t"} for it in operations]
+        history = checked_history(map(msgspec.json.encode, lines), history_file)
+        found += wrong_reads(history, operations, notes)
+        reasons += ["its history is too hard to check"] * (verdict_of(history) == "undecided")
+    found += failure_findings(notes)
+    acknowledged = {note.value for note in notes_of(AcknowledgedNote, notes)}
+    committed = {value for order in (*whole, all_applied) for value, _ in order}
+    committed |= {value for life in states.lives.values() for value, _ in life.committed}
+    checks = {
+        "reads": reads,
+        "acknowledged writes": acknowledged and (reads or all_applied or any(whole)),
+        **dict.fromkeys(states.properties, True),
+        "applied entries": all_applied,
+        "messages": not messages.obstacle,
+    }
+    reached = {
+        "leaders": len(states.elections.keys() | messages.leaders.keys()),
+        "committed entries": len(committed | acknowledged)
+        or max(messages.reached.get("committed entries", 0), 0),
+        "acknowledged writes": len(acknowledged),
+        "reads": reads,
+        "faults": len(_schedule(ended).faults),
+        "restarts": sum(it.event == "start" and it.life > 1 for it in notes_of(LifeNote, notes)),
+    }
+    is_detailed = is_detailed or bool(found)
+    run = WorldRun(
+        checks=frozenset(name for name, applies in checks.items() if applies),
+        has=frozenset(world.has or ()),
+        left_out=world.left_out or (),
+        wire_obstacle=messages.obstacle,
+        deviations=messages.deviations,
+        has_unjudged_gap=applied.has_unjudged_gap,
+        servers=len(world.servers),
+        schedule=_schedule(ended) if is_detailed else None,
+        events=_events(ended, notes, states, messages) if is_detailed else (),
+        records=records_of(ended) if is_detailed else (),
+    )
+    return JudgedRun(found, reasons, reached, run)
+
+
+def check_of(finding: RunFinding) -> str:
+    """Return the name of the check that has made a finding; empty for a failure or a stall. Each
+    property of Figure 3 is a check, since each needs other parts of a state."""
+    if isinstance(finding.evidence, Crash):
+        return ""
+    if finding.judge == "wire":
+        return "messages"
+    return _CHECKS_BY_KEY.get(finding.signature.key, finding.rule)
+
+
+def _decoded(text: str) -> Any:
+    return msgspec.json.decode(text)
+
+
+def _schedule(ended: EndedRun) -> RunSchedule:
+    """Return the noted schedule. If a failure has ended the run early, its faults end there."""
+    noted: list[Mapping[str, Any]] = [*map(_decoded, ended.notes.get("item", ()))]
+    items = tuple(
+        {name: value for name, value in item.items() if name not in ("t", "line", "skipped")}
+        for item in noted
+    )
+    ends = [_decoded(text)["at"] for text in ended.notes.get("faults_end", ())]
+    ends += (int(_decoded(text)["t"] * 1e6) + 1_000_000 for text in ended.notes.get("failure", ()))
+    return RunSchedule(ends[0] if ends else 0, items)
+
+
+def _events(
+    ended: EndedRun, notes: Sequence[Note], states: StateJudge, messages: JudgedMessages
+) -> list[StoryEvent]:
+    """Return the events of a run. Its elections are those that states or messages show."""
+    lines = ended.wire.read_bytes().splitlines() if messages.leaders else []
+    leaders = {
+        term: (_decoded(lines[line - 1].decode()).get("t", 0), line, server)
+        for term, (line, server) in messages.leaders.items()
+    }
+    for term, (note, *_) in states.elections.items():
+        leaders[term] = note.t, note.line, str(note.server)
+    moments = {
+        term: Moment(time, line, None, f"server {server} becomes leader of term {term}")
+        for term, (time, line, server) in leaders.items()
+    }
+    return [*events_of(notes, moments)]

@@ -1,0 +1,57 @@
+"""Joins the groups of findings that probably have one cause.
+
+One bug shows in many ways. A missing sync loses a term in one run, a vote in another, and a
+committed entry in a third. A cause lists all its groups, and a baseline gets an entry for each, so
+a wrong guess hides nothing for good.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from model_check.findings.consequence import CONSEQUENCES, SAFETY_VIOLATIONS
+from model_check.recorded.threaded.causes import FindingGroup
+
+_CRASHES = frozenset({"kill", "power"})
+"""The kinds of faults that test what a server has stored."""
+
+
+def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
+    """Return the groups of each cause, in the order of their first groups. A broken rule stands
+    before a violation that is no worse than that rule's consequence, since it explains more."""
+    causes: list[list[FindingGroup]] = []
+    for group in sorted(groups, key=lambda it: (it.severity, it.finding.rule in CONSEQUENCES)):
+        alike = (cause for cause in causes if any(_share_cause(group, it) for it in cause))
+        if cause := next(alike, None):
+            cause.append(group)
+        else:
+            causes.append([group])
+    return causes
+
+
+def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
+    if first.exceeded or second.exceeded:
+        return False
+    is_of_storage = all(map(_concerns_storage, (first, second)))
+    if is_of_storage and (crashes := _crashes(first)) and crashes == _crashes(second):
+        return True
+    return _follows(first, second) or _follows(second, first)
+
+
+def _concerns_storage(group: FindingGroup) -> bool:
+    return group.finding.rule in SAFETY_VIOLATIONS or group.finding.rule.startswith("RESTART-")
+
+
+def _crashes(group: FindingGroup) -> frozenset[str]:
+    """Return the kinds of crashes that the group's shortened run has kept."""
+    schedule = group.run.world.schedule if group.run.world else None
+    return _CRASHES.intersection(item["kind"] for item in (schedule.items if schedule else ()))
+
+
+def _follows(later: FindingGroup, earlier: FindingGroup) -> bool:
+    """Return whether ``later`` violates safety as most runs of ``earlier`` go on to do, or some do
+    with the same kinds of crashes."""
+    rule = later.finding.rule
+    runs = earlier.followers.get(rule, 0)
+    is_common = 2 * runs > earlier.runs or (runs > 0 and _crashes(later) == _crashes(earlier))
+    return rule in SAFETY_VIOLATIONS and is_common

@@ -1,0 +1,122 @@
+"""Checks the messages of a Raft that nobody has described, as far as their reading is certain.
+
+`model_check.recorded.wire` recognises fields by their names. This module decides which of its
+findings to trust: none if some message was not understood, and after a change of the members only
+those that hold whoever the voters are. `doubted_rules` adds the evidence of runs without faults.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from model_check.recorded.threaded.sources import Moment, RunFinding, wire_finding
+from model_check.recorded.threaded.world.notes import CHANGES, ItemNote
+from model_check.recorded.wire.checks import REASONS, Allowance
+from model_check.recorded.wire.files import read_and_check_wire
+from model_check.recorded.wire.report import QuotedRecord, WireFinding
+
+_OF_TERMS = frozenset(
+    {"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE", "RESTART-TERM", "VOTE-GRANT-TERM"}
+)
+"""The rules that depend neither on the meaning of an index nor on who the voters are."""
+_WHOEVER_VOTES = frozenset(
+    {"ElectionSafety", "LogMatching", "LeaderCompleteness", "LEADER-APPEND-ONLY", "APPEND-TRUTHFUL"}
+)
+"""The rules that hold even if servers join with empty disks, and quorums are unknown."""
+NO_MESSAGES = "only those of net/rpc, of gRPC and of JSON over HTTP can be decoded"
+
+
+@dataclass(frozen=True, kw_only=True)
+class JudgedMessages:
+    """The verdict on the messages of a run."""
+
+    obstacle: str = ""
+    """The reason why the judge does not apply; empty if it does."""
+    findings: Sequence[RunFinding] = ()
+    leaders: dict[int, tuple[int, str]] = field(default_factory=dict)
+    """By term, the line of its leader's first request, and the name of that leader."""
+    reached: dict[str, int] = field(default_factory=dict)
+    deviations: frozenset[str] = frozenset()
+    """The allowed deviations that the run has needed."""
+    has_other_calls: bool = True
+    """Whether some request is of no known kind, or was not decoded at all."""
+
+
+def judge_messages(
+    wire: Path, items: Sequence[ItemNote], allowed: frozenset[str], unchecked: Collection[str]
+) -> JudgedMessages:
+    """Check the file ``wire``, with the ``allowed`` deviations and without the ``unchecked``
+    rules."""
+    if b'"send"' not in wire.read_bytes():
+        return JudgedMessages(obstacle=NO_MESSAGES)
+    allowance = Allowance(allowed)
+    recording, verdict = read_and_check_wire(wire, allowance=allowance)
+    problems = [reason for reason in verdict.reasons if reason not in verdict.withheld]
+    if problems or recording is None:
+        # This command has no option that corrects the reading.
+        problem = re.sub(r"[;:] [^;:]*--fields.*|^line \d+, ", "", problems[0])
+        return JudgedMessages(obstacle=f"their fields are not understood ({problem})")
+    applied = [item for item in items if not item.skipped]
+    changed = min((item.line for item in applied if item.kind in CHANGES), default=None)
+    # A call may force an election, by a message whose name says nothing.
+    forced = {"PREVOTE-QUORUM"} if any(item.kind == "call" for item in applied) else set()
+    findings = [
+        finding
+        for finding in map(_timed, verdict.findings)
+        if finding.rule not in {*unchecked, *forced}
+        and (changed is None or finding.line <= changed or finding.rule in _WHOEVER_VOTES)
+    ]
+    leaders: dict[int, tuple[int, str]] = {}
+    for request in recording.leader_requests():
+        leaders.setdefault(request.term, (request.line, str(request.sender)))
+    return JudgedMessages(
+        findings=findings,
+        leaders=leaders,
+        reached=dict(verdict.reached),
+        deviations=frozenset(allowance.used),
+        has_other_calls=any(reading.kind == "other" for reading in verdict.reading),
+    )
+
+
+def doubted_rules(broken: Iterable[str]) -> frozenset[str]:
+    """Return the rules not to check, if the messages seem to have ``broken`` some in runs without
+    faults, in which no other judge has found anything.
+
+    Such a Raft more probably gives a field another meaning, or begins with fewer voters.
+    """
+    rules = frozenset(broken)
+    return rules if rules <= _OF_TERMS else rules | (REASONS.keys() - _OF_TERMS)
+
+
+def _describe(record: QuotedRecord) -> str:
+    """Return a quoted record in words, with the remark on what it shows."""
+    if not record.method:
+        return f"server {record.source}: {record.remark}"
+    method, ends = re.split("[./]", record.method)[-1], (record.source, record.destination)
+    action = {
+        "send": "server {1} sends {0} to server {2}",
+        "deliver": "server {2} gets {0} from server {1}",
+        "handled": "server {1} answers {0} of server {2}",
+        "return": "server {2} gets the answer of server {1} to {0}",
+    }[record.event]
+    return f"{action.format(method, *ends)}: {record.remark}"
+
+
+def _timed(finding: WireFinding) -> RunFinding:
+    """Return a finding with the times of its messages, and the server that is at fault."""
+    moments = []
+    for record in finding.messages:
+        actor = record.destination if record.event in ("deliver", "return") else record.source
+        server = int(actor) if actor and actor.isdecimal() else None
+        moments.append(Moment(record.time or 0, record.line, server, _describe(record)))
+    marked = next((it for it in moments if it.line == finding.line), moments[-1])
+    others = tuple(moment for moment in moments if moment is not marked)
+    return replace(
+        wire_finding(finding),
+        time=max(moment.time for moment in moments),
+        server=marked.server,
+        moments=(*others, marked),
+    )

@@ -1,0 +1,189 @@
+"""The notes that the world writes during a run, in the order of their events."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
+
+import msgspec
+from msgspec import UNSET, Struct, UnsetType
+
+from model_check.targets.errors import TargetError
+
+COMMANDS = frozenset({"write", "propose", "read"})
+"""The kinds of items by which a client uses the data. Any other item is an operator's call or a
+fault."""
+CHANGES = frozenset({"add", "remove"})
+"""The kinds of items that change the members."""
+
+LifeId: TypeAlias = tuple[int, int]
+"""A server, and the number of one of its lives."""
+ReportedEntry: TypeAlias = tuple[int, str | None]
+"""The term of an entry, and the clients' values in it, joined by commas; None if it has none."""
+
+
+class Note(Struct, kw_only=True, gc=False):
+    """The time of a note, in milliseconds and as the number of lines that the wire had."""
+
+    t: float = 0
+    line: int = 0
+
+
+class LeftOut(Struct, frozen=True, kw_only=True):
+    """A kind of fault or check that the runs lack."""
+
+    what: str
+    why: str = ""
+    how: str = ""
+    """The change of the adapter that would add it."""
+
+
+class WorldNote(Note, kw_only=True):
+    """The cluster, and the functions that the adapter ``has``."""
+
+    servers: list[int] = []
+    spares: list[int] | None = None
+    has: list[str] | None = None
+    left_out: list[LeftOut] | None = None
+
+
+class ItemNote(Note, kw_only=True):
+    """A fault or a command is injected."""
+
+    at: int
+    kind: str
+    text: str
+    value: str = ""
+    skipped: bool = False
+
+
+class EventNote(Note, kw_only=True):
+    """The effect of an item, or a command of the fault-free phase."""
+
+    text: str
+    server: int | None = None
+    value: str = ""
+
+
+class ServerNote(Note, kw_only=True):
+    """A note on one life of a server."""
+
+    server: int
+    life: int = 0
+
+    @property
+    def life_id(self) -> LifeId:
+        """The key of that life."""
+        return self.server, self.life
+
+
+class LifeNote(ServerNote, kw_only=True):
+    """A life begins or ends."""
+
+    event: str
+
+
+class LogChange(Struct, gc=False):
+    """The log loses its entries below ``first`` and from ``start`` on, and then gains ``add``."""
+
+    first: int
+    start: int = msgspec.field(name="from")
+    add: list[ReportedEntry] | None = None
+
+
+class StateNote(ServerNote, kw_only=True):
+    """The parts of a server's state that have changed since its last sample."""
+
+    term: int | UnsetType = UNSET
+    role: str | UnsetType = UNSET
+    commit: int | UnsetType = UNSET
+    log: LogChange | None = None
+
+
+class AppliedNote(ServerNote, kw_only=True):
+    """A state machine applies an entry, or is replaced by a snapshot."""
+
+    index: int | None = None
+    value: str | None = None
+    restore: bool = False
+
+
+class AcknowledgedNote(ServerNote, kw_only=True):
+    """A server tells a client that its write is committed."""
+
+    key: str
+    value: str
+
+
+class FailureNote(ServerNote, kw_only=True):
+    """A server fails, which ends the run."""
+
+    kind: Literal["panic", "exit", "spin", "memory", "start"]
+    message: str = ""
+    stack: str = ""
+
+
+class StallNote(Note, kw_only=True):
+    """The cluster does not recover. ``stacks`` has the goroutines of each server."""
+
+    key: str
+    text: str
+    servers: list[int] | None = None
+    stacks: dict[str, str] | None = None
+
+
+_TYPES: dict[str, type[Note]] = {
+    "world": WorldNote,
+    "item": ItemNote,
+    "event": EventNote,
+    "life": LifeNote,
+    "state": StateNote,
+    "applied": AppliedNote,
+    "acknowledged": AcknowledgedNote,
+    "failure": FailureNote,
+    "stall": StallNote,
+}
+_DECODERS = {kind: msgspec.json.Decoder(type_) for kind, type_ in _TYPES.items()}
+_NoteT = TypeVar("_NoteT", bound=Note)
+
+
+class RunSchedule(NamedTuple):
+    """The items of a run as the world has noted them, and the time at which its faults end. Times
+    are in nanoseconds."""
+
+    end: int
+    items: tuple[dict[str, Any], ...]
+
+    @property
+    def faults(self) -> list[dict[str, Any]]:
+        """The items that are no `COMMANDS`."""
+        return [item for item in self.items if item["kind"] not in COMMANDS]
+
+
+def read_notes(lines: Iterable[tuple[str, str]]) -> list[Note]:
+    """Return the notes that the judges read, given the kind and the text of each line.
+
+    Raises:
+        TargetError: if one is not valid.
+    """
+    try:
+        return [_DECODERS[kind].decode(text) for kind, text in lines if kind in _DECODERS]
+    except msgspec.DecodeError as error:
+        raise TargetError(
+            f"the kit has written a note that cannot be read ({error}): check the free disk "
+            "space, and run the command again"
+        ) from None
+
+
+def notes_of(type_: type[_NoteT], notes: Iterable[Note]) -> Iterator[_NoteT]:
+    """Yield the notes of one type."""
+    return (note for note in notes if isinstance(note, type_))
+
+
+def values_in(joined: str | None) -> list[str]:
+    """Return the clients' values in an entry.
+
+    >>> values_in("v0001,v0002"), values_in(None)
+    (['v0001', 'v0002'], [])
+    """
+    return joined.split(",") if joined else []

@@ -1,0 +1,131 @@
+"""The file that repeats a run of the world; see ``spec/formats/run_format.md``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Annotated, Any, Literal, NamedTuple
+
+import msgspec
+from msgspec import Meta, Struct
+
+from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.world.judges import check_of
+from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.records import Checkpoint, checkpoints
+from raft_ref.files.documents import read_text
+from raft_ref.files.errors import InputError
+
+_SEE = (
+    "give a file that raft-ref conform has saved for this project; see spec/formats/run_format.md"
+)
+_MOST_CHECKPOINTS = 20
+
+
+class SavedFinding(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The finding for which a run was saved."""
+
+    violates: str
+    key: str
+    summary: str
+    check: str = ""
+    """The check that has found it; empty for a failure or a stall, which need none."""
+
+
+class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """All that repeats a run, and tells whether it is still the same."""
+
+    format: Literal["raft-ref run 1"]
+    finding: SavedFinding
+    seed: Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]
+    servers: Annotated[int, Meta(ge=0)] = 0
+    options: Mapping[str, str] = {}
+    unchecked: Sequence[str] = ()
+    end: Annotated[int, Meta(ge=0)]
+    items: Sequence[dict[str, Any]]
+    checkpoints: Sequence[Checkpoint] = ()
+
+    @property
+    def schedule(self) -> RunSchedule:
+        """The faults and commands."""
+        return RunSchedule(self.end, tuple(self.items))
+
+    def is_shown_by(self, run: HarnessRun) -> bool:
+        """Return whether ``run`` has the saved kind of finding."""
+        wanted = self.finding.violates, self.finding.key
+        return any((found.rule, found.signature.key) == wanted for found in run.findings)
+
+    def same_until(self, run: HarnessRun) -> float | None:
+        """Return the last time up to which ``run`` is known to equal the saved run; None if it does
+        so up to the saved finding."""
+        records = run.world.records if run.world else ()
+        now, same = dict(checkpoints(records, (time for time, _ in self.checkpoints))), 0.0
+        for time, checksum in sorted(self.checkpoints):
+            if now[time] != checksum:
+                return same
+            same = time
+        return None if self.checkpoints else same
+
+
+class Replay(NamedTuple):
+    """How a replay compares with its saved run."""
+
+    saved: SavedRun
+    same_until: float | None
+    """See `SavedRun.same_until`."""
+    is_shown: bool
+    """Whether the saved finding has shown again."""
+    output: Path
+    """The file with what the servers have printed."""
+
+
+def saved_text(group: FindingGroup, harness: Harness) -> str:
+    """Return the file for the example of ``group``, with a line for each item."""
+    run, finding = group.run, group.finding
+    assert run.world is not None
+    assert run.world.schedule is not None
+    times = sorted({event.time for event in run.world.events if event.time < finding.time})
+    times = times[:: len(times) // _MOST_CHECKPOINTS + 1]
+    saved = SavedRun(
+        format="raft-ref run 1",
+        finding=SavedFinding(
+            violates=finding.rule,
+            key=finding.signature.key,
+            summary=finding.summary,
+            check=check_of(finding),
+        ),
+        seed=run.seed,
+        servers=harness.servers,
+        options=run.options,
+        unchecked=sorted(harness.doubted),
+        end=run.world.schedule.end,
+        items=run.world.schedule.items,
+        checkpoints=checkpoints(run.world.records, [*times, finding.time]),
+    )
+    lines = []
+    for name, value in msgspec.to_builtins(saved).items():
+        text = msgspec.json.encode(value).decode()
+        if name == "items" and value:
+            text = ",".join(f"\n  {msgspec.json.encode(item).decode()}" for item in value)
+            text = f"[{text}\n ]"
+        lines.append(f' "{name}": {text}')
+    return "{\n" + ",\n".join(lines) + "\n}\n"
+
+
+def read_saved(path: Path) -> SavedRun:
+    """Read a saved run.
+
+    Raises:
+        InputError: if the file is none.
+        OSError: if it cannot be read.
+    """
+    try:
+        saved = msgspec.json.decode(read_text(path), type=SavedRun)
+    except msgspec.DecodeError as error:
+        raise InputError(f"this is no saved run ({error})", _SEE, file=str(path)) from None
+    for number, item in enumerate(saved.items, start=1):
+        if not (isinstance(item.get("at"), int) and isinstance(item.get("kind"), str)):
+            raise InputError(f'item {number} lacks "at" or "kind"', _SEE, file=str(path))
+    return saved

@@ -1,0 +1,94 @@
+"""Sums up what the runs of the world have checked, and what would make them check more."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+
+from model_check.recorded.threaded.world.judges import WorldRun
+from model_check.recorded.threaded.world.notes import LeftOut
+from model_check.recorded.threaded.world.records import Difference
+from raft_ref.files.text import listed
+
+_STATE_PARTS = {
+    "ElectionSafety": ("Term", "Role"),
+    "LeaderAppendOnly": ("Term", "Role", "Log"),
+    "LogMatching": ("Log",),
+    "LeaderCompleteness": ("Term", "Role", "Log", "Commit"),
+    "StateMachineSafety": ("Log", "Commit"),
+}
+"""The fields of the adapter's ``State`` that each property of Figure 3 needs."""
+FIGURE_3 = frozenset(_STATE_PARTS)
+
+
+@dataclass
+class CheckScope:
+    """The checks and faults of all runs so far."""
+
+    runs: int = 0
+    checks: Counter[str] = field(default_factory=Counter)
+    """The number of runs to which each check has applied."""
+    has: set[str] = field(default_factory=set)
+    deviations: set[str] = field(default_factory=set)
+    repeated: int = 0
+    """The number of runs that were made twice."""
+    differences: list[Difference] = field(default_factory=list)
+    _left_out: Counter[LeftOut] = field(default_factory=Counter)
+    _wire_obstacles: Counter[str] = field(default_factory=Counter)
+    _unjudged_gaps: int = 0
+
+    def add(self, run: WorldRun | None) -> None:
+        """Count a run, unless another harness has made it."""
+        if run is None:
+            return
+        self.runs += 1
+        self.checks.update(run.checks)
+        self.has |= run.has
+        self.deviations |= run.deviations
+        self.repeated += run.is_repeated
+        self.differences += filter(None, [run.difference])
+        self._left_out.update({*run.left_out})
+        self._wire_obstacles.update(filter(None, [run.wire_obstacle]))
+        self._unjudged_gaps += run.has_unjudged_gap
+
+    def obstacle(self, reached: Mapping[str, int]) -> str:
+        """Return why these runs, which have ``reached`` such events, justify no pass."""
+        if not self.checks:
+            return "no judge applies: give the adapter a State, Applied, or Write and Read"
+        if not reached.get("committed entries"):
+            return (
+                "no run shows a committed command: if the Raft commits, give the adapter Write, "
+                "Applied, or a State with Log and Commit"
+            )
+        return ""
+
+    @property
+    def faults_left_out(self) -> list[LeftOut]:
+        """The kinds of faults that most runs lack. A run that ends early may lack any."""
+        return [fault for fault, runs in self._left_out.items() if 2 * runs > self.runs]
+
+    @property
+    def checks_left_out(self) -> Iterator[LeftOut]:
+        """The checks that have not applied, or only in part."""
+        if not self.checks["reads"]:
+            why = "no read was answered" if "read" in self.has else ""
+            yield LeftOut(what="reads", why=why, how="" if why else "give Read")
+        if not self.checks["acknowledged writes"]:
+            how = "give Read or Applied" if "write" in self.has else "give Write"
+            yield LeftOut(what="acknowledged writes", how=how)
+        if missing := [name for name in _STATE_PARTS if not self.checks[name]]:
+            known = {it for name in FIGURE_3 - {*missing} for it in _STATE_PARTS[name]}
+            parts = {it: None for name in missing for it in _STATE_PARTS[name] if it not in known}
+            what = "states" if len(missing) == len(_STATE_PARTS) else listed(missing, 4)
+            yield LeftOut(what=what, how=f"give a State with {', '.join(parts) or 'all parts'}")
+        if not self.checks["applied entries"]:
+            yield LeftOut(what="applied entries", how="give Applied, or call Apply")
+        elif self._unjudged_gaps:
+            why = f"a snapshot may explain them in {self._unjudged_gaps:,} runs"
+            yield LeftOut(what="skipped entries", why=why, how="call Restore, or report the Log")
+        lacking = self._wire_obstacles.total()
+        # A run that fails at once has no messages yet.
+        if lacking and (not self.checks["messages"] or 10 * lacking > self.runs):
+            what = f"messages of {lacking:,} runs" if self.checks["messages"] else "messages"
+            yield LeftOut(what=what, why=self._wire_obstacles.most_common(1)[0][0])

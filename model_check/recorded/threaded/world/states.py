@@ -1,0 +1,299 @@
+"""Checks the states that servers report by the properties of Figure 3.
+
+`spec.properties` checks single steps of complete states. Here a state is a *sample* of a server's
+memory, so each check allows for these differences:
+
+- Any part may be missing, and many steps may lie between two samples.
+- A restart loses what was not stored, so a log is compared only with those of running servers.
+- The first entry of a compacted log may be a placeholder, and is ignored.
+- A server may adopt a term before another goroutine ends its leadership. So a leader that moves
+  straight into a later term leads that term only once it creates an entry in it.
+- A follower's commit index may exceed its log, and its term may be older than its commits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from msgspec import UNSET
+
+from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
+from model_check.recorded.threaded.world.notes import (
+    LifeId,
+    LifeNote,
+    LogChange,
+    Note,
+    ReportedEntry,
+    StateNote,
+    notes_of,
+    values_in,
+)
+
+
+@dataclass
+class ReportedLife:
+    """The last sample of a life, and what its earlier samples have shown."""
+
+    server: int
+    term: int | None = None
+    role: str = ""
+    commit: int | None = None
+    log: dict[int, ReportedEntry] = field(default_factory=dict)
+    """The entries by index, in order."""
+    has_log: bool = False
+    is_compacted: bool = False
+    """Whether its log has ever lacked its beginning."""
+    leads: int | None = None
+    """The term of which it is the leader."""
+    checked: int = -1
+    """The index up to which its committed entries have been compared with those of the others."""
+    committed: list[tuple[str, Note]] = field(default_factory=list)
+    """The clients' values in its committed entries, each with the sample that first shows that."""
+    leaderships: list[list[float]] = field(default_factory=list)
+    """The times of the first and the last sample of each period in which it has led."""
+
+
+class _Commit(NamedTuple):
+    """A committed entry, with the first sample that shows it."""
+
+    entry: ReportedEntry
+    term: int
+    """No leader of a later term may lack it."""
+    note: StateNote
+
+
+class _Election(NamedTuple):
+    """The first sample of a leader, and its log in that sample."""
+
+    note: StateNote
+    log: dict[int, ReportedEntry] | None
+    is_compacted: bool
+
+
+def entry_text(entry: ReportedEntry | None) -> str:
+    """Return an entry in words.
+
+    >>> entry_text((2, "v0017")), entry_text((3, None)), entry_text(None)
+    ('v0017 of term 2', 'an entry of term 3', 'no entry')
+    """
+    return f"{entry[1] or 'an entry'} of term {entry[0]}" if entry else "no entry"
+
+
+class StateJudge:
+    """Follows the samples of a run on construction, and keeps the first finding of each kind."""
+
+    def __init__(self, notes: Sequence[Note]) -> None:
+        self.lives: dict[LifeId, ReportedLife] = {}
+        self.elections: dict[int, _Election] = {}
+        self.commits: dict[int, _Commit] = {}
+        self._findings: dict[str, RunFinding] = {}
+        self._running: dict[int, ReportedLife] = {}
+        self._highest_term = 0
+        self._origin, self._commit_excess = _numbering(notes)
+        changes = (note.log for note in notes_of(StateNote, notes) if note.log)
+        self._has_compaction = any(change.first > self._origin for change in changes)
+        for note in notes:
+            if type(note) is StateNote:
+                self._take(note)
+            elif type(note) is LifeNote:
+                self._running.pop(note.server, None)
+
+    @property
+    def findings(self) -> list[RunFinding]:
+        """The violations, in the order of time."""
+        return [*self._findings.values()]
+
+    @property
+    def properties(self) -> Iterator[str]:
+        """The properties for which the samples have the parts."""
+        has_log = any(life.log for life in self.lives.values())
+        yield from ["ElectionSafety"] * bool(self.elections)
+        yield from ["LeaderAppendOnly"] * bool(self.elections and has_log)
+        yield from ["LogMatching"] * has_log
+        yield from ["LeaderCompleteness"] * bool(self.elections and self.commits)
+        yield from ["StateMachineSafety"] * bool(self.commits)
+
+    def _take(self, note: StateNote) -> None:
+        if (life := self.lives.get(note.life_id)) is None:
+            life = self.lives[note.life_id] = ReportedLife(note.server)
+        self._running[note.server] = life
+        was_leader = life.role == "leader"
+        if note.term is not UNSET:
+            life.term, self._highest_term = note.term, max(self._highest_term, note.term)
+        life.role = life.role if note.role is UNSET else note.role
+        life.commit = life.commit if note.commit is UNSET else note.commit - self._commit_excess
+        if life.role != "leader" or life.term != life.leads:
+            life.leads = None
+        added = self._change_log(life, note, note.log) if note.log else []
+        # Before its start, a server's role may be the zero value of a type that lists leader first.
+        is_new_leader = life.role == "leader" and life.leads is None and (life.term or 0) > 0
+        if is_new_leader and (not was_leader or self._creates_entry(life, added)):
+            self._elect(life, note)
+        if life.leads is not None:
+            life.leaderships[-1][1] = float("inf")
+        elif life.leaderships and life.leaderships[-1][1] > note.t:
+            life.leaderships[-1][1] = note.t
+        self._check_matching(life, note, added)
+        self._take_commits(life, note)
+
+    def _change_log(self, life: ReportedLife, note: StateNote, change: LogChange) -> list[int]:
+        """Apply a change, check it if a leader makes it, and return the indexes of new entries."""
+        old, new = life.log, dict(enumerate(change.add or (), change.start))
+        is_cut = change.first > self._origin
+        lowest = change.first + is_cut
+        log = {index: it for index, it in old.items() if lowest <= index < change.start}
+        log |= {index: entry for index, entry in new.items() if index >= lowest}
+        life.log, life.has_log, life.is_compacted = log, True, life.is_compacted or is_cut
+        replaced = (index for index in old if index >= lowest and log.get(index) != old[index])
+        if (index := next(replaced, None)) is not None:
+            life.checked = min(life.checked, index - 1)
+            # An empty log does not show where it ends, so it may have been compacted.
+            if life.leads is not None and log:
+                self._report(
+                    "LeaderAppendOnly",
+                    "changed-entry",
+                    f"server {note.server}, the leader of term {life.leads}, had "
+                    f"{entry_text(old[index])} at index {index}, and now has "
+                    f"{entry_text(log.get(index))}",
+                    note,
+                )
+        return [index for index in new if index in log and old.get(index) != log[index]]
+
+    def _creates_entry(self, life: ReportedLife, added: Iterable[int]) -> bool:
+        """Return whether ``life`` has added an entry of its term that no other server has had."""
+        others = [other for other in self.lives.values() if other is not life]
+        return any(
+            life.log[index][0] == life.term
+            and all(index not in other.log and not other.is_compacted for other in others)
+            for index in added
+        )
+
+    def _elect(self, life: ReportedLife, note: StateNote) -> None:
+        assert life.term is not None
+        term = life.leads = life.term
+        life.leaderships.append([note.t, note.t])
+        election = _Election(note, life.log if life.has_log else None, life.is_compacted)
+        first = self.elections.setdefault(term, election)
+        if first.note.server != note.server:
+            self._report(
+                "ElectionSafety",
+                "two-leaders",
+                f"servers {first.note.server} and {note.server} both lead term {term}",
+                note,
+                _moment(first.note, f"server {first.note.server} becomes leader of term {term}"),
+            )
+        for index, commit in self.commits.items():
+            self._check_completeness(term, election, index, commit, note)
+
+    def _check_matching(self, life: ReportedLife, note: StateNote, added: Iterable[int]) -> None:
+        """Compare each new entry, and the term before it, with the logs of the running servers."""
+        for index in added:
+            entry, before = life.log[index], life.log.get(index - 1)
+            for other in self._running.values():
+                if (theirs := other.log.get(index)) is None or theirs[0] != entry[0]:
+                    continue
+                at, own = index, entry
+                if theirs == entry and before and index - 1 in other.log:
+                    at, own, theirs = index - 1, before, other.log[index - 1]
+                if theirs != own:
+                    self._report(
+                        "LogMatching",
+                        "same-index" if at == index else "previous-entry",
+                        f"servers {note.server} and {other.server} both have an entry of term "
+                        f"{entry[0]} at index {index}, but at index {at} one has "
+                        f"{entry_text(own)} and the other {entry_text(theirs)}",
+                        note,
+                    )
+
+    def _take_commits(self, life: ReportedLife, note: StateNote) -> None:
+        """Compare the entries that ``life`` newly takes as committed with those of the others."""
+        if life.commit is None or life.commit <= life.checked or life.commit not in life.log:
+            return
+        term = self._highest_term if life.leads is None else life.leads
+        for index in range(max(life.checked + 1, next(iter(life.log))), life.commit + 1):
+            entry = life.log[index]
+            life.committed += ((value, note) for value in values_in(entry[1]))
+            commit = _Commit(entry, term, note)
+            first = self.commits.setdefault(index, commit)
+            if first.entry != entry:
+                self._report(
+                    "StateMachineSafety",
+                    "committed-entry",
+                    f"server {note.server} commits {entry_text(entry)} at index {index}, where "
+                    f"server {first.note.server} has committed {entry_text(first.entry)}",
+                    note,
+                    _commit_moment(index, first),
+                )
+            elif first is commit:
+                for led, election in self.elections.items():
+                    self._check_completeness(led, election, index, commit, note)
+        life.checked = life.commit
+
+    def _check_completeness(
+        self, term: int, election: _Election, index: int, commit: _Commit, now: StateNote
+    ) -> None:
+        """Check that the leader of ``term`` was elected with a committed entry."""
+        log, leader = election.log, election.note.server
+        # An entry without a term or a value is a sentinel, which another server may have dropped.
+        if term <= commit.term or log is None or (commit.entry[0] <= 0 and not commit.entry[1]):
+            return
+        if log.get(index) == commit.entry:
+            return
+        # An empty log does not show where it ends, so it may stand for a snapshot of all entries.
+        is_compacted = election.is_compacted or (not log and self._has_compaction)
+        if is_compacted and index < next(iter(log), index + 1):
+            return
+        self._report(
+            "LeaderCompleteness",
+            "missing-entry",
+            f"server {leader} leads term {term} with {entry_text(log.get(index))} at index "
+            f"{index}, where {entry_text(commit.entry)} is committed",
+            now,
+            _commit_moment(index, commit),
+            server=leader,
+        )
+
+    def _report(
+        self,
+        rule: str,
+        key: str,
+        summary: str,
+        note: StateNote,
+        *earlier: Moment,
+        server: int | None = None,
+    ) -> None:
+        if rule not in self._findings:
+            last = Moment(note.t, note.line, note.server if server is None else server, summary)
+            self._findings[rule] = observed_finding(rule, key, *earlier, last)
+
+
+def _moment(note: StateNote, text: str) -> Moment:
+    return Moment(note.t, note.line, note.server, text)
+
+
+def _commit_moment(index: int, commit: _Commit) -> Moment:
+    entry = entry_text(commit.entry)
+    return _moment(commit.note, f"server {commit.note.server} commits {entry} at index {index}")
+
+
+def _numbering(notes: Iterable[Note]) -> tuple[int, int]:
+    """Return the first index of a log that was never compacted, and by how much a reported commit
+    index exceeds the index of the last committed entry.
+
+    Some Rafts number their entries from 0, and count the committed ones. Their first commit index
+    is then 0, although the log is empty.
+    """
+    origin, commit, is_empty = None, None, False
+    for note in notes:
+        if type(note) is StateNote and note.life <= 1:
+            if commit is None and note.commit is not UNSET:
+                commit = note.commit
+            if note.log and note.log.add:
+                origin = note.log.first
+                is_empty = note.log.start == origin and note.log.add[0][0] > 0
+                break
+    if origin is None:
+        return 1, 0
+    return origin, int(is_empty and origin == 0 and commit == 0)

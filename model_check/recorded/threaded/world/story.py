@@ -1,0 +1,64 @@
+"""Selects the events of a run that lead to a finding: faults, elections and commands."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Literal, NamedTuple, TypeAlias
+
+from model_check.recorded.threaded.sources import Moment, RunFinding
+from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemNote, Note
+
+EventKind: TypeAlias = Literal["command", "election", "fault", "evidence", "violation"]
+"""The part that an event has in a story, from the least to the most important."""
+_VALUE = re.compile(r"\bv\d{4,}\b")
+
+
+class StoryEvent(NamedTuple):
+    """An event with its time in milliseconds."""
+
+    time: float
+    kind: EventKind
+    text: str
+    violates: str = ""
+
+
+def time_text(milliseconds: float) -> str:
+    """Return a time of a run.
+
+    >>> time_text(1234.567)
+    '1.235 s'
+    """
+    return f"{milliseconds / 1000:.3f} s"
+
+
+def events_of(notes: Iterable[Note], leaders: Mapping[int, Moment]) -> Iterator[StoryEvent]:
+    """Yield all faults, commands and elections. ``leaders`` has the election of each term."""
+    for note in notes:
+        if type(note) is ItemNote and not note.skipped:
+            yield StoryEvent(note.t, "command" if note.kind in COMMANDS else "fault", note.text)
+        elif type(note) is EventNote:
+            is_of_client = note.value or "read" in note.text
+            yield StoryEvent(note.t, "command" if is_of_client else "fault", note.text)
+    yield from (StoryEvent(it.time, "election", it.text) for it in leaders.values())
+
+
+def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEvent]:
+    """Return the events up to ``finding`` and its consequence, with the evidence of both.
+
+    A command counts as evidence if the findings name its value.
+    """
+    told = [finding, *filter(None, [finding.harm])]
+    end = max(each.time for each in told)
+    texts = {moment.text for each in told for moment in each.moments}
+    values = {value for text in texts for value in _VALUE.findall(text)}
+    story = [
+        event._replace(kind="evidence") if values & {*_VALUE.findall(event.text)} else event
+        for event in events
+        if event.time <= end and event.text not in texts
+    ]
+    for each in told:
+        *earlier, last = each.moments
+        story += (StoryEvent(moment.time, "evidence", moment.text) for moment in earlier)
+        story.append(StoryEvent(last.time, "violation", last.text, each.rule))
+    return sorted(dict.fromkeys(story), key=lambda event: event.time)

@@ -1,0 +1,209 @@
+"""``conform`` and its replay for a user's own Raft with goroutines, on given runs."""
+
+import json
+import shlex
+from dataclasses import replace
+from itertools import islice
+from pathlib import Path
+from xml.etree import ElementTree
+
+import jsonschema
+import pytest
+
+from model_check.cli.main import run
+from model_check.cli.options.library import LibraryOptions
+from model_check.findings.signature import Signature
+from model_check.recorded.threaded import search
+from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.world.judges import WorldRun
+from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.shorten import shorter_examples
+from model_check.targets.target import CommandTarget
+from spec import formats
+from tests.support.answers import flat, replay_in
+from tests.support.recorded_programs import GivenRun, recorded_program
+from tests.support.wire_scripts import Script, led
+from tests.support.world_runs import WorldNotes, healthy
+
+pytestmark = pytest.mark.expensive
+CONFORM = "conform --workers 1 --depth quick --save-schedule found/"
+SEEDS = [*islice(search.seeds_from(9), 3)]
+
+
+@pytest.fixture(autouse=True)
+def world(tmp_path, monkeypatch):
+    """Sets the runs of the search, and those of all other seeds."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setitem(search.WORLD_RUNS, "quick", len(SEEDS))
+    monkeypatch.setattr("model_check.recorded.threaded.world.examples.SHORTENING_RUNS", (0,))
+    monkeypatch.setattr("model_check.recorded.threaded.world.replay.VARIATIONS", 2)
+    Path("raft-ref.toml").write_text('[conform]\nadapter = "./adapter"\nseed = 9\n')
+    program = tmp_path / "world" / "program"
+    target = CommandTarget.of((str(program), "--", "adapter"))
+    target = replace(target, has_threads=True, arguments=(), title="example")
+    monkeypatch.setattr(LibraryOptions, "target", target)
+
+    def set_runs(*runs, other=None):
+        given = {"other": other or healthy().given(), **dict(zip(SEEDS, runs, strict=False))}
+        return recorded_program(program.parent, given)
+
+    set_runs()
+    return set_runs
+
+
+@pytest.fixture
+def report(capsys):
+    def on(code, words=CONFORM):
+        assert run(shlex.split(f"{words} --json -")) == code
+        found = json.loads(capsys.readouterr().out)
+        jsonschema.Draft202012Validator(formats.schema("conform_report")).validate(found)
+        return found
+
+    return on
+
+
+def forgetting(kind="power", leader_log=""):
+    """Server 1 loses v0001 in a crash, and then leads."""
+    return healthy().restart(1, kind).state(1, term=2, role="leader", log=leader_log)
+
+
+def two_votes():
+    script = led()
+    script.vote(2, 1, 1)
+    return script
+
+
+def test_a_pass_names_its_judges_and_what_was_left_out(world, answer, report):
+    fault = {"what": "restarts", "why": "no file is written", "how": "set Restarts"}
+    world(other=healthy().given(left_out=[fault]))
+    text = flat(answer(0, CONFORM))
+    assert "clients (reads, acknowledged writes); states (Figure 3, applied entries)" in text
+    assert "not judged messages (only those of net/rpc" in text
+    assert "restarts (no file is written; set Restarts)" in text
+    scope = report(0)["scope"]
+    assert (scope["faults_left_out"], scope["repeated"], scope["differences"]) == ([fault], 1, [])
+
+
+@pytest.mark.parametrize(
+    ("notes", "reason"),
+    [
+        (WorldNotes(), "no judge applies"),
+        (WorldNotes().state(1, term=1, role="leader"), "no run shows a committed command"),
+    ],
+)
+def test_runs_that_show_nothing_are_inconclusive(notes, reason, world, answer):
+    world(other=notes.given())
+    assert answer(4, CONFORM).startswith(f"inconclusive: {reason}")
+    assert reason in flat(answer(4, "adapter test"))
+
+
+def test_the_adapter_is_tested_without_faults(answer):
+    assert answer(0, "adapter test").startswith("passed: the adapter runs the Raft")
+
+
+@pytest.mark.parametrize(
+    ("given", "error"),
+    [
+        (GivenRun(Script(0), [("refused", '"main.go:7 opens\\na real socket"')]), "a real socket"),
+        (GivenRun(Script(0), [], "panic: in the world"), "has ended with code 0 (panic: in the"),
+    ],
+)
+def test_a_fault_of_the_setup_is_an_error_and_no_finding(given, error, world, capsys):
+    world(other=given)
+    assert run(shlex.split(CONFORM)) == 2
+    assert error in flat(capsys.readouterr().err)
+
+
+def test_a_run_that_does_not_repeat_is_reported(world, answer, report):
+    program = world()
+    sed = 'if mkdir again 2>/dev/null; then sed -i s/v0001/v0007/ "$RAFT_REF_LAB_NOTES"; fi'
+    program.write_text(f'{program.read_text()}[ "$RAFT_REF_LAB_SEED" != 9 ] || {sed}\n')
+    assert "1 of 1 runs that were made twice differ" in flat(answer(0, CONFORM))
+    (program.parent / "again").rmdir()
+    (difference,) = report(0)["scope"]["differences"]
+    assert (difference["seed"], difference["time"]) == (9, 5)
+    assert "v0007" in difference["first"]
+
+
+def test_a_finding_is_a_story_in_every_output(world, answer, report):
+    world(healthy().given(), forgetting().given("a line of the server\n"))
+    text = answer(1, f"{CONFORM} --junit junit.xml --html page.html")
+    assert text.startswith("violates: a run loses a committed entry (LeaderCompleteness)")
+    story = "becomes leader of term 1", "writes x=v0001", "commits v0001", "crashes", "^ violates"
+    assert sorted(story, key=text.index) == [*story]
+    assert "crashes" in ElementTree.parse("junit.xml").find(".//failure").text  # noqa: S314
+    assert "raft-ref conform replay 01-LeaderCompleteness.json" in Path("page.html").read_text()
+    (cause,) = report(1)["causes"]
+    assert cause["replay"][1:] == replay_in(text) == ["conform", "replay", cause["saved_run"]]
+    assert Path(cause["output"]).read_text() == "a line of the server\n"
+
+
+def test_a_replay_says_whether_it_still_fits(world, answer, capsys):
+    world(forgetting().given("a line of the server\n"))
+    replay = replay_in(answer(1, CONFORM))
+    assert run([*replay, "--verbose"]) == 1
+    assert capsys.readouterr().out.endswith("a line of the server\n")
+    world(forgetting(leader_log="1:v0001").given())
+    assert answer(0, "", *replay).startswith("not reproduced: the run is the same up to")
+    world(forgetting("kill", "1:v0001").given())
+    assert answer(4, "", *replay).startswith("inconclusive: the saved run no longer fits")
+    world(forgetting("kill", "1:v0001").given(), other=forgetting("kill").given())
+    assert "with another timing" in flat(answer(1, "", *replay))
+
+
+@pytest.mark.parametrize("content", ["timeout 1", '{"seed": 1}'])
+def test_another_file_is_no_saved_run(content, capsys):
+    Path("run.json").write_text(content)
+    assert run(["conform", "replay", "run.json"]) == 2
+    assert "this is no saved run" in flat(capsys.readouterr().err)
+
+
+def test_the_signs_of_one_bug_are_one_cause_and_all_enter_the_baseline(world, report):
+    diverging = healthy().restart(2, "power").apply(2, "1:v0002")
+    panic = healthy().note("failure", server=1, kind="panic", message="nil map")
+    world(diverging.given(), forgetting().given(), panic.given())
+    causes = [(it["violates"], it["also"], it["runs"]) for it in report(1)["causes"]]
+    assert causes == [("LeaderCompleteness", ["StateMachineSafety"], 2), ("Totality", [], 1)]
+    report(0, f"{CONFORM} --baseline known.toml --update-baseline")
+    assert len(report(0, f"{CONFORM} --baseline known.toml")["baseline"]) == 3
+
+
+def test_fail_on_tolerates_a_rule_but_not_its_consequence(world, answer):
+    world(healthy(two_votes()).given())
+    assert answer(1, CONFORM).startswith("violates: a run breaks VOTE-ONCE")
+    assert answer(0, f"{CONFORM} --fail-on safety").startswith("passed: no finding is bad enough")
+    world(healthy(two_votes()).state(2, t=900, term=1, role="leader").given())
+    headline = "violates: a run elects two leaders in one term (ElectionSafety), after it breaks"
+    assert answer(1, f"{CONFORM} --fail-on safety").startswith(headline)
+
+
+def test_a_rule_that_seems_broken_without_faults_is_in_doubt(world, answer):
+    world(other=healthy(two_votes()).given())
+    assert "even without faults they seem to break VOTE-ONCE" in flat(answer(0, CONFORM))
+
+
+def test_shortening_keeps_just_the_items_that_the_finding_needs():
+    kinds = ["write", "partition", "read", "kill"] * 10
+    items = tuple({"at": (at + 1) * 10**8, "kind": kind} for at, kind in enumerate(kinds))
+    needed, runs = [items[4], items[7], items[17]], []
+    finding = RunFinding(
+        signature=Signature("ElectionSafety"), judge="harness", line=0, summary="", evidence=None
+    )
+
+    def play(schedule):
+        runs.append(schedule)
+        shown = [replace(finding, time=2500)] * all(item in schedule.items for item in needed)
+        fields = {"inconclusive_reason": "", "reached": {}, "files": {}, "unusual": frozenset()}
+        world = WorldRun(checks=frozenset(), schedule=schedule)
+        return HarnessRun(seed=0, findings=shown, world=world, **fields)
+
+    first = play(RunSchedule(5 * 10**9, items))
+    group = FindingGroup(run=first, finding=first.findings[0], run_bits=1, needs=frozenset())
+    *_, shortest = shorter_examples(group, play, 120)
+    assert shortest.run.world.schedule == (items[17]["at"] + 10**6, tuple(needed))
+    runs.clear()
+    assert [*shorter_examples(group, play, 8)]
+    assert len(runs) <= 10

@@ -1,0 +1,348 @@
+"""The judges of the world's runs: each check on a run that breaks it, and on odd but legal ones."""
+
+from dataclasses import replace
+
+import pytest
+
+from model_check.recorded.threaded.functions import has_snapshots
+from model_check.recorded.threaded.world.messages import doubted_rules
+from spec.monitor.profiles import profile_named
+from tests.support.wire_scripts import Script, led
+from tests.support.world_runs import WORLD, WorldNotes, healthy
+
+NO_SNAPSHOTS = replace(WORLD, may_snapshot=False)
+
+
+@pytest.fixture
+def found(tmp_path):
+    def keys(run, harness=WORLD):
+        findings = run.judged(tmp_path, harness).found
+        return [f"{finding.rule}/{finding.signature.key}" for finding in findings]
+
+    return keys
+
+
+def leading(log="1:v0001", commit=1):
+    return (
+        WorldNotes()
+        .state(1, term=0, role="follower", commit=-1, log="")
+        .state(1, term=1, role="leader", commit=commit, log=log)
+    )
+
+
+def test_a_healthy_run_has_every_check(tmp_path):
+    judged = healthy(led()).judged(tmp_path)
+    assert not judged.found
+    assert len(judged.world.checks) == 9
+    assert (judged.reached["leaders"], judged.reached["committed entries"]) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("parts", "checks"),
+    [
+        ({"term": 1}, set()),
+        ({"role": "leader"}, set()),
+        ({"term": 1, "role": "leader", "commit": 5}, {"ElectionSafety"}),
+        ({"log": "1"}, {"LogMatching"}),
+        ({"log": "1", "commit": 1}, {"LogMatching", "StateMachineSafety"}),
+    ],
+)
+def test_a_property_applies_only_with_its_parts(parts, checks, tmp_path):
+    assert WorldNotes().state(1, **parts).judged(tmp_path).world.checks == checks
+
+
+BROKEN_STATES = {
+    "ElectionSafety/two-leaders": [
+        leading().restart(1).state(2, term=1, role="leader"),
+        # It stays leader in a term that another has won, and adds an entry of its own.
+        leading().state(2, term=2, role="leader").state(1, term=2).state(1, log="1:v0001 2"),
+    ],
+    "LeaderAppendOnly/changed-entry": [
+        leading("1:v0001 1:v0002").state(1, log="1:v0001"),
+        leading("1:v0001 1:v0002").state(1, log="1:v0001 1:v0003"),
+    ],
+    "LogMatching/same-index": [leading().state(2, log="1:v0002")],
+    "LogMatching/previous-entry": [WorldNotes().state(1, log="1 3").state(2, log="2 3")],
+    "LeaderCompleteness/missing-entry": [
+        leading().state(2, term=2, role="leader", log=""),
+        leading().restart(1).state(1, term=2, role="leader", log="2"),
+        leading(commit=0).state(2, term=2, role="leader", log="").state(1, commit=1),
+        leading("1 1 1 1", 4).state(2, term=2, role="leader", log="1 1", first=2),
+    ],
+    "StateMachineSafety/committed-entry": [
+        leading().state(2, term=2, commit=1, log="2:v0002"),
+        leading().state(1, term=2, role="follower").state(1, log="2:v0002"),
+    ],
+}
+
+
+@pytest.mark.parametrize(
+    ("key", "run"), [(key, run) for key, runs in BROKEN_STATES.items() for run in runs]
+)
+def test_states_that_violate_figure_3(key, run, found):
+    assert found(run) == [key]
+
+
+LEGAL_STATES = {
+    "a zero value that means leader": WorldNotes()
+    .state(1, term=0, role="leader")
+    .state(2, term=0, role="leader"),
+    "a deposed leader whose role lags": leading()
+    .state(2, term=2, role="leader", log="1:v0001 2")
+    .state(1, term=2)
+    .state(1, log="1:v0001 2", commit=2)
+    .state(1, role="follower"),
+    "a leader that resumes its term": leading().restart(1).state(1, term=1, role="leader"),
+    "a step down and a truncation in one sample": leading("1:v0001 1").state(
+        1, term=2, role="follower", log="1:v0001 2"
+    ),
+    "a whole further term between two samples": leading("1:v0001 1").state(
+        1, term=3, log="1:v0001 2 3"
+    ),
+    "a placeholder after a snapshot": leading("1:v0001 1:v0002 1:v0003", 3)
+    .state(1, log="0 1:v0003", first=2)
+    .state(2, term=2, role="leader", commit=3, log="1", first=3),
+    "an empty log after a snapshot": leading("1 1", 2)
+    .state(1, log="1", first=2)
+    .state(2, term=2, role="leader", log=""),
+    "an entry that a crash has lost": leading("1:v0001 1:v0002")
+    .restart(1)
+    .state(1, term=0, role="follower", commit=0, log="")
+    .state(1, term=1, role="leader", log="1:v0001 1:v0003"),
+    "a commit before the leader's own write": leading("1:v0001 1:v0002", 2)
+    .restart(1)
+    .state(1, term=1, role="follower", commit=0, log="1:v0001"),
+    "a stale leader that lacks later commits": leading()
+    .state(2, term=2, role="leader", log="1:v0001 2", commit=2)
+    .state(1, log="1:v0001 1:v0002"),
+    "a follower whose term is older than its commits": leading()
+    .state(2, term=2, role="leader", log="1:v0001")
+    .state(3, term=3, role="candidate")
+    .state(1, role="follower", log="1:v0001 3", commit=2),
+    "a commit index beyond a stale log": leading("1 1 1", 1)
+    .state(2, term=2, role="leader", log="1 2 2 2", commit=4)
+    .state(1, term=2, role="follower", commit=4),
+    "a log from 0 with a count of commits": WorldNotes()
+    .state(1, term=0, role="follower", commit=0, log="", first=0)
+    .state(1, term=1, role="leader", log="1:v0001", first=0)
+    .state(2, term=2, role="leader", commit=0, log="", first=0)
+    .state(2, log="2:v0002", commit=1, first=0),
+    "a sentinel that another server has not created yet": WorldNotes()
+    .state(1, term=0, role="follower", commit=0, log="0", first=0)
+    .state(2, term=1, role="leader", log="", first=0),
+}
+
+
+@pytest.mark.parametrize("name", LEGAL_STATES)
+def test_odd_states_that_are_legal(name, found):
+    assert found(LEGAL_STATES[name]) == []
+
+
+def applying(*words):
+    run = WorldNotes()
+    for server, own in enumerate(words, start=1):
+        run.apply(server, own)
+    return run
+
+
+DIVERGES, SKIPS = "StateMachineSafety/applied-entry", "StateMachineOrder/skipped"
+REPEATS = "StateMachineOrder/repeated"
+
+
+@pytest.mark.parametrize(
+    ("words", "key"),
+    [
+        (["1:a 2:b", "1:a 2:c"], DIVERGES),
+        (["1:a 2:b", "1:a 2:"], DIVERGES),
+        (["1:a 2:b 3:c", "1:a 3:c"], SKIPS),
+        (["1:a 2:b 2:b"], REPEATS),
+        (["1:a 2:b 1:a"], REPEATS),
+        (["a b", "a c"], DIVERGES),
+        (["a", "b"], DIVERGES),
+        (["a b c", "a c"], SKIPS),
+        (["a b c", "a c b"], DIVERGES),
+        (["a b c", "a b b c"], REPEATS),
+    ],
+)
+def test_entries_that_are_applied_wrongly(words, key, found):
+    assert found(applying(*words), NO_SNAPSHOTS) == [key]
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["1:a 3:b", "1:a 2: 3:b"],  # a no-op need not be applied
+        ["1:a 1:b 2:c", "1:a"],  # a batch
+        ["1:a,b 2:c", "1:a 1:b 2:c"],
+        ["1:a 2:a", "1:a 2:a"],  # a retried command
+        ["a b a c", "a b a"],
+        ["1:a 2:b 3:c", "1:a restore 3:c"],
+        ["1:a 2:b restore 2:b"],
+        ["a b c d", "a restore d", "restore b c"],
+    ],
+)
+def test_entries_that_are_applied_oddly_but_legally(words, found):
+    assert found(applying(*words), NO_SNAPSHOTS) == []
+
+
+@pytest.mark.parametrize("again", ["a b c", "b c", "c"])
+def test_a_restarted_state_machine_begins_anywhere(again, found):
+    assert found(applying("a b", "a b c").restart(1).apply(1, again), NO_SNAPSHOTS) == []
+
+
+@pytest.mark.parametrize("words", [["1:a 2:b 3:c", "1:a 3:c"], ["a b c", "a c"]])
+def test_a_gap_needs_proof_that_no_snapshot_explains_it(words, found, tmp_path):
+    assert found(applying(*words)) == []
+    assert applying(*words).judged(tmp_path).world.has_unjudged_gap
+    assert found(applying(*words, "restore")) == [SKIPS]
+    assert found(applying(*words).state(2, log="1 1 1")) == [SKIPS]
+    assert found(applying(*words).state(2, log="1 1 1").state(2, log="1", first=3)) == []
+    as_leader = WorldNotes().state(2, term=1, role="leader").apply(1, words[0]).apply(2, words[1])
+    assert found(as_leader) == [SKIPS]
+
+
+def test_a_value_that_all_apply_twice_is_compared_with_the_log(found):
+    assert found(applying("a a").state(1, log="1:a")) == [REPEATS]
+    assert found(applying("a a").state(1, log="1:a 1:a")) == []
+
+
+def test_the_names_of_a_program_tell_whether_it_has_snapshots(tmp_path):
+    (program := tmp_path / "program").write_bytes(b"\0runtime.main\0runtime.snapshotAllp\0")
+    assert not has_snapshots(program)
+    program.write_bytes(b"\0runtime.main\0example.com/raft.(*Node).installSnapshot\0")
+    assert has_snapshots(program)
+    program.write_bytes(b"#!/bin/sh")
+    assert has_snapshots(program)
+
+
+LOST = "ClientAnswers/lost-write"
+
+
+def test_an_acknowledged_write_must_precede_later_ones(found):
+    def writes(**first):
+        return WorldNotes().write(1, "v0001", **first).write(2, "v0002")
+
+    assert found(writes().apply(2, "v0002")) == [LOST]
+    assert found(writes().state(2, commit=1, log="2:v0002")) == [LOST]
+    assert found(writes(is_acknowledged=False).apply(2, "v0002")) == []
+    assert found(writes().apply(1, "v0001").apply(2, "restore v0002")) == []
+    assert (
+        found(writes().state(2, log="1", first=1).state(2, commit=3, log="1 2:v0002", first=2))
+        == []
+    )
+    assert found(writes().apply(2, "v0001")) == []  # the later write is not applied yet
+
+
+def test_a_write_that_a_whole_cluster_forgets_is_lost(found):
+    run = WorldNotes().write(1, "v0001").write(1, "v0002").apply(1, "v0001 v0002").restart(1)
+    assert LOST in found(run.write(1, "v0003").apply(1, "v0001 v0003"), NO_SNAPSHOTS)
+
+
+def test_a_stale_read_is_told_in_plain_words(tmp_path):
+    (stale,) = healthy().write(1, "v0002").read(2, "v0001").judged(tmp_path).found
+    assert (stale.rule, stale.server) == ("LinearizableReads", 2)
+    assert [moment.text for moment in stale.moments] == [
+        "server 1 acknowledges x=v0002",
+        "a read of x at server 2 returns v0001, although the value by then is v0002",
+    ]
+
+
+STACK = """goroutine 7 [running]:
+panic({0x1, 0x2})
+\truntime/panic.go:8 +0x1
+example.com/raft.(*Node).send.func1({0x1})
+\texample.com/raft/node.go:%d +0x1
+net/rpc.(*service).call(0x1)
+\tnet/rpc/server.go:3 +0x1
+"""
+
+
+def test_a_panic_is_known_by_its_own_function_whatever_the_numbers(found, tmp_path):
+    def panicking(number):
+        fields = {"message": f"index out of range [{number}]", "stack": STACK % number}
+        return WorldNotes().note("failure", server=2, kind="panic", **fields)
+
+    key = "Totality/panic: index out of range [#] in send"
+    assert found(panicking(3)) == found(panicking(14)) == [key]
+    (crash,) = panicking(3).judged(tmp_path).found
+    assert [frame.place for frame in crash.evidence.stack] == ["node.go:3"]
+
+
+@pytest.mark.parametrize("kind", ["spin", "memory"])
+def test_a_limit_has_a_stack_but_one_key(kind, tmp_path):
+    run = WorldNotes().note("failure", server=2, kind=kind, message="9 MB", stack=STACK % 5)
+    (failure,) = run.judged(tmp_path).found
+    assert (failure.signature.key, failure.stack) == (kind, ("send",))
+
+
+def test_a_stall_shows_a_goroutine_that_waits_for_a_lock(tmp_path):
+    idle, blocked = (STACK.replace("running", why) for why in ("select", "sync.Mutex.Lock"))
+    stacks = {"1": idle % 1, "3": f"{idle % 2}\n{blocked % 9}"}
+    run = WorldNotes().note("stall", key="no-commit", text="nothing commits", stacks=stacks)
+    (stall,) = run.judged(tmp_path).found
+    assert (stall.rule, stall.server, stall.evidence.stack[0].place) == ("Progress", 3, "node.go:9")
+
+
+def early_commit():
+    script = Script()
+    script.vote(0, 1, 1)
+    script.offer(0, 1, 1)
+    script.offer(0, 1, 1, (0, 0), [1], 1)
+    return script
+
+
+EARLY = "COMMIT-QUORUM/no-quorum/announce"
+
+
+def test_messages_are_judged_only_as_far_as_they_are_understood(found, tmp_path):
+    assert found(WorldNotes(early_commit())) == [EARLY]
+    assert found(WorldNotes(early_commit()).item("remove", "server 2 is removed")) == []
+    assert found(WorldNotes(early_commit()), replace(WORLD, doubted=doubted_rules([]))) == [EARLY]
+    assert (
+        found(WorldNotes(early_commit()), replace(WORLD, doubted=doubted_rules(["LogMatching"])))
+        == []
+    )
+    odd = early_commit()
+    odd.offer(2, 1, 1)
+    odd.send(0, 1, "AppendEntries", Term=1, Base=0)
+    judged = WorldNotes(odd).judged(tmp_path)
+    assert not judged.found
+    assert "not understood" in judged.world.wire_obstacle
+    assert "messages" not in judged.world.checks
+
+
+def second_vote(*, first_for):
+    """Server 2 votes in term 1, hears from its leader, and then grants a late request."""
+    script = Script(5)
+    late = script.stand(3, 2, 1)
+    script.stand(2, 1, 1) if first_for == 2 else script.vote(first_for, 2, 1)
+    script.vote(0, 1, 1)
+    script.vote(0, 4, 1)
+    script.append(0, 2, 1)
+    script.reply(script.deliver(late), Term=1, VoteGranted=True)
+    return WorldNotes(script)
+
+
+def test_a_built_in_deviation_is_allowed_unless_the_profile_is_strict(found, tmp_path):
+    lenient, strict = (WORLD.with_profile(it) for it in (None, profile_named("strict")))
+    judged = second_vote(first_for=2).judged(tmp_path, lenient)
+    assert (judged.found, judged.world.deviations) == ([], {"loser-clears-its-vote"})
+    assert found(second_vote(first_for=2), strict) == ["VOTE-ONCE/second-vote"]
+    assert found(second_vote(first_for=0), lenient) == ["VOTE-ONCE/second-vote"]
+
+
+@pytest.mark.parametrize(("holders", "rules"), [([0, 2], []), ([0], ["COMMIT-CURRENT-TERM"])])
+def test_an_old_entry_may_be_committed_only_if_all_hold_it(holders, rules, found):
+    script = led()
+    script.vote(1, 2, 2, (2, 1))
+    for follower in holders:
+        script.append(1, follower, 2, (0, 0), [1, 1])
+    script.offer(1, 0, 2, (2, 1), [], 2)
+    keys = found(WorldNotes(script), WORLD.with_profile(None))
+    assert [key.partition("/")[0] for key in keys] == rules
+
+
+def test_a_rule_that_a_profile_weakens_is_not_checked(found):
+    harness = WORLD.with_profile(profile_named("deferred-commits"))
+    assert "COMMIT-QUORUM" in harness.weakened
+    assert found(WorldNotes(early_commit()), harness) == []
