@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
+import shlex
 from dataclasses import replace
 from pathlib import Path
 
 import click
 
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.building import build_session
 from model_check.cli.options.project import chosen, project_use
@@ -18,14 +18,13 @@ from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
 from model_check.conform.options import CheckOptions
 from model_check.conform.output.threads.text import (
-    cause_text,
     threaded_answer,
     verdict_reason,
     verdict_rows,
 )
 from model_check.conform.threads import ThreadedCheck
 from model_check.present.json.self_test import SelfTestReport
-from model_check.present.text.rows import as_line, as_rows
+from model_check.present.text.layout import command_lines, fitted_answer
 from model_check.recorded.threaded.world.saved import read_saved
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.self_test.checks import SelfTestVerdict
@@ -110,9 +109,8 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
         advice = "raft-ref conform adds faults" if verdict == "passed" else ""
         answer = replace(threaded_answer(outcome), headline=headline, advice=advice)
         caveats = [caveat for caveat in answer.caveats if caveat[0] not in _OF_FAULTS]
-        causes = (f"\n{cause_text(cause, outcome)}" for cause in outcome.causes)
-        lines = [as_line(headline), *as_rows(rows), *causes]
-        show_lines(lambda: replace(answer, caveats=caveats), lines)
+        replay = command_lines([*map(shlex.quote, answer.replay)])
+        click.echo("\n".join(fitted_answer(replace(answer, caveats=caveats), replay).lines))
     return EXIT_CODES[verdict]
 
 

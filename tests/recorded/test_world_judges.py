@@ -304,7 +304,7 @@ def test_messages_are_judged_only_as_far_as_they_are_understood(found, tmp_path)
     )
     odd = early_commit()
     odd.offer(2, 1, 1)
-    odd.send(0, 1, "AppendEntries", Term=1, Base=0)
+    odd.send(0, 1, "AppendEntries", Term=1, PrevLogIndex=0, Entries=[])
     judged = WorldNotes(odd).judged(tmp_path)
     assert not judged.found
     assert "not understood" in judged.world.wire_obstacle

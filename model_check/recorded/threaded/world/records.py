@@ -15,7 +15,7 @@ from typing import NamedTuple, TypeAlias
 from msgspec import Struct
 
 from model_check.recorded.runner.process import EndedRun
-from raft_ref.files.text import abridged
+from raft_ref.files.text import shortened
 
 _EVENTS = frozenset({"item", "event", "life", "state", "applied", "acknowledged"})
 _TIME = re.compile(r'"t": ?([\d.e+]+)')
@@ -64,7 +64,7 @@ def first_difference(
         if one != other:
             pairs = enumerate(zip(one.text, other.text, strict=False))
             start = max(next((at for at, (a, b) in pairs if a != b), 0) - _SHOWN // 2, 0)
-            texts = ["..." * bool(start) + abridged(it.text[start:], _SHOWN) for it in (one, other)]
+            texts = ["..." * bool(start) + shortened(it.text[start:], _SHOWN) for it in (one, other)]
             time = min(one.time, other.time)
             return Difference(seed=seed, time=time, first=texts[0], second=texts[1])
     return None
