@@ -119,13 +119,12 @@ def test_a_fault_of_the_setup_is_an_error_and_no_finding(given, error, world, ca
 
 def test_a_run_that_does_not_repeat_is_reported(world, answer, report):
     program = world()
-    sed = 'if mkdir again 2>/dev/null; then sed -i s/v0001/v0007/ "$RAFT_REF_LAB_NOTES"; fi'
-    program.write_text(f'{program.read_text()}[ "$RAFT_REF_LAB_SEED" != 9 ] || {sed}\n')
+    note = r'''printf 'event\t{"t":5,"text":"pid %s"}\n' $$ >> "$RAFT_REF_LAB_NOTES"'''
+    program.write_text(f"{program.read_text()}{note}\n")
     assert "1 of 1 runs that were made twice differ" in flat(answer(0, CONFORM))
-    (program.parent / "again").rmdir()
     (difference,) = report(0)["scope"]["differences"]
     assert (difference["seed"], difference["time"]) == (9, 5)
-    assert "v0007" in difference["first"]
+    assert "pid" in difference["first"]
 
 
 def test_a_finding_is_a_story_in_every_output(world, answer, report):

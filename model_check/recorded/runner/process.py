@@ -19,12 +19,14 @@ import sys
 import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from functools import partial
 from multiprocessing.connection import wait
 from pathlib import Path
 from threading import Event
 
+from model_check.recorded.runner.wall import behind_wall, scratch_directory
 from model_check.targets.processes import kill_group
 
 STANDSTILL = 10.0
@@ -58,6 +60,10 @@ class ClusterProgram:
     """The folders that it may expect in its working directory, for its logs."""
     has_own_limits: bool = False
     """Whether it ends an endless loop by itself, so that its files need not keep growing."""
+    directory: Path | None = None
+    """Its working directory, if that is not a new one."""
+    writable: tuple[Path, ...] | None = None
+    """If set, it runs behind the `wall`, and may change these paths besides the run's own."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -147,18 +153,24 @@ def run_once(
     directory = program.root / f"_{spec.name}"
     for folder in ("", *program.folders):
         (directory / folder).mkdir()
-    with (
-        printed.open("wb") as output,
-        subprocess.Popen(  # noqa: S603 - the program that was built for this
+    with printed.open("wb") as output, ExitStack() as stack:
+        start = partial(
+            subprocess.Popen[bytes],
             command,
-            cwd=directory,
-            env=os.environ | environment,
+            cwd=program.directory or directory,
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=subprocess.STDOUT,
             process_group=0,
-        ) as process,
-    ):
+        )
+        if program.writable is None:
+            process = start(env=os.environ | environment)
+        else:
+            scratch = stack.enter_context(scratch_directory())
+            environment["RAFT_REF_LAB_SCRATCH"] = str(scratch)
+            writable = scratch, wire, notes, *program.writable
+            process = behind_wall(writable, partial(start, env=os.environ | environment))
+        stack.enter_context(process)
         try:
             is_watched = program.is_virtual and not program.has_own_limits
             stopped_by = _watch(process, (wire, notes) if is_watched else (), printed, stop)

@@ -15,6 +15,10 @@ class Harness:
     """A built harness. All fields but the command concern only the world."""
 
     command: tuple[str, ...]
+    directory: Path | None = None
+    """The working directory, from which the servers read files by relative paths."""
+    writable: tuple[Path, ...] = ()
+    """The paths outside a run that its processes may change, such as a file of probes."""
     servers: int = 0
     """The size of the cluster; 0 leaves it to the adapter and the seed."""
     allowed: frozenset[str] = frozenset()

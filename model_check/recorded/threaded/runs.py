@@ -139,6 +139,8 @@ def start_run(
         root=work_directory,
         is_virtual=True,
         has_own_limits=harness.is_world,
+        directory=harness.directory,
+        writable=harness.writable if harness.is_world else None,
     )
     variables = {"OPTIONS": msgspec.json.encode(options or {}).decode(), **(settings or {})}
     if harness.is_world:

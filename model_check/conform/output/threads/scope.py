@@ -20,7 +20,7 @@ def judges_of(scope: CheckScope) -> dict[str, list[str]]:
     """Return the judges that have applied to any run, each with its checks."""
     checks = {
         "clients": ["reads", "acknowledged writes"],
-        "states": [*sorted(FIGURE_3), "applied entries"],
+        "states": [*sorted(FIGURE_3), "applied entries", "state machines"],
         "messages": ["messages"],
     }
     applied = {judge: [it for it in own if scope.checks[it]] for judge, own in checks.items()}

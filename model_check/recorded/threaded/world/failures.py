@@ -17,7 +17,7 @@ from model_check.recorded.threaded.sources import (
     observed_finding,
     without_numbers,
 )
-from model_check.recorded.threaded.world.notes import FailureNote, Note, StallNote
+from model_check.recorded.threaded.world.notes import FailureNote, FindingNote, Note, StallNote
 from raft_ref.files.text import abridged
 
 _FRAME = re.compile(r"^(\S+)\(.*\)\n\t(\S+\.go):(\d+)", re.MULTILINE)
@@ -66,12 +66,15 @@ def _function_name(symbol: str) -> str:
 
 
 def failure_findings(notes: Iterable[Note]) -> Iterator[RunFinding]:
-    """Yield a finding for each failure and stall."""
+    """Yield a finding for each failure and stall, and each violation that the world has seen."""
     for note in notes:
         if type(note) is FailureNote:
             yield _failure(note)
         elif type(note) is StallNote:
             yield _stall(note)
+        elif type(note) is FindingNote:
+            moment = Moment(note.t, note.line, None, note.summary)
+            yield observed_finding(note.rule, note.key, moment)
 
 
 def _failure(note: FailureNote) -> RunFinding:

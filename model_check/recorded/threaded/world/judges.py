@@ -16,7 +16,7 @@ from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, che
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
 from model_check.recorded.threaded.world.failures import failure_findings
-from model_check.recorded.threaded.world.messages import JudgedMessages, judge_messages
+from model_check.recorded.threaded.world.messages import NO_MESSAGES, JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     AppliedNote,
@@ -37,6 +37,7 @@ from raft_ref.files.text import abridged
 
 _CHECKS_BY_KEY = {
     "wrong-value": "reads",
+    "machines-differ": "state machines",
     "lost-write": "acknowledged writes",
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
 }
@@ -95,7 +96,8 @@ def judge_run(
     items = [*notes_of(ItemNote, notes)]
     messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
     states = StateJudge(notes)
-    wire_shows_none = not (messages.has_other_calls or messages.reached.get("snapshots"))
+    may_hide_snapshot = messages.has_other_calls or world.undecoded
+    wire_shows_none = not (may_hide_snapshot or messages.reached.get("snapshots"))
     applied = AppliedJudge(
         [*notes_of(AppliedNote, notes)],
         states.lives,
@@ -124,6 +126,7 @@ def judge_run(
         "acknowledged writes": acknowledged and (reads or all_applied or any(whole)),
         **dict.fromkeys(states.properties, True),
         "applied entries": all_applied,
+        "state machines": "local" in (world.has or ()) and "recovered" in ended.notes,
         "messages": not messages.obstacle,
     }
     reached = {
@@ -135,12 +138,17 @@ def judge_run(
         "faults": len(_schedule(ended).faults),
         "restarts": sum(it.event == "start" and it.life > 1 for it in notes_of(LifeNote, notes)),
     }
+    obstacle = (
+        world.undecoded
+        if messages.obstacle == NO_MESSAGES and world.undecoded
+        else messages.obstacle
+    )
     is_detailed = is_detailed or bool(found)
     run = WorldRun(
         checks=frozenset(name for name, applies in checks.items() if applies),
         has=frozenset(world.has or ()),
         left_out=world.left_out or (),
-        wire_obstacle=messages.obstacle,
+        wire_obstacle=obstacle,
         deviations=messages.deviations,
         has_unjudged_gap=applied.has_unjudged_gap,
         servers=len(world.servers),

@@ -45,6 +45,8 @@ class WorldNote(Note, kw_only=True):
     spares: list[int] | None = None
     has: list[str] | None = None
     left_out: list[LeftOut] | None = None
+    undecoded: str = ""
+    """The reason why some connections were not recorded."""
 
 
 class ItemNote(Note, kw_only=True):
@@ -97,7 +99,8 @@ class StateNote(ServerNote, kw_only=True):
     term: int | UnsetType = UNSET
     role: str | UnsetType = UNSET
     commit: int | UnsetType = UNSET
-    log: LogChange | None = None
+    log: LogChange | UnsetType | None = UNSET
+    """None if it is no longer known, as for an empty log whose entries would have the indexes."""
 
 
 class AppliedNote(ServerNote, kw_only=True):
@@ -123,6 +126,14 @@ class FailureNote(ServerNote, kw_only=True):
     stack: str = ""
 
 
+class FindingNote(Note, kw_only=True):
+    """The world has seen a violation itself."""
+
+    rule: str
+    key: str
+    summary: str
+
+
 class StallNote(Note, kw_only=True):
     """The cluster does not recover. ``stacks`` has the goroutines of each server."""
 
@@ -141,6 +152,7 @@ _TYPES: dict[str, type[Note]] = {
     "applied": AppliedNote,
     "acknowledged": AcknowledgedNote,
     "failure": FailureNote,
+    "finding": FindingNote,
     "stall": StallNote,
 }
 _DECODERS = {kind: msgspec.json.Decoder(type_) for kind, type_ in _TYPES.items()}

@@ -126,11 +126,17 @@ class StateJudge:
         life.commit = life.commit if note.commit is UNSET else note.commit - self._commit_excess
         if life.role != "leader" or life.term != life.leads:
             life.leads = None
+        had_log = life.has_log
         added = self._change_log(life, note, note.log) if note.log else []
+        if note.log is None:
+            life.log, life.has_log = {}, False
         # Before its start, a server's role may be the zero value of a type that lists leader first.
         is_new_leader = life.role == "leader" and life.leads is None and (life.term or 0) > 0
         if is_new_leader and (not was_leader or self._creates_entry(life, added)):
+            life.leaderships.append([note.t, note.t])
             self._elect(life, note)
+        elif life.leads is not None and life.has_log and not had_log:
+            self._elect(life, note)  # only now can its log be compared with the commits
         if life.leads is not None:
             life.leaderships[-1][1] = float("inf")
         elif life.leaderships and life.leaderships[-1][1] > note.t:
@@ -173,7 +179,6 @@ class StateJudge:
     def _elect(self, life: ReportedLife, note: StateNote) -> None:
         assert life.term is not None
         term = life.leads = life.term
-        life.leaderships.append([note.t, note.t])
         election = _Election(note, life.log if life.has_log else None, life.is_compacted)
         first = self.elections.setdefault(term, election)
         if first.note.server != note.server:

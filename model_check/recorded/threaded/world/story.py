@@ -38,7 +38,7 @@ def events_of(notes: Iterable[Note], leaders: Mapping[int, Moment]) -> Iterator[
         if type(note) is ItemNote and not note.skipped:
             yield StoryEvent(note.t, "command" if note.kind in COMMANDS else "fault", note.text)
         elif type(note) is EventNote:
-            is_of_client = note.value or "read" in note.text
+            is_of_client = note.value or " reads " in note.text or " answers " in note.text
             yield StoryEvent(note.t, "command" if is_of_client else "fault", note.text)
     yield from (StoryEvent(it.time, "election", it.text) for it in leaders.values())
 
