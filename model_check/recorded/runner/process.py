@@ -21,7 +21,6 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from functools import partial
 from multiprocessing.connection import wait
 from pathlib import Path
 from threading import Event
@@ -154,23 +153,25 @@ def run_once(
     for folder in ("", *program.folders):
         (directory / folder).mkdir()
     with printed.open("wb") as output, ExitStack() as stack:
-        start = partial(
-            subprocess.Popen[bytes],
-            command,
-            cwd=program.directory or directory,
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=subprocess.STDOUT,
-            process_group=0,
-        )
+
+        def start() -> subprocess.Popen[bytes]:
+            return subprocess.Popen(  # noqa: S603 - the program that was built for this
+                command,
+                cwd=program.directory or directory,
+                env=os.environ | environment,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                process_group=0,
+            )
+
         if program.writable is None:
-            process = start(env=os.environ | environment)
+            process = stack.enter_context(start())
         else:
             scratch = stack.enter_context(scratch_directory())
             environment["RAFT_REF_LAB_SCRATCH"] = str(scratch)
             writable = scratch, wire, notes, *program.writable
-            process = behind_wall(writable, partial(start, env=os.environ | environment))
-        stack.enter_context(process)
+            process = stack.enter_context(behind_wall(writable, start))
         try:
             is_watched = program.is_virtual and not program.has_own_limits
             stopped_by = _watch(process, (wire, notes) if is_watched else (), printed, stop)

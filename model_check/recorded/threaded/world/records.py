@@ -64,7 +64,9 @@ def first_difference(
         if one != other:
             pairs = enumerate(zip(one.text, other.text, strict=False))
             start = max(next((at for at, (a, b) in pairs if a != b), 0) - _SHOWN // 2, 0)
-            texts = ["..." * bool(start) + shortened(it.text[start:], _SHOWN) for it in (one, other)]
+            texts = [
+                "..." * bool(start) + shortened(it.text[start:], _SHOWN) for it in (one, other)
+            ]
             time = min(one.time, other.time)
             return Difference(seed=seed, time=time, first=texts[0], second=texts[1])
     return None
