@@ -1,7 +1,7 @@
 // This program tests the kit's packages network and messages. It is a small world, and its servers.
 //
 //	probe SCENARIO SEED [ARGUMENT]  prints what the servers print, and the lines of the wire
-//	probe real SEED                 makes the calls of calls.go on loopback; built without the overlay
+//	probe real SEED                 makes the calls of calls.go on loopback
 package main
 
 import (
