@@ -99,5 +99,16 @@ def test_unreadable_messages_are_not_judged(probe, scenario, reason):
     assert reason in printed[-1]
 
 
+def test_a_second_raft_group_is_left_out(probe):
+    assert probe.judge("rpc", bug="two-groups")[0].verdict == "conforms"
+
+
+@pytest.mark.parametrize("protocol", ["rpc", "http-json", "http-gob", "length-prefix"])
+def test_bytes_that_fit_no_protocol_leave_the_run_and_the_wire_intact(probe, protocol):
+    runs = [probe.judge(protocol, seed, "garbled")[1] for seed in range(10)]
+    assert all(printed[0] == "leader: true true" for printed in runs)
+    assert any(printed[-1].startswith("undecoded:") for printed in runs)
+
+
 def test_a_seed_repeats(probe):
     assert probe.output("http-json", 3) == probe.output("http-json", 3)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -63,6 +64,10 @@ func run(chosen scenario) {
 	link.World(seed)
 	w := &world{processes: map[int]*link.Process{}, blocked: map[[2]int]bool{}}
 	w.recorder = messages.NewRecorder(messages.Config{Record: record})
+	var tap network.Tap = w.recorder
+	if argument == "garbled" {
+		tap = garbler{Tap: tap}
+	}
 	addresses := map[int]string{}
 	for i := range chosen.servers {
 		if addresses[i+1] = at(i + 1); chosen.addresses != nil {
@@ -70,7 +75,7 @@ func run(chosen scenario) {
 		}
 	}
 	w.Network = network.New(network.Config{
-		Seed: seed, Addresses: addresses, Now: scheduler.Now, Tap: w.recorder,
+		Seed: seed, Addresses: addresses, Now: scheduler.Now, Tap: tap,
 		After:   func(d time.Duration, f func()) { time.AfterFunc(d, f) },
 		Input:   func(server int, data []byte) { w.processes[server].Deliver(link.Network, data) },
 		Blocked: func(from, to int) bool { return w.blocked[[2]int{from, to}] },
@@ -109,6 +114,23 @@ func (w *world) start(server int) {
 	options.Receive[link.Network] = func(data []byte) { w.Output(server, data) }
 	options.Receive[link.Messages] = w.recorder.Describe
 	w.processes[server] = must(link.Start(options))
+}
+
+// A garbler changes some of the bytes that the recorder sees.
+type garbler struct {
+	network.Tap
+	network.Stream
+}
+
+func (g garbler) Open(dialer, acceptor int) network.Stream {
+	return garbler{Stream: g.Tap.Open(dialer, acceptor)}
+}
+
+func (g garbler) Sent(isReply bool, life int, data []byte) (func(int), bool) {
+	if data = slices.Clone(data); rand.IntN(4) == 0 {
+		data[rand.IntN(min(len(data), 400))] = byte(rand.IntN(256))
+	}
+	return g.Stream.Sent(isReply, life, data)
 }
 
 // cut blocks or opens both directions between servers 1 and 2.

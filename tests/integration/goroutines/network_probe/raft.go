@@ -11,7 +11,7 @@ import (
 // two entries. Then server 3 asks server 2 for its vote in the same term. With the argument
 // "votes-twice", it gets it. With "commits-early", the leader does not wait for an acknowledgement.
 
-type VoteArgs struct{ Term, CandidateId, LastLogIndex, LastLogTerm int }
+type VoteArgs struct{ Term, CandidateId, LastLogIndex, LastLogTerm, Group int }
 
 type VoteReply struct {
 	Term        int
@@ -36,6 +36,7 @@ type AppendReply struct {
 // Operation is a client's request, whose method is named like one of Raft.
 type Operation struct {
 	Key    string
+	Term   int
 	Values map[string][]float64
 	Next   *Operation
 	At     time.Time
@@ -45,7 +46,7 @@ type Operation struct {
 type Raft struct{ votedFor int }
 
 func (r *Raft) RequestVote(args VoteArgs, reply *VoteReply) error {
-	if r.votedFor == 0 || argument == "votes-twice" {
+	if r.votedFor == 0 || argument == "votes-twice" || args.Group > 0 {
 		r.votedFor = args.CandidateId
 	}
 	*reply = VoteReply{args.Term, r.votedFor == args.CandidateId}
@@ -120,5 +121,8 @@ func lead(call caller) {
 
 func rival(call caller) {
 	until(2)
-	must(0, call("RequestVote", VoteArgs{1, 3, 2, 1}, new(VoteReply)))
+	must(0, call("RequestVote", VoteArgs{1, 3, 2, 1, 0}, new(VoteReply)))
+	if argument == "two-groups" {
+		must(0, call("RequestVote", VoteArgs{1, 3, 0, 0, 1}, new(VoteReply)))
+	}
 }

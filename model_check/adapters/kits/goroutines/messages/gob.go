@@ -70,7 +70,7 @@ func (d *gobDecoder) next() (value any, name string, err error) {
 	d.rest = nil
 	id := d.typeID(false)
 	value = d.topValue(id)
-	if o, isWrapped := value.(object); isWrapped && id == gobInterface {
+	if o, isWrapped := value.(object); isWrapped && id == gobInterface && len(o) == 1 {
 		return o[0].value, o[0].name, nil
 	}
 	return value, d.types[id].name, nil

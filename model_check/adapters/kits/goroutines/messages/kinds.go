@@ -63,6 +63,8 @@ var (
 	appendMethod   = named(`append|entr(y|ies)|replicat|log|beat|sync|^msgapp`)
 	// No client's request has such a name, whatever its fields.
 	surelyRaftMethod = named(`vote|appendentr|installsnap`)
+	// A leader's request with such a name may have no field but the term.
+	leaderMethod = named(`beat|appendentr`)
 	// These bear on the rules, but need no fields.
 	signalMethod = named(`timeoutnow|transfer|readindex`)
 	replyMethod  = named(`(resp|response|reply|result|res|ack)(msg|message|rpc)?$`)
@@ -79,6 +81,7 @@ var (
 	voteField     = named(`candidate|lastlog`)
 	appendField   = named(`entries|^prev`)
 	snapshotField = named(`lastinclude`)
+	groupField    = named(`^(raft)?(group|shard|partition|region|range)(id|name)?$`)
 	etcdField     = named(`^(logterm|rejecthint)$`)
 )
 

@@ -78,18 +78,17 @@ func (w *side) loose(own *backlogs, m message) {
 		if c.Kind == Snapshot {
 			w.snapshotOn = own
 		}
-		w.arrivals = append(w.arrivals, func(int) {
-			own.add(c)
-			w.Recorder.backlogs.add(c)
-		})
+		w.arrivals = append(w.arrivals, func(int) { own.add(c) })
 	}
 }
 
 // separateReply records a reply for each request that it may answer. It is certain only if its own
 // stream, whose backlog is given, has one such request.
 func (w *side) separateReply(own *backlog, m message) {
-	w.hasSeparateReplies = true
 	b, o := own, m.value.(object)
+	if w.hasSeparateReplies = true; w.isOfAnotherGroup(o) {
+		return
+	}
 	if b == nil {
 		b = w.Recorder.backlogs[[2]int{w.to, w.life}]
 	}

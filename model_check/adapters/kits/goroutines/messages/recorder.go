@@ -12,6 +12,7 @@
 package messages
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -50,6 +51,7 @@ type Recorder struct {
 	hasSeparateReplies bool
 	// emptyVote is the method of a vote request whose call has returned nothing readable.
 	emptyVote string
+	group     string
 	gap       string
 }
 
@@ -125,12 +127,13 @@ func (w *side) send(m message) *call {
 	case !hasTerm && (surelyRaftMethod.matches(m.name) || c.Kind == Snapshot && len(o) > 0 || carriesLog(m.value)):
 		w.miss("no term is found in a request " + m.name)
 		return c
-	case !hasTerm:
+	case !hasTerm, w.isOfAnotherGroup(o):
 		return c
 	case c.Kind == Other && o.methodOfFields() != "":
 		c.method = o.methodOfFields()
 		c.Kind = kindOfName(c.method)
-	case c.Kind == Other && !c.isEtcd && !o.has(raftField) && !carriesLog(o):
+	case (c.Kind == Other || c.Kind == Append && !leaderMethod.matches(m.name)) &&
+		!c.isEtcd && !o.has(raftField) && !o.has(appendField) && !carriesLog(o):
 		return c // such as a command that a follower forwards with its term
 	}
 	if c.Kind == Append && w.emptyVote != "" && !w.hasSeparateReplies {
@@ -148,12 +151,25 @@ func (w *side) send(m message) *call {
 	w.arrivals = append(w.arrivals, func(life int) {
 		c.life = life
 		c.number = w.deliver(c)
+		w.Recorder.backlogs.add(c)
 		if c.IsOvertaken = c.Kind == Append && c.id < w.newest[route]; c.HasEntries && !c.IsOvertaken {
 			w.newest[route] = c.id
 		}
 	})
 	w.pass(c.Message)
 	return c
+}
+
+// isOfAnotherGroup reports whether a message names another Raft group than the first message did.
+// A wire has one group.
+func (r *Recorder) isOfAnotherGroup(o object) bool {
+	at := slices.IndexFunc(o, func(f field) bool { return groupField.matches(f.name) })
+	if at < 0 {
+		return false
+	}
+	group := string(appendJSON(nil, o[at].value))
+	r.group = cmp.Or(r.group, group)
+	return group != r.group
 }
 
 func (r *Recorder) deliver(c *call) (number int) {
@@ -219,11 +235,10 @@ func (w *side) reply(c *call, value any) {
 			w.miss("a server fetches entries or a snapshot by " + c.method)
 		}
 	case c.number == 0 || c.isEtcd:
-	case isEmpty && (c.Kind == Vote || w.hasSeparateReplies):
+	case isEmpty && (c.Kind == Vote || w.hasSeparateReplies): // the reply may come by itself
 		if c.Kind == Vote {
 			w.emptyVote = c.method
 		}
-		w.Recorder.backlogs.add(c)
 	default:
 		w.answer(c, c.number, o, true)
 	}

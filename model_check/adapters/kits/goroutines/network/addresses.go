@@ -105,7 +105,7 @@ func (n *Network) route(from *host, to address) *host {
 		switch found := n.hostsWith(fits); {
 		case len(found) == 1:
 			return found[0]
-		case slices.Contains(found, from) && (to.protocol == unix || to.ip == loopback):
+		case len(found) > 1 && (to.protocol == unix || to.ip == loopback):
 			return from
 		case len(found) > 1:
 			n.Refuse(from.server, fmt.Sprintf("it connects to %s, which may be server %d or server %d. "+
