@@ -1,4 +1,5 @@
-"""Builds and runs the Go program that tests the network and the messages of the kit for goroutines."""
+"""Builds and runs the Go program that tests the network of the kit for goroutines."""
+# ruff: noqa: S603, S607 - go, and the program that it has built
 
 import os
 import subprocess

@@ -11,6 +11,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
 READ = "read tcp 127.0.0.1:PORT->127.0.0.1:PORT: read: connection"
 DIAL = "dial tcp 127.0.0.1:PORT:"
 PAIRED = ["rpc", "rpc-http", "jsonrpc", "http-json", "http-gob", "http-query", "raw-gob"]
+GUESSED = ["http-one-way", "http-status-text"]
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +71,7 @@ def test_what_is_not_simulated_is_refused(probe, scenario, expected):
     assert expected in first
 
 
-@pytest.mark.parametrize("protocol", [*PAIRED, "length-prefix", "http-one-way", "udp"])
+@pytest.mark.parametrize("protocol", [*PAIRED, *GUESSED, "length-prefix", "udp"])
 def test_a_correct_raft_conforms_beside_its_clients(probe, protocol):
     for seed in range(4):
         verdict, printed = probe.judge(protocol, seed)
@@ -84,9 +85,10 @@ def test_the_wire_shows_a_second_vote_and_an_early_commit(probe, protocol):
     assert probe.broken_rules(protocol, "commits-early") == {"COMMIT-QUORUM"}
 
 
-def test_a_reply_on_another_connection_is_no_evidence_against_its_sender(probe):
-    assert probe.broken_rules("http-one-way", "votes-twice") == set()
-    assert probe.broken_rules("http-one-way", "commits-early") == {"COMMIT-QUORUM"}
+@pytest.mark.parametrize("protocol", GUESSED)
+def test_a_guessed_reply_is_no_evidence_against_its_sender(probe, protocol):
+    assert probe.broken_rules(protocol, "votes-twice") == set()
+    assert probe.broken_rules(protocol, "commits-early") == {"COMMIT-QUORUM"}
 
 
 @pytest.mark.parametrize(

@@ -220,6 +220,37 @@ func addUnreadableVotes() {
 	})
 }
 
+// addStatusText answers with a word in place of a flag.
+func addStatusText() {
+	type status struct {
+		Term   int
+		Status string
+	}
+	words := map[bool]string{true: "DONE", false: "ERR_VOTED"}
+	addHTTP("http-status-text", codec{
+		func(w io.Writer) func(any) error {
+			return func(value any) error {
+				if vote, ok := value.(VoteReply); ok {
+					value = status{vote.Term, words[vote.VoteGranted]}
+				}
+				return jsons.encoder(w)(value)
+			}
+		},
+		func(r io.Reader) func(any) error {
+			return func(value any) error {
+				vote, ok := value.(*VoteReply)
+				if !ok {
+					return jsons.decoder(r)(value)
+				}
+				var reply status
+				err := jsons.decoder(r)(&reply)
+				vote.VoteGranted = reply.Status == words[true]
+				return err
+			}
+		},
+	})
+}
+
 func init() {
 	gob.Register(Operation{})
 	addRPC("rpc", func() { rpc.Accept(listener()) }, rpc.Dial)
@@ -231,4 +262,5 @@ func init() {
 	addTagged()
 	addEnvelopes()
 	addUnreadableVotes()
+	addStatusText()
 }

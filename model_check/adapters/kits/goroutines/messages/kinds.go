@@ -82,6 +82,9 @@ var (
 	appendField   = named(`entries|^prev`)
 	snapshotField = named(`lastinclude`)
 	groupField    = named(`^(raft)?(group|shard|partition|region|range)(id|name)?$`)
+	statusField   = named(`^(status|result|code)(code)?$`)
+	rejectField   = named(`^(is)?reject(ed)?$`)
+	failure       = named(`err|fail|reject|den(y|ied)|refus|stale|mismatch|conflict`)
 	etcdField     = named(`^(logterm|rejecthint)$`)
 )
 
@@ -124,6 +127,23 @@ func (o object) flag() (isSet, exists bool) {
 		}
 	}
 	return isSet, exists
+}
+
+// guessSuccess returns what a reply without a flag for success says by a status or by a flag such as
+// Reject. A status that is not known as a failure counts as a success.
+func (o object) guessSuccess() (isSuccess, exists bool) {
+	if _, hasFlag := o.flag(); hasFlag {
+		return false, false
+	}
+	for _, f := range o {
+		if status, ok := f.value.(string); ok && statusField.matches(f.name) {
+			return !failure.matches(status), true
+		}
+		if isSet, ok := f.value.(bool); ok && rejectField.matches(f.name) {
+			return !isSet, true
+		}
+	}
+	return false, false
 }
 
 // entries returns the position of a non-empty list of objects that may be log entries, or -1.

@@ -246,8 +246,13 @@ func (w *side) reply(c *call, value any) {
 
 // answer records a reply to one delivery of a request.
 func (w *side) answer(c *call, number int, reply object, isCertain bool) {
+	c.isAnswered = isCertain
+	// The checker needs a flag. A guess may justify what the requester does, but proves nothing.
+	if isSuccess, isGuessed := reply.guessSuccess(); isGuessed {
+		reply, isCertain = append(slices.Clip(reply), field{"success", isSuccess}), false
+	}
 	fields := fmt.Sprintf(`"call":%d,"v":%s`, number, appendJSON(nil, reply))
-	if c.isAnswered = isCertain; !isCertain {
+	if !isCertain {
 		fields += `,"uncertain":true`
 	}
 	w.Record("handled", fields)
