@@ -77,6 +77,9 @@ func parseEnding(printed, report string) Ending {
 		}
 	}
 	ending.Stack = parseFrames(traceback)
+	for len(ending.Stack) > 0 && strings.HasPrefix(ending.Stack[0].Function, "raftref/goroutines/link.") {
+		ending.Stack = ending.Stack[1:]
+	}
 	head = strings.TrimSpace(head)
 	if message, found := strings.CutPrefix(head, "panic: "); found {
 		// The addresses of a fault differ between builds.

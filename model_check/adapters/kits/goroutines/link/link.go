@@ -142,9 +142,9 @@ func (r *reader) next() record {
 	return next
 }
 
-// rest returns all that is left until the pipe is closed.
+// rest returns what is left until the pipe is closed, or its start. A process that has leaked
+// goroutines would print their stacks for a long time.
 func (r *reader) rest() []byte {
-	for r.fill(2*(len(r.buffer)-r.start) + 1) {
-	}
+	r.fill(64 << 10)
 	return r.buffer[r.start:]
 }

@@ -144,10 +144,12 @@ func start() {
 		output.Copy = kindOutput
 	}
 	*beforeExit = func(code int) { sayLastWords(fmt.Sprint(exitPrefix, code)) }
-	scheduler.Control(scheduler.Settings{
+	chosen := scheduler.Settings{
 		Seed: given.Seed, Pauses: given.Pauses, Rest: given.Rest, Host: string(host),
 		Spin: given.Spin, Memory: given.Memory,
-	}, func(frame scheduler.Frame) {
+	}
+	scheduler.Limit(chosen)
+	scheduler.Control(chosen, func(frame scheduler.Frame) {
 		text := fmt.Appendf(nil, "%s()\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
 		output.Unsent = appendRecord(output.Unsent, kindBusy, 0, text)
 	})
@@ -166,6 +168,7 @@ func start() {
 			for _, each := range inputs {
 				handle(each)
 			}
+			inputs = nil // or the live heap would depend on when the next exchange begins
 			runUntil(horizon)
 			handOver(kindDone, 0, nil, time.Duration(output.Now), scheduler.NextTimer())
 			requested = false

@@ -40,11 +40,13 @@ func Drive(f func()) {
 	}()
 }
 
-// KeepTime is the driver of a program that is alone. It returns when no timer is left.
+// KeepTime is the driver of a program that is alone. It panics at a deadlock.
 func KeepTime() {
 	for Settle(); NextTimer() != Never; Settle() {
 		Advance(NextTimer())
 	}
+	debug.SetTraceback("all")
+	panic("all goroutines are asleep - deadlock!")
 }
 
 // Settle returns when all goroutines but the driver are blocked.

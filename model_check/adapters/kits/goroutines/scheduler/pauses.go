@@ -55,7 +55,12 @@ func SetPauses(pauses Pauses) {
 }
 
 // Pause is a point of I/O. The kit calls it at the start of an operation.
-func Pause() {
+func Pause() { passPoint(true) }
+
+// Turn is a point at which a goroutine sleeps only if it is in a busy loop.
+func Turn() { passPoint(false) }
+
+func passPoint(mayPause bool) {
 	g := self()
 	if *pointHook == nil || g.Quiet {
 		return
@@ -64,8 +69,10 @@ func Pause() {
 	if isBusy(g) {
 		frame, _ := busyFrame()
 		forceSleep(g, frame)
-	} else if drawn := draw(&pauseStream) >> 32; drawn < yieldBelow && inMain {
-		pause(g, drawn)
+	} else if mayPause {
+		if drawn := draw(&pauseStream) >> 32; drawn < yieldBelow && inMain {
+			pause(g, drawn)
+		}
 	}
 	g.Quiet = false
 }

@@ -36,8 +36,8 @@ func Seed(seed uint64) {
 	}
 }
 
-// Control applies the settings to a process that runs the user's code. It calls busy when a busy
-// loop first has to sleep.
+// Control applies the settings, but for the limits, to a process that runs the user's code. It calls
+// busy for the first busy loop.
 func Control(settings Settings, busy func(Frame)) {
 	seed := settings.Seed
 	Seed(draw(&seed))
@@ -51,7 +51,10 @@ func Control(settings Settings, busy func(Frame)) {
 	rest, onBusy = cmp.Or(settings.Rest, time.Millisecond), busy
 	SetPauses(settings.Pauses)
 	*pointHook = atPoint
+}
 
+// Limit ends the process with a traceback when it exceeds a limit in the settings.
+func Limit(settings Settings) {
 	limitSpin(int64(cmp.Or(settings.Spin, 5*time.Second)))
 	*memoryLimit = cmp.Or(settings.Memory, 256<<20)
 	debug.SetMaxStack(int(*memoryLimit / 8))

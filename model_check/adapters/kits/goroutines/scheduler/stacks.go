@@ -53,7 +53,13 @@ type site struct {
 	isUsers, isKits bool
 }
 
-var sites = map[uintptr]*site{}
+var (
+	sites   = map[uintptr]*site{}
+	isUsers = Frame.IsUsers
+)
+
+// PauseOnly replaces Frame.IsUsers as the test for the code that is paused. It precedes Control.
+func PauseOnly(test func(Frame) bool) { isUsers = test }
 
 // siteAt returns the site for a result of runtime.Callers.
 func siteAt(counter uintptr) *site {
@@ -61,7 +67,7 @@ func siteAt(counter uintptr) *site {
 	if found == nil {
 		each, _ := runtime.CallersFrames([]uintptr{counter}).Next()
 		frame := Frame{each.Function, each.File, each.Line}
-		found = &site{frame, frame.IsUsers(), frame.isKits()}
+		found = &site{frame, isUsers(frame), frame.isKits()}
 		sites[counter] = found
 	}
 	return found

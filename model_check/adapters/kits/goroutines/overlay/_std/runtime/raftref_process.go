@@ -162,3 +162,10 @@ func raftrefOverLimit(pages uintptr) bool {
 	needed := gcController.mappedReady.Load() + uint64(pages)*pageSize
 	return RaftrefMemoryLimit != 0 && needed > RaftrefMemoryLimit
 }
+
+// raftrefMostlyLive returns whether five eighths of the limit are taken by what is no garbage.
+func raftrefMostlyLive() bool {
+	c := &gcController
+	live := int64(c.mappedReady.Load() - c.heapFree.load() - c.heapInUse.load() + c.heapMarked)
+	return RaftrefMemoryLimit != 0 && live > int64(RaftrefMemoryLimit/8*5)
+}

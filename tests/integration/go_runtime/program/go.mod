@@ -1,0 +1,7 @@
+module a
+
+go 1.26
+
+require raftref/goroutines v0.0.0
+
+replace raftref/goroutines => ../../../../model_check/adapters/kits/goroutines
