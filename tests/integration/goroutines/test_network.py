@@ -101,6 +101,11 @@ def test_unreadable_messages_are_not_judged(probe, scenario, reason):
     assert reason in printed[-1]
 
 
+def test_the_hints_for_a_stall_name_lost_connections_and_wrong_addresses(probe):
+    assert probe.printed("no-redial") == ["[1 to 2] [127.0.0.1:7009]"]
+    assert probe.printed("redial") == ["[] []"]
+
+
 def test_a_second_raft_group_is_left_out(probe):
     assert probe.judge("rpc", bug="two-groups")[0].verdict == "conforms"
 

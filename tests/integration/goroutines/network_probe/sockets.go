@@ -105,6 +105,9 @@ func init() {
 		w.cut(false)
 	})
 	add("reset", waitForBytes, func(w *world) { until(2); w.Reset(1, 2) })
+	hints := func(w *world) { until(2); w.Reset(1, 2); until(4); fmt.Println(w.NotRedialled(), w.Unreached()) }
+	add("no-redial", func() { net.Dial("tcp", at(9)); dial(at(2)).Read(make([]byte, 1)) }, hints)
+	add("redial", func() { dial(at(2)).Read(make([]byte, 1)); dial(at(2)) }, hints)
 	add("kill", tryDial("tcp", at(2)), func(w *world) { until(2); w.processes[2].Kill(); w.Kill(2) })
 	add("power-write", pingAt(3), powerCycle)
 	add("power-idle", waitForBytes, powerCycle)

@@ -149,13 +149,27 @@ func (h *host) listenerFor(to address) (found listener, ok bool) {
 	return found, best > 0
 }
 
-// Unreached returns the addresses that servers have dialled, and never with success.
+// Unreached returns the addresses that servers have dialled, and on which no server has ever listened.
 func (n *Network) Unreached() (addresses []string) {
 	for a, isReached := range n.dialled {
-		if !isReached {
+		isListening := func(h *host) bool { _, ok := h.listenerFor(a); return ok }
+		if !isReached && !slices.ContainsFunc(n.hosts, isListening) {
 			addresses = append(addresses, a.String())
 		}
 	}
 	slices.Sort(addresses)
 	return addresses
+}
+
+// NotRedialled returns the pairs of running servers whose connection has broken, unless any server has
+// ever dialled again after that. Such a Raft leaves it to its caller to connect the servers.
+func (n *Network) NotRedialled() (pairs []string) {
+	for _, from := range n.hosts {
+		for _, to := range n.hosts {
+			if c := from.latest[to]; c != nil && c.isBroken && from != to && from.life != 0 && !n.hasRedialled {
+				pairs = append(pairs, fmt.Sprintf("%d to %d", from.server, to.server))
+			}
+		}
+	}
+	return pairs
 }

@@ -29,6 +29,7 @@ type connection struct {
 	random           *rand.Rand
 	segmentSize      int
 	stream           Stream
+	isBroken         bool // by a fault, once it was established
 }
 
 type endpointState byte
@@ -85,7 +86,10 @@ func (n *Network) connect(from *host, f frame) {
 	c.dialer = endpoint{connection: c, peer: &c.acceptor, host: from, life: from.life, socket: f.socket}
 	c.acceptor = endpoint{connection: c, peer: &c.dialer, host: to}
 	c.dialer.options, c.acceptor.options = defaultOptions, defaultOptions
-	from.endpoints[f.socket] = &c.dialer
+	if last := from.latest[to]; last != nil && last.isBroken && from != to {
+		n.hasRedialled = true
+	}
+	from.endpoints[f.socket], from.latest[to] = &c.dialer, c
 	if len(n.connections) >= n.pruneAt {
 		n.connections = slices.DeleteFunc(n.connections, (*connection).endIfDone)
 		n.pruneAt = 2*len(n.connections) + 16
@@ -294,6 +298,7 @@ func (e *endpoint) vanish() {
 // fail ends the endpoint with an error for its socket.
 func (e *endpoint) fail(errno syscall.Errno) {
 	if e.isOpen() {
+		e.isBroken = e.isBroken || e.state == established
 		e.input(frame{kind: errorFrame, number: int64(errno)})
 	}
 	e.vanish()

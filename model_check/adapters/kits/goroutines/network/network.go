@@ -56,10 +56,11 @@ type Stream interface {
 // they outlive a process.
 type Network struct {
 	Config
-	hosts       []*host // in the order of their servers
-	connections []*connection
-	pruneAt     int
-	dialled     map[address]bool // whether it was ever reached
+	hosts        []*host // in the order of their servers
+	connections  []*connection
+	pruneAt      int
+	dialled      map[address]bool // whether it was ever reached
+	hasRedialled bool
 }
 
 // A host is the machine of one server.
@@ -73,7 +74,8 @@ type host struct {
 	bound     []address // by any life, with canonical IPs
 	endpoints map[int]*endpoint
 	accepted  int
-	opened    map[*host]uint64 // the number of this life's connections and datagrams to each host
+	opened    map[*host]uint64      // the number of this life's connections and datagrams to each host
+	latest    map[*host]*connection // that this life has dialled
 }
 
 // New returns a network on which no server runs yet.
@@ -93,6 +95,7 @@ func (n *Network) host(server int) *host {
 func (n *Network) Start(server, life int) {
 	h := n.host(server)
 	h.life, h.endpoints, h.opened = life, map[int]*endpoint{}, map[*host]uint64{}
+	h.latest = map[*host]*connection{}
 	h.starts++
 	if h.isOff {
 		h.isOff = false
@@ -107,6 +110,7 @@ func (n *Network) Kill(server int) {
 	for _, socket := range slices.Sorted(maps.Keys(h.endpoints)) {
 		// Linux sends a reset if the process has left data unread, which a busy one often has.
 		e := h.endpoints[socket]
+		e.isBroken = true
 		e.close(e.random.IntN(3) == 0)
 	}
 }
