@@ -57,10 +57,12 @@ func Role(role any) (string, error) {
 	switch {
 	case name == "f" || strings.Contains(name, "follow"):
 		return protocol.Follower, nil
-	case strings.Contains(name, "pre"): // a pre-candidate has not voted for itself
+	case strings.Contains(name, "pre") && (strings.Contains(name, "candidat") || strings.Contains(name, "vot")):
+		return protocol.PreCandidate, nil
+	case strings.Contains(name, "pre") || strings.Contains(name, "no"): // as in "NotLeader"
 	case name == "c" || strings.Contains(name, "candidat"):
 		return protocol.Candidate, nil
-	case name == "l" || strings.Contains(name, "leader") && !strings.Contains(name, "no"):
+	case name == "l" || strings.Contains(name, "leader"):
 		return protocol.Leader, nil
 	}
 	return protocol.Other, nil

@@ -30,10 +30,11 @@ const (
 
 // The roles of a server.
 const (
-	Leader    = "leader"
-	Candidate = "candidate"
-	Follower  = "follower"
-	Other     = "other"
+	Leader       = "leader"
+	Candidate    = "candidate"
+	PreCandidate = "pre-candidate"
+	Follower     = "follower"
+	Other        = "other"
 )
 
 // A Request goes from the world to a server.

@@ -92,6 +92,10 @@ func (p *planner) afterCommit(s *server) {
 	}
 	switch p.Intn(4) {
 	case 0: // the entry must be on the disks of a majority
+		if p.crashes >= mostCrashes {
+			break
+		}
+		p.crashes -= len(p.w.servers) - 2
 		for _, other := range p.w.servers {
 			p.crash(other, 0, p.units(0, 0.5))
 		}
@@ -175,7 +179,7 @@ func (p *planner) afterPacket(packet network.Packet) {
 	}
 	from, to := p.w.server(packet.From), p.w.server(packet.To)
 	if p.hasTraffic = true; p.hasResets && p.Chance(p.loss/10) {
-		p.inject(p.Between(0, 5*time.Millisecond), item{Kind: reset, Servers: ids(from, to)})
+		p.reset(from, to, p.Between(0, 5*time.Millisecond))
 	}
 	if p.w.hasDecoded || from.isUp() && from.life.role != "" {
 		return
@@ -194,7 +198,7 @@ func (p *planner) afterPacket(packet network.Packet) {
 	case !isAnswer || from == p.leader:
 	case to != p.leader && p.Chance(0.3): // followers talk to each other only in an election
 		p.AfterReply(steering.Reply{Sender: p.index(to), Receiver: p.index(from), IsVote: true, IsAccepted: true})
-	case to == p.leader && to.isUp() && to.life.openCalls > 0 && p.Chance(0.3):
+	case to == p.leader && to.isUp() && p.w.openCalls(to) > 0 && p.Chance(0.3):
 		p.afterAcceptance(from)
 	}
 }
@@ -217,7 +221,7 @@ func (p *planner) afterReturn(returned []int) {
 	} else if p.Chance(p.atReturn) {
 		delay := p.units(0, p.Pick(0.03, 0.3))
 		if p.hasResets && s != p.leader && p.Chance(0.6) {
-			p.inject(delay, item{Kind: reset, Servers: ids(s, p.leader)})
+			p.reset(s, p.leader, delay)
 		} else {
 			p.crash(s, delay, p.units(0, 1))
 		}

@@ -55,6 +55,19 @@ func callText(it *item) string {
 
 func (s *server) offers(kind string) bool { return s.isReady() && slices.Contains(s.life.parts, kind) }
 
+// openCalls returns the number of clients that are waiting at a server, and have not given up.
+func (w *world) openCalls(s *server) (count int) {
+	for _, op := range slices.Backward(s.life.operations) {
+		if op.At < now()-callTimeout*w.unit {
+			break
+		}
+		if op.answer == nil {
+			count++
+		}
+	}
+	return count
+}
+
 // prepareCall is prepareFault for a call.
 func (w *world) prepareCall(it *item) (text string, call func()) {
 	s, isChange := w.server(it.Servers[0]), it.Kind == protocol.Add || it.Kind == protocol.Remove
@@ -76,14 +89,13 @@ func (w *world) call(it *item) *operation {
 		Kind: it.Kind, ID: len(w.operations), Key: it.Key, Value: it.Value, Member: it.Member, Timeout: callTimeout * w.unit,
 	})
 	w.operations = append(w.operations, op)
-	s.life.openCalls++
+	s.life.operations = append(s.life.operations, op)
 	return op
 }
 
 func (w *world) answered(s *server, answer *protocol.Answer) {
 	op := w.operations[answer.ID]
 	op.answer, op.responded, op.answeredAt = answer, w.moment(), milliseconds(now())
-	s.life.openCalls--
 	if s.life.role == "" && (op.Kind == protocol.Write || op.Kind == protocol.Propose) {
 		s.life.seemsLeader = !answer.HasFailed
 	}

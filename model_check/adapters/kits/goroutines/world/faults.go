@@ -172,9 +172,7 @@ func (w *world) endFaults() {
 		}
 	}
 	for _, s := range w.servers {
-		if s.exits = 0; s.status == removed {
-			w.retire(s)
-		}
+		s.exits = 0
 		w.start(s)
 	}
 	w.network.Heal()

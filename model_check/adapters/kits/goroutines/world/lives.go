@@ -41,7 +41,8 @@ type life struct {
 	parts, calls []string
 	// seemsLeader is set while clients would turn to this server.
 	seemsLeader bool
-	openCalls   int
+	// operations has the calls at this life, the newest last.
+	operations []*operation
 	view
 }
 

@@ -2,6 +2,9 @@ package main
 
 import "raftref/goroutines/protocol"
 
+// membershipChange is the condition of a run that has asked for a change of the members.
+const membershipChange = "membership change"
+
 // A status is a server's place in the cluster, as far as an operator knows. It only rises.
 type status int
 
@@ -32,7 +35,7 @@ func (w *world) mayChange(it *item) bool {
 }
 
 func (w *world) beginChange(it *item) {
-	w.noteCondition("membership change")
+	w.noteCondition(membershipChange)
 	w.pendingChange = it
 	if it.Kind == protocol.Add {
 		w.server(it.Member).status = joining
@@ -49,14 +52,10 @@ func (w *world) completeChange(it *item) {
 	case it.Kind == protocol.Remove && target.status == leaving:
 		w.pendingChange, target.status = nil, removed
 		noteEvent(object{"server": target.id}, "server %d has been removed", target.id)
-		if w.haveEnded {
-			w.after(0, func() { w.retire(target) })
-		}
 	}
 }
 
-// retire stops a removed server for good. It may otherwise disrupt the cluster by its elections,
-// which Raft allows.
+// retire stops a removed server for good.
 func (w *world) retire(s *server) {
 	if s.status = retired; s.isUp() {
 		noteEvent(object{"server": s.id}, "an operator stops server %d", s.id)

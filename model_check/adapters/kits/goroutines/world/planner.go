@@ -12,7 +12,9 @@ import (
 const (
 	// mostCalls limits the clients' calls of a run, and mostOpenCalls those that wait at one server.
 	mostCalls     = 600
-	mostOpenCalls = 12
+	mostOpenCalls = 8
+	// mostCrashes and mostResets hold for a phase. Further ones cost much, and keep a cluster from working.
+	mostCrashes, mostResets = 4, 4
 )
 
 // features selects the faults of a run. Most runs lack several, since a fault may keep the cluster
@@ -34,7 +36,7 @@ func (w *world) drawFeatures() features {
 	}
 	mayRestart := w.Without&protocol.Restarts == 0
 	return features{
-		phases:         int(d.Pick(3, 4, 5)),
+		phases:         int(d.Pick(2, 2, 3)),
 		keys:           int(d.Pick(1, 2, 4, 12)),
 		hasKills:       d.Chance(0.55) && mayRestart,
 		hasPowerLosses: d.Chance(0.45) && mayRestart && w.Without&protocol.PowerLosses == 0,
@@ -59,10 +61,11 @@ type planner struct {
 	features
 	aims
 	// reads is the share of reads among the clients' calls in this phase.
-	reads          float64
-	calls, written int
-	lastKey        string // of an acknowledged write
-	leader         *server
+	reads           float64
+	calls, written  int
+	crashes, resets int    // in this phase
+	lastKey         string // of an acknowledged write
+	leader          *server
 }
 
 // plan runs the phase with faults.
@@ -88,7 +91,7 @@ func (w *world) plan() {
 func (p *planner) warmUp() bool {
 	w, pause := p.w, p.w.unit/2
 	isWorking := func() bool { return w.hasCommitted || !w.canShowCommit() && p.hasTraffic && now() > 3*w.unit }
-	for end := now() + w.patience()/5; now() < end; pause = pause * 5 / 4 {
+	for end := now() + w.patience(); now() < end; pause = pause * 5 / 4 {
 		if w.await(pause, isWorking) {
 			return true
 		}
@@ -102,6 +105,7 @@ func (p *planner) warmUp() bool {
 // phase runs the cluster for four to nine election timeouts, with newly drawn rates of faults and calls.
 func (p *planner) phase() {
 	lasts := p.units(4, 9)
+	p.crashes, p.resets = 0, 0
 	p.drawAims()
 	p.SetLeader(p.index(p.leader))
 	rates := p.BeginPhase()
@@ -173,12 +177,19 @@ func (p *planner) injectAnyFault() {
 			s, targets = other, ids(s)
 		}
 		p.inject(0, item{Kind: cut, Servers: append(ids(s), targets...), IsMutual: isMutual, Lasts: p.units(0.5, 5)})
-	case choice == 1 && p.hasResets && other != nil:
-		p.inject(0, item{Kind: reset, Servers: ids(s, other)})
+	case choice == 1 && other != nil:
+		p.reset(s, other, 0)
 	case choice == 2 && p.hasFreezes:
 		p.freeze(s)
 	case choice == 3:
 		p.crash(s, 0, p.units(0, p.Pick(0.2, 4)))
+	}
+}
+
+func (p *planner) reset(a, b *server, delay time.Duration) {
+	if p.hasResets && p.resets < mostResets {
+		p.resets++
+		p.inject(delay, item{Kind: reset, Servers: ids(a, b)})
 	}
 }
 
@@ -204,7 +215,8 @@ func (p *planner) crash(s *server, delay, downtime time.Duration) bool {
 	if p.hasPowerLosses && (!p.hasKills || p.Chance(0.7)) {
 		kind = power
 	}
-	if s.isUp() {
+	if s.isUp() && p.crashes < max(mostCrashes, len(p.w.servers)) {
+		p.crashes++
 		p.inject(delay, item{Kind: kind, Servers: ids(s), Lasts: downtime})
 	}
 	return true
@@ -279,7 +291,7 @@ func (p *planner) clientTargets(tries int) []*server {
 }
 
 func (p *planner) call(s *server, delay time.Duration, it item) {
-	if s.offers(it.Kind) && s.life.openCalls < mostOpenCalls && p.calls < mostCalls {
+	if s.offers(it.Kind) && p.w.openCalls(s) < mostOpenCalls && p.calls < mostCalls {
 		p.calls++
 		it.Servers = ids(s)
 		p.inject(delay, it)

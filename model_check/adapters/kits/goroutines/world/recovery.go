@@ -35,9 +35,7 @@ func (w *world) patience() time.Duration { return max(100*w.unit, 150*time.Secon
 func (w *world) awaitRecovery() {
 	r := &recovery{world: w, commitBefore: w.highestCommit}
 	r.awaitStarts()
-	// Rafts also recover without commands, and a probe would hide how they do.
-	w.runFor(time.Duration(w.kindDice("rest").Pick(0.5, 0.5, 3) * float64(w.unit)))
-	if r.awaitCommit() && r.awaitMembers() && r.readBack() && r.compareMachines() {
+	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.compareMachines() {
 		steering.Note("recovered", "")
 	}
 }
@@ -57,6 +55,27 @@ func (r *recovery) awaitStarts() {
 	}
 	r.stall("no-start", late, "%s has not started", serverNames(ids(late[0])))
 	r.finish()
+}
+
+// rest lets the cluster settle without commands, which would hide a member that ignores heartbeats.
+func (r *recovery) rest() bool {
+	r.runFor(r.unit / 2)
+	began := now()
+	leaders := r.those(func(s *server) bool { return s.isUp() && s.life.role == protocol.Leader })
+	standing := func() []*server {
+		return r.those(func(s *server) bool {
+			return s.mustRun() && s.isUp() && strings.HasSuffix(s.life.role, protocol.Candidate) && s.life.roleSince <= began
+		})
+	}
+	isDeposed := func() bool { return !leaders[0].isUp() || leaders[0].life.roleSince > began }
+	// A leader may have missed a change of the members, and so may not know all of them.
+	if len(leaders) != 1 || r.conditions[membershipChange] ||
+		r.await(r.patience(), func() bool { return isDeposed() || len(standing()) == 0 }) {
+		return true
+	}
+	s := standing()[0]
+	r.stall("ignores-leader", []*server{s}, "server %d is still a %s, although server %d has led all the time", s.id, s.life.role, leaders[0].id)
+	return false
 }
 
 // blockedStart returns the stack of the goroutine that runs a server's start function.
@@ -95,7 +114,7 @@ func (r *recovery) targets(round int) []*server {
 }
 
 func (r *recovery) ask(s *server, it item) *operation {
-	it.Servers = ids(s)
+	it.At, it.Servers = now(), ids(s)
 	if it.Kind != protocol.Local {
 		fields := object{"server": s.id}
 		if it.Value != "" {
@@ -146,11 +165,12 @@ func (r *recovery) isCommitted() bool {
 }
 
 func (r *recovery) awaitCommit() bool {
+	// The first applied command may still come. If not, the probes serve only the recorded messages.
+	if r.isProgressHidden = !r.persist(15*r.unit, r.probe, r.canShowCommit); r.isProgressHidden {
+		return false
+	}
 	if r.persistDespiteRemoval(r.probe, r.isCommitted) {
 		return true
-	}
-	if r.isProgressHidden = !r.canShowCommit(); r.isProgressHidden {
-		return false
 	}
 	for _, s := range r.servers {
 		if s.lastExit != nil {
@@ -165,20 +185,18 @@ func (w *world) canShowCommit() bool {
 	return w.has[protocol.Write] || w.has[protocol.Read] || w.has[protocol.Local] || w.has[protocol.Applied] || w.showsCommit
 }
 
-// persistDespiteRemoval is persist for a cluster with a removal whose outcome may be unknown. If the
-// server was removed, it may disrupt the others. If not, they may need it. So both are tried.
+// persistDespiteRemoval is persist for a cluster from which servers may have been removed. Such a
+// server may disrupt the others by its elections. But they may also need its vote, until they learn
+// that the removal is committed. So both are tried.
 func (r *recovery) persistDespiteRemoval(attempt func(int), isReached func() bool) bool {
-	if !r.canShowCommit() {
-		return r.persist(15*r.unit, attempt, isReached) // for the recorded messages
-	}
 	if r.persist(r.patience(), attempt, isReached) {
 		return true
 	}
-	unsure := r.those(func(s *server) bool { return s.status == leaving })
-	for _, s := range unsure {
+	outsiders := r.those(func(s *server) bool { return s.status == leaving || s.status == removed })
+	for _, s := range outsiders {
 		r.retire(s)
 	}
-	return len(unsure) > 0 && r.persist(r.patience(), attempt, isReached)
+	return len(outsiders) > 0 && r.persist(r.patience(), attempt, isReached)
 }
 
 // awaitMembers waits until each member has got as far as a probe, by the best evidence that it gives.

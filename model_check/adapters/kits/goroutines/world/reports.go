@@ -2,6 +2,7 @@ package main
 
 import (
 	"strings"
+	"time"
 
 	"raftref/goroutines/messages"
 	"raftref/goroutines/protocol"
@@ -9,10 +10,11 @@ import (
 
 // A view is what a life has reported of itself.
 type view struct {
-	role   string
-	commit int64
-	first  int64
-	log    []protocol.Entry
+	role      string
+	roleSince time.Duration
+	commit    int64
+	first     int64
+	log       []protocol.Entry
 	// appliedProbe and committedProbe tell that it has got as far as a write of the fault-free phase.
 	appliedProbe, committedProbe bool
 }
@@ -61,7 +63,8 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		fields["vote"] = change.Vote
 	}
 	if change.Role != "" {
-		fields["role"], l.role, l.seemsLeader = change.Role, change.Role, change.Role == protocol.Leader
+		fields["role"], l.role, l.roleSince = change.Role, change.Role, now()
+		l.seemsLeader = change.Role == protocol.Leader
 	}
 	if change.LosesLog {
 		fields["log"], l.log = nil, nil

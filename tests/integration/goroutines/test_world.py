@@ -1,0 +1,163 @@
+"""The world of the kit for goroutines, with the example and with odd or mistaken adapters."""
+
+import json
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from model_check.recorded.runner.process import RunSpec
+from model_check.recorded.threaded.runs import RefusedSettings, RunManner, run_and_check, start_run
+from tests.support.edits import TextEdit
+from tests.support.go_world import WorldBuilder
+
+pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
+
+FORGETFUL = [
+    TextEdit("example.go", head, f'{head}\nif chosen == "forgetful" {{ return }}')
+    for head in ("store(from int) {", "load(dir string) (err error) {")
+]
+CRASHES = {"kill", "power"}
+
+
+@pytest.fixture(scope="module")
+def builder(tmp_path_factory):
+    return WorldBuilder(tmp_path_factory.mktemp("world"))
+
+
+@pytest.fixture(scope="module")
+def odd(builder):
+    harness = builder.example("odd", FORGETFUL, Path(__file__).with_name("odd_adapter.go"))
+    return replace(harness, servers=3)
+
+
+@pytest.fixture
+def run(odd, tmp_path, monkeypatch):
+    def run(case, seed=0, **manner):
+        monkeypatch.setenv("CASE", case)
+        how = RunManner(is_detailed=True, **manner)
+        return run_and_check(odd, seed, tmp_path, frozenset(), {"color": "teal"}, how)
+
+    return run
+
+
+@pytest.fixture(scope="module")
+def crashing_seed(odd, tmp_path_factory):
+    """A seed whose run has crashes and resets."""
+    runs = (start_run(odd, RunSpec(seed=it), tmp_path_factory.mktemp("run")) for it in range(50))
+    kinds = ((it.spec.seed, {json.loads(text)["kind"] for text in it.notes["item"]}) for it in runs)
+    return next(seed for seed, found in kinds if found & CRASHES and "reset" in found)
+
+
+def kinds_of(run):
+    return {item["kind"] for item in run.world.schedule.items}
+
+
+def is_clean(run):
+    return not run.findings and not run.inconclusive_reason and run.reached["recoveries"] == 1
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_its_schedule_repeats_a_run_and_any_part_is_legal(run, seed):
+    first = run("", seed)
+    schedule = first.world.schedule
+    assert is_clean(first)
+    assert run("", seed, schedule=schedule).world.records == first.world.records
+    part = run("", seed, schedule=schedule._replace(items=schedule.items[::2]))
+    assert is_clean(part)
+    assert len(part.world.schedule.items) == len(schedule.items[::2])
+
+
+def test_a_calm_run_has_only_clients(run):
+    assert kinds_of(run("", is_calm=True)) == {"write"}
+
+
+@pytest.mark.parametrize("case", ["torn-by-lock", "torn-by-field"])
+def test_no_state_is_read_inside_a_critical_section(run, case):
+    torn = run(case)
+    assert is_clean(torn)
+    assert {"ElectionSafety", "LogMatching"} <= torn.world.checks
+
+
+def test_reading_states_does_not_change_a_run(run, crashing_seed):
+    read = run("torn-by-lock", crashing_seed)
+    wire = read.files["wire"].read_text()
+    unread = run("torn-unread", crashing_seed, schedule=read.world.schedule)
+    end = read.world.schedule.end / 1e6  # afterwards, clients turn to the leader that states show
+    faulty = [line for line in wire.splitlines() if json.loads(line)["t"] < end]
+    assert len(faulty) > 100
+    assert unread.files["wire"].read_text().splitlines()[: len(faulty)] == faulty
+
+
+@pytest.mark.parametrize(
+    "case", ["propose-applied", "propose-state", "from-zero", "local", "exits-twice"]
+)
+def test_an_odd_but_correct_adapter_recovers(run, crashing_seed, case):
+    assert is_clean(run(case, crashing_seed))
+
+
+@pytest.mark.parametrize(
+    ("case", "absent", "left_out"),
+    [
+        ("forgetful", CRASHES, ["restarts"]),
+        ("mild", {*CRASHES, "reset"}, ["restarts", "resets of connections", "long pauses"]),
+        ("propose-alone", {"write"}, ["progress"]),
+    ],
+)
+def test_a_run_says_what_it_has_left_out(run, crashing_seed, case, absent, left_out):
+    made = run(case, crashing_seed)
+    assert not made.findings
+    assert kinds_of(made).isdisjoint(absent)
+    assert [it.what for it in made.world.left_out] == left_out
+
+
+def test_a_change_with_an_unknown_outcome_is_repeated_and_no_other_begins(run):
+    items = next(
+        made.world.schedule.items
+        for made in (run("operator", seed) for seed in range(20))
+        if {"remove", "call"} <= kinds_of(made)
+    )
+    removed = [item["member"] for item in items if item["kind"] == "remove"]
+    assert removed == [removed[0]] * max(2, len(removed))
+
+
+@pytest.mark.parametrize(
+    ("case", "rule", "words"),
+    [
+        ("no-restart", "Totality", "cannot start again"),
+        ("local-differs", "StateMachineSafety", "server 2 has"),
+    ],
+)
+def test_the_world_finds(run, crashing_seed, case, rule, words):
+    (finding,) = run(case, crashing_seed).findings
+    assert finding.rule == rule
+    assert words in finding.summary
+
+
+@pytest.mark.parametrize(
+    ("case", "message"),
+    {
+        "no-timeout": "Config.ElectionTimeout is 0s",
+        "one-address": '"localhost:80" for two servers',
+        "few-addresses": "Config.Address panics for server 3",
+        "five-servers": "asks for 3 servers, but the adapter's Config.Servers is 5",
+        "no-main": "ends before it calls goroutines.Main.*no licence",
+        "start-error": "although there is no fault.*no such bucket.*opening the store",
+        "start-panics": r"does not start.*not configured.*adapter.go:\d+",
+        "start-blocks": r"has not returned.*call it in a goroutine.*adapter.go:\d+",
+        "options": "teal",
+        "no-write": "neither Propose nor Write",
+        "role-number": "State.Role is 2.*give a bool",
+        "no-first-index": "set State.FirstIndex",
+        "no-field": r'no field "currentTerm", but id, peers.*adapter.go:\d+',
+        "read-text": 'Raft.Read returns "not found"',
+    }.items(),
+)
+def test_a_mistake_in_the_adapter_is_explained(run, case, message):
+    with pytest.raises(RefusedSettings, match=f"(?s){message}"):
+        run(case, is_calm=True)
+
+
+def test_the_data_of_any_raft_is_read(builder):
+    builder.test(Path(__file__).with_name("inspect_test.go"))
