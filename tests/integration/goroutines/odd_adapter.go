@@ -15,6 +15,19 @@ import (
 
 var chosen = os.Getenv("CASE")
 
+func init() {
+	if chosen == "arguments" {
+		goroutines.Main(goroutines.Config{
+			ElectionTimeout: maxElectionTimeout,
+			Args:            func(s *goroutines.Server) []string { return []string{s.Address(s.ID)} },
+			Env:             func(s *goroutines.Server) []string { return []string{"LISTEN=" + s.Address(s.ID)} },
+		}, start)
+		if os.Args[1] != os.Getenv("LISTEN") {
+			panic("a program's own init function lacks its arguments")
+		}
+	}
+}
+
 func main() {
 	config := goroutines.Config{ElectionTimeout: maxElectionTimeout}
 	switch chosen {
@@ -26,7 +39,7 @@ func main() {
 		config.Address = func(id int) string { return []string{"a:1", "b:1", "c:1"}[id] }
 	case "five-servers":
 		config.Servers = 5
-	case "no-main":
+	case "no-main", "arguments":
 		log.Fatal("no licence")
 	case "mild":
 		config.Without = goroutines.Restarts | goroutines.Resets | goroutines.LongPauses

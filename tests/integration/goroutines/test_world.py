@@ -91,7 +91,7 @@ def test_reading_states_does_not_change_a_run(run, crashing_seed):
 
 
 @pytest.mark.parametrize(
-    "case", ["propose-applied", "propose-state", "from-zero", "local", "exits-twice"]
+    "case", ["propose-applied", "propose-state", "from-zero", "local", "exits-twice", "arguments"]
 )
 def test_an_odd_but_correct_adapter_recovers(run, crashing_seed, case):
     assert is_clean(run(case, crashing_seed))

@@ -29,6 +29,9 @@ type Config struct {
 	// Address returns the address of a server, for a Raft with fixed hosts or ports. By default,
 	// server 2 has "127.0.0.1:7002". A server may listen on further ports.
 	Address func(id int) string
+	// Args and Env return a server's command-line arguments, and further variables such as "ID=2".
+	// They are for a program that reads those itself, even in an init function.
+	Args, Env func(s *Server) []string
 	// Without switches off faults that the Raft does not claim to survive, as in
 	// PowerLosses | Resets. The verdict names them.
 	Without Faults

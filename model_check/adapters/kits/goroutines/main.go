@@ -5,11 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"raftref/goroutines/link"
 	"raftref/goroutines/messages"
@@ -28,36 +26,43 @@ func Main(config Config, start func(s *Server) (Raft, error)) {
 		fmt.Fprintln(os.Stderr, "This program is an adapter, which only raft-ref can build and run: use `raft-ref conform` or `go test`.")
 		os.Exit(2)
 	}
-	adapter = &life{config: config, start: start}
-	if scheduler.InMain() {
-		adapter.run()
+	if setup.Describe > 0 {
+		link.Send(link.Messages, messages.Services())
+		report(protocol.Report{Description: config.describe(setup.Describe)})
+		select {} // the program's further init functions may need its arguments
 	}
-	scheduler.ReplaceMain(adapter.run)
-}
-
-// A life is the adapter in one process.
-type life struct {
-	config Config
-	start  func(*Server) (Raft, error)
-	server Server
-	raft   Raft
+	if scheduler.InMain() {
+		live(start)
+	}
+	scheduler.ReplaceMain(func() { live(start) })
 }
 
 var (
-	adapter *life
-	// early has the requests that have arrived before Main, since an init function may block.
-	early  []protocol.Request
-	handle = func(request protocol.Request) { early = append(early, request) }
+	setup protocol.Setup
+	// own is the server of this process, and raft has its calls once it has started.
+	own  *Server
+	raft Raft
 )
 
 func init() {
+	link.OnStart(link.Server, func(data []byte) {
+		decode(data, &setup)
+		own = newServer(setup)
+	})
 	link.Handle(link.Server, func(data []byte) {
 		var request protocol.Request
-		if err := json.Unmarshal(data, &request); err != nil {
-			link.Fail(fmt.Sprintf("the adapter cannot read a request of raft-ref (%v): build it again", err))
+		if decode(data, &request); request.Kind == protocol.SlowApply {
+			own.slowest = request.Timeout
+		} else {
+			go raft.answer(request)
 		}
-		handle(request)
 	})
+}
+
+func decode(data []byte, into any) {
+	if err := json.Unmarshal(data, into); err != nil {
+		mistake("the adapter cannot read a request of raft-ref (%v): build it again", err)
+	}
 }
 
 func report(report protocol.Report) {
@@ -71,96 +76,21 @@ func report(report protocol.Report) {
 // mistake ends the run because of an error in the adapter.
 func mistake(format string, values ...any) { link.Fail(fmt.Sprintf(format, values...)) }
 
-func (l *life) run() {
-	handle = l.handle
-	for _, request := range early {
-		l.handle(request)
-	}
-	select {}
-}
-
-// handle must not block.
-func (l *life) handle(request protocol.Request) {
-	switch request.Kind {
-	case protocol.Describe:
-		link.Send(link.Messages, messages.Services())
-		report(protocol.Report{Description: l.config.describe(request.Servers)})
-	case protocol.Start:
-		go l.begin(request.Setup)
-	case protocol.SlowApply:
-		l.server.slowest = request.Timeout
-	default:
-		go l.answer(request)
-	}
-}
-
-// describe checks the configuration, and returns it for a cluster that by default has count members.
-func (c Config) describe(count int) *protocol.Description {
-	switch {
-	case c.ElectionTimeout < time.Millisecond:
-		mistake("Config.ElectionTimeout is %v: set it to your Raft's longest election timeout, such as 300 * time.Millisecond", c.ElectionTimeout)
-	case c.Servers < 0 || c.Spares < 0 || c.Servers+c.Spares > protocol.MostServers:
-		mistake("Config has %d Servers and %d Spares: give at most %d in all", c.Servers, c.Spares, protocol.MostServers)
-	case c.ForceRestarts && c.Without&Restarts != 0:
-		mistake("Config has both ForceRestarts and Without: Restarts: remove one of them")
-	case c.Servers > 0:
-		count = c.Servers
-	}
-	description := &protocol.Description{
-		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts, Addresses: map[int]string{},
-	}
-	for i := range count + c.Spares {
-		id := i + 1
-		if c.IDsFromZero {
-			id = i
-		}
-		if i < count {
-			description.Members = append(description.Members, id)
-		} else {
-			description.Spares = append(description.Spares, id)
-		}
-		address := c.address(id)
-		if slices.Contains(slices.Collect(maps.Values(description.Addresses)), address) {
-			mistake("Config.Address returns %q for two servers: give each its own host or port", address)
-		}
-		description.Addresses[id] = address
-	}
-	return description
-}
-
-func (c Config) address(id int) string {
-	if c.Address == nil {
-		return fmt.Sprintf("127.0.0.1:%d", 7000+id)
-	}
-	defer func() {
-		if reason := recover(); reason != nil {
-			mistake("Config.Address panics for server %d (%v): see Config.Servers and Config.IDsFromZero", id, reason)
-		}
-	}()
-	return c.Address(id)
-}
-
-// begin starts the Raft, and tells the world which parts it has.
-func (l *life) begin(setup *protocol.Setup) {
-	l.server = Server{
-		ID: setup.ID, Life: setup.Life, Dir: setup.Dir, Options: setup.Options,
-		Members: setup.Members, IsSpare: !slices.Contains(setup.Members, setup.ID),
-		Peers:     slices.DeleteFunc(slices.Clone(setup.Members), func(id int) bool { return id == setup.ID }),
-		addresses: setup.Addresses, random: rand.New(rand.NewPCG(setup.Seed, 0)), slowest: l.server.slowest,
-	}
-	raft, err := l.start(&l.server)
-	if err != nil {
+// live starts the Raft, tells the world which parts it has, and never returns.
+func live(start func(*Server) (Raft, error)) {
+	var err error
+	if raft, err = start(own); err != nil {
 		fmt.Fprintln(os.Stderr, "\nthe start function returns an error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 		os.Exit(1)
 	}
 	if raft.Propose == nil && raft.Write == nil {
 		mistake("the start function returns a Raft with neither Propose nor Write: set one of them")
 	}
-	l.raft = raft
 	report(protocol.Report{Started: &protocol.Started{Has: raft.parts(), Calls: slices.Sorted(maps.Keys(raft.Calls))}})
 	if raft.State != nil || raft.Applied != nil {
-		startSampling(&l.server, raft)
+		startSampling(own, raft)
 	}
+	select {}
 }
 
 func (r Raft) parts() (parts []string) {
@@ -182,26 +112,26 @@ func (r Raft) parts() (parts []string) {
 }
 
 // answer makes a client's call.
-func (l *life) answer(request protocol.Request) {
+func (r Raft) answer(request protocol.Request) {
 	ctx, cancel := context.WithTimeout(context.Background(), request.Timeout)
 	defer cancel()
 	answer := protocol.Answer{ID: request.ID}
 	var err error
 	switch command := (Command{request.Key, request.Value}); request.Kind {
 	case protocol.Propose:
-		err = l.raft.Propose(command)
+		err = r.Propose(command)
 	case protocol.Write:
-		err = l.raft.Write(ctx, command)
+		err = r.Write(ctx, command)
 	case protocol.Read:
-		answer.Value, err = l.raft.Read(ctx, request.Key)
+		answer.Value, err = r.Read(ctx, request.Key)
 	case protocol.Local:
-		answer.Value = l.raft.Local(request.Key)
+		answer.Value = r.Local(request.Key)
 	case protocol.Add:
-		err = l.raft.AddServer(ctx, request.Member)
+		err = r.AddServer(ctx, request.Member)
 	case protocol.Remove:
-		err = l.raft.RemoveServer(ctx, request.Member)
+		err = r.RemoveServer(ctx, request.Member)
 	case protocol.Call:
-		err = l.raft.Calls[request.Key](ctx)
+		err = r.Calls[request.Key](ctx)
 	}
 	if err != nil {
 		answer.HasFailed, answer.Error = true, err.Error()

@@ -2,8 +2,10 @@ package goroutines
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"raftref/goroutines/disk"
 	"raftref/goroutines/inspect"
 	"raftref/goroutines/protocol"
 	"raftref/goroutines/scheduler"
@@ -18,7 +20,8 @@ type Server struct {
 	IsSpare bool
 	// Life is 1 at the first start, and one more after each crash.
 	Life int
-	// Dir is the server's directory, and its working directory. It survives crashes.
+	// Dir is a directory for the server's files, which is empty at its first start. Any other path that
+	// it writes is private to it, too.
 	Dir string
 	// Options has the project's options.
 	Options map[string]string
@@ -26,6 +29,15 @@ type Server struct {
 	addresses map[int]string
 	random    *rand.Rand
 	slowest   time.Duration // the longest time that applying a command may take
+}
+
+func newServer(setup protocol.Setup) *Server {
+	return &Server{
+		ID: setup.ID, Life: setup.Life, Dir: disk.Dir, Options: setup.Options,
+		Members: setup.Members, IsSpare: !slices.Contains(setup.Members, setup.ID),
+		Peers:     slices.DeleteFunc(slices.Clone(setup.Members), func(id int) bool { return id == setup.ID }),
+		addresses: setup.Addresses, random: rand.New(rand.NewPCG(setup.Seed, 0)),
+	}
 }
 
 // Address returns the host and port of a server.

@@ -1,5 +1,5 @@
 // Package protocol declares what the world and the adapter in a server's process tell each other.
-// Each Request and each Report is one JSON object.
+// Each Setup, Request and Report is one JSON object.
 package protocol
 
 import (
@@ -9,9 +9,7 @@ import (
 
 // The kinds of requests. The names of the clients' calls are also kinds of items in a schedule.
 const (
-	Describe  = "describe" // asks for the Description of a cluster with Servers servers
-	Start     = "start"    // has a Setup
-	SlowApply = "slow"     // lets each command keep the state machine busy for up to Timeout
+	SlowApply = "slow" // lets each command keep the state machine busy for up to Timeout
 
 	Write   = "write"
 	Propose = "propose"
@@ -37,23 +35,22 @@ const (
 	Other        = "other"
 )
 
-// A Request goes from the world to a server.
+// A Request goes from the world to a running server.
 type Request struct {
 	Kind       string
 	ID         int           `json:",omitempty"`
 	Key, Value string        `json:",omitempty"`
 	Member     int           `json:",omitempty"`
-	Servers    int           `json:",omitempty"`
 	Timeout    time.Duration `json:",omitempty"`
-	Setup      *Setup        `json:",omitempty"`
 }
 
 // A Setup tells a new process which server it is.
 type Setup struct {
+	// Describe, unless 0, asks only for the Description of a cluster that has so many members by default.
+	Describe  int
 	ID, Life  int
 	Members   []int
 	Addresses map[int]string
-	Dir       string
 	Options   map[string]string
 	Seed      uint64
 }
@@ -75,6 +72,7 @@ type Description struct {
 	ElectionTimeout time.Duration
 	Members, Spares []int
 	Addresses       map[int]string
+	Args, Env       map[int][]string
 	Without         Faults
 	ForceRestarts   bool
 }

@@ -89,7 +89,9 @@ func environment() []string {
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "RAFT_REF_LAB_") })
 }
 
-func (w *world) launch(options link.Options) *link.Process {
+func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
+	setup.Options = w.options
+	options.Start[link.Server] = []byte(asJSON(setup))
 	options.Receive[link.Messages] = w.recorder.Describe
 	process, err := link.Start(options)
 	if err != nil {
@@ -124,8 +126,7 @@ func (w *world) describe(count int) {
 		}
 		w.refuse("the adapter ends before it calls goroutines.Main: %s", endingText(ending))
 	}
-	s.life = &life{process: w.launch(options)}
-	send(s.life.process, protocol.Request{Kind: protocol.Describe, Servers: count})
+	s.life = &life{process: w.launch(options, protocol.Setup{Describe: count})}
 	select {
 	case description := <-described:
 		w.Description = *description
@@ -149,7 +150,8 @@ func (w *world) start(s *server) {
 	s.lives++
 	seed := stream(w.seed, "life", s.id, s.lives)
 	options := link.Options{
-		Command: w.command, Env: environment(), Output: printer(s.id),
+		// Of two values of a variable, Go takes the first.
+		Command: slices.Concat(w.command, w.Args[s.id]), Env: slices.Concat(w.Env[s.id], environment()), Output: printer(s.id),
 		Scheduler: scheduler.Settings{Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: fmt.Sprint("server", s.id)},
 		Ended:     func(ending link.Ending) { w.ended(s, ending) },
 	}
@@ -166,10 +168,7 @@ func (w *world) start(s *server) {
 	}
 	w.network.Start(s.id, w.starts)
 	options.Start[link.Network] = w.network.Settings(s.id)
-	s.life = &life{process: w.launch(options)}
-	send(s.life.process, protocol.Request{Kind: protocol.Start, Setup: &protocol.Setup{
-		ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Dir: disk.Dir, Options: w.options, Seed: seed,
-	}})
+	s.life = &life{process: w.launch(options, protocol.Setup{ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Seed: seed})}
 	for _, kind := range []string{slowDisk, slowApply} {
 		if w.weather[kind] != nil {
 			w.applyWeather(kind, s)

@@ -82,7 +82,7 @@ func (r *recovery) rest() bool {
 func blockedStart(s *server) string {
 	if s.isUp() {
 		for stack := range strings.SplitSeq(s.life.process.Stacks(), "\n\n") {
-			if strings.Contains(stack, "goroutines.(*life).begin(") {
+			if strings.Contains(stack, "goroutines.live(") {
 				return "\n" + stack
 			}
 		}
@@ -334,6 +334,9 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	text += fmt.Sprintf(format, values...)
 	if unreached := r.network.Unreached(); len(unreached) > 0 {
 		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
+	}
+	if pairs := r.network.NotRedialled(); len(pairs) > 0 {
+		text += "; no server dials again after a connection breaks (" + strings.Join(pairs, ", ") + "): reconnect in the adapter, or set Config.Without"
 	}
 	stacks := map[int]string{}
 	for _, s := range concerned {
