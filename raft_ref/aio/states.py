@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
@@ -13,7 +13,15 @@ from raft_ref.aio.clients import defines
 from raft_ref.aio.errors import refuse
 from raft_ref.aio.server import Server
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.values import COMMAND, commands_in, fields_of, first, normalized, text_of
+from raft_ref.aio.values import (
+    COMMAND,
+    commands_in,
+    fields_of,
+    first,
+    normalized,
+    plain_content,
+    text_of,
+)
 
 Log: TypeAlias = list[Json]
 
@@ -23,6 +31,7 @@ _ENTRY_TERM = "term", "termnumber", "termnum", "termid", "logterm", "entryterm"
 _ENTRY_COMMAND = "command", "cmd", "data", "value", "payload", "op", "operation", "msg", "item"
 _ENTRY_INDEX = "index", "idx", "logindex", "entryindex"
 _ROLES = {"follow": "follower", "pre": "pre_candidate", "candid": "candidate", "lead": "leader"}
+_MOST_KNOWN_ENTRIES = 4096
 
 
 class Snapshot(NamedTuple):
@@ -83,6 +92,8 @@ class StateReader:
         self._deletes = defines(server, "client_delete")
         self._raw: tuple[Any, ...] = ()
         self._last = INITIAL
+        self._known: dict[Hashable, Json] = {}
+        """The translated entries, by their content. Each event reads the whole log again."""
         self._names = {str(server.node_id(each)): each for each in server.servers}
 
     def read(self, *, thoroughly: bool = False) -> Snapshot:
@@ -164,6 +175,15 @@ class StateReader:
         if raw is None or (type(raw) is dict and not raw):
             return {"term": 0, "command": None}
         entry = self._server.entry(raw)
+        if (content := plain_content(entry)) is None:
+            return self._translated(entry, raw)
+        if (known := self._known.get(content)) is None:
+            if len(self._known) >= _MOST_KNOWN_ENTRIES:
+                self._known.clear()
+            known = self._known[content] = self._translated(entry, raw)
+        return known
+
+    def _translated(self, entry: Any, raw: Any) -> Json:
         if isinstance(entry, str | bytes):
             with suppress(ValueError):
                 entry = json.loads(entry)

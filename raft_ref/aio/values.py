@@ -5,8 +5,9 @@ from __future__ import annotations
 import dataclasses
 import enum
 import json
+import marshal
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
@@ -51,6 +52,21 @@ def fields_of(value: Any) -> Mapping[Any, Any] | None:
     return {name: getattr(value, name, None) for name in names if name[:2] != "__"} or None
 
 
+def plain_content(value: Any) -> Hashable | None:
+    """A key that changes whenever the content of a value does; None unless the value, or each of
+    its fields, is made of built-in types. Unlike `pickle`, this runs none of the Raft's methods.
+
+    >>> plain_content([1, "v1"]) == plain_content([1, "v1"]) != plain_content([True, "v1"])
+    True
+    >>> plain_content([1, object()])
+    """
+    try:
+        # Later versions of the format depend on which objects are shared.
+        return type(value), marshal.dumps(fields_of(value) or value, 2)
+    except ValueError:
+        return None
+
+
 def as_json(value: Any) -> Any:
     """The ``default`` of `json.dumps` for any value."""
     if isinstance(value, bytes | bytearray):
@@ -70,9 +86,13 @@ def first(fields: Mapping[str, Any], names: Iterable[str], default: Any = None) 
     return default
 
 
+_ENCODER = json.JSONEncoder(default=as_json, skipkeys=True)
+_ESCAPES = re.compile(r"\\u....|\\.")
+
+
 def text_of(value: Any) -> str:
     """The content of any value as text, with spaces in place of control characters."""
-    return re.sub(r"\\u....|\\.", " ", json.dumps(value, default=as_json, skipkeys=True))
+    return _ESCAPES.sub(" ", _ENCODER.encode(value))
 
 
 def commands_in(value: Any) -> list[str]:
