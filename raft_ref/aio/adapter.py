@@ -67,7 +67,7 @@ class AsyncioAdapter(AdapterServer):
 
     def __init__(self, setup: Setup, node: int) -> None:
         self._setup, self._node, self._machine = setup, node, Machine(setup, node)
-        self.quick_share = setup.server_type.quick_share
+        self.quick_share = _quick_share(setup)
         self._history: election_timer.History | None = ()
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)
@@ -351,6 +351,13 @@ class AsyncioAdapter(AdapterServer):
             "frames that arrive in pieces": has_whole_frames,
         }
         return [*self._clients.left_out(), *(fault for fault in faults if faults[fault])]
+
+
+def _quick_share(setup: Setup) -> float:
+    if (share := setup.server_type.quick_share) is not None:
+        return share
+    has_more = any(defines(setup.server_type, each) for each in ("client_read", "last_included"))
+    return 0.4 if has_more else 0.2
 
 
 def _listed(event: Json, argument: int) -> Json:

@@ -56,7 +56,8 @@ def test_an_adapter_keeps_its_target_in_a_worker_and_under_another_command(
     assert target.description == (description or arguments)
 
 
-def test_only_a_library_declares_a_trimmed_plan(session):
+def test_a_library_or_a_project_file_declares_a_shorter_plan(session):
+    assert project('adapter = "true"\nquick_share = 0.25').quick_share == 0.25
     assert library_target("raft-rs").quick_share
     assert project().quick_share is BARE_COMMAND.quick_share is None
 

@@ -1,0 +1,18 @@
+"""The share of the usual random steps that the kit asks for."""
+
+import pytest
+
+from tests.aio.driver import ROOT, driving, driving_source
+
+pytestmark = pytest.mark.expensive
+
+
+@pytest.mark.parametrize(("body", "share"), [("pass", 0.2), ("quick_share = 1", None)])
+def test_a_class_can_ask_for_the_whole_plan(tmp_path, body, share):
+    with driving_source(tmp_path, f"class Mine(Calls): {body}") as driver:
+        assert driver.init().get("quick_share") == share
+
+
+def test_reads_and_snapshots_get_more_steps(tmp_path):
+    with driving(tmp_path, ROOT / "tests/peers/asyncio_kv/check.py") as driver:
+        assert driver.init()["quick_share"] == 0.4
