@@ -93,7 +93,12 @@ def test_a_guessed_reply_is_no_evidence_against_its_sender(probe, protocol):
 
 @pytest.mark.parametrize(
     ("scenario", "reason"),
-    [("http-status", "/RequestVote cannot be read"), ("tls", "TLS"), ("port-0", "of their own")],
+    [
+        ("http-status", "/RequestVote cannot be read"),
+        ("tls", "TLS"),
+        ("union", "kind of a message /raft"),
+        ("port-0", "of their own"),
+    ],
 )
 def test_unreadable_messages_are_not_judged(probe, scenario, reason):
     verdict, printed = probe.judge(scenario)

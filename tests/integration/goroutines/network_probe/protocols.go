@@ -12,6 +12,7 @@ import (
 	"net/rpc/jsonrpc"
 	"net/url"
 	"path"
+	"slices"
 	"sync"
 )
 
@@ -251,7 +252,35 @@ func addStatusText() {
 	})
 }
 
+// addUnion sends one struct for all kinds of messages, with a number for the kind.
+func addUnion() {
+	type union struct {
+		Type, Term, CandidateId, LastLogIndex, LastLogTerm, PrevLogIndex, PrevLogTerm, LeaderCommit int
+
+		Entries              []Entry
+		VoteGranted, Success bool
+	}
+	methods := []string{"RequestVote", "AppendEntries", "Append"}
+	addProtocol("union", func(r *Raft) {
+		http.Serve(listener(), http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+			var in union
+			body := must(io.ReadAll(request.Body))
+			json.Unmarshal(body, &in)
+			jsons.encoder(w)(r.handle(methods[in.Type], jsons.decoder(bytes.NewReader(body))))
+		}))
+	}, func(to int) caller {
+		return func(method string, args, reply any) error {
+			out := union{Type: slices.Index(methods, method)}
+			json.Unmarshal(must(json.Marshal(args)), &out)
+			response := must(http.Post("http://"+at(to)+"/raft", "", bytes.NewReader(must(json.Marshal(out)))))
+			defer response.Body.Close()
+			return jsons.decoder(response.Body)(reply)
+		}
+	})
+}
+
 func init() {
+	addUnion()
 	gob.Register(Operation{})
 	addRPC("rpc", func() { rpc.Accept(listener()) }, rpc.Dial)
 	addRPC("rpc-http", func() { rpc.HandleHTTP(); http.Serve(listener(), nil) }, rpc.DialHTTP)

@@ -32,7 +32,7 @@ func (w *side) readHTTPRequest() {
 		} else if kindOfName(m.name) == Other || kindOfName(name) != Other {
 			m.name = name
 		}
-		if query := formValue(request.URL.Query()); m.value == nil || query.hasTerm() && !o.hasTerm() {
+		if query := formValue(request.URL.Query()); m.value == nil || len(query) > 0 {
 			if _, isList := m.value.([]any); isList {
 				o = object{{"entries", m.value}}
 			}

@@ -71,21 +71,23 @@ var (
 	// A body under such a path is a client's, if it cannot be decoded.
 	clientMethod = named(`^(api)?(v\d)?(kv|keys?|set|put|get|write|read|store|data|command|cmd|client|propose|submit|forward|join|health|ping|status|metrics)`)
 
-	termField     = named(`term$|^term(id|no|num|number)$|epoch$`)
-	raftField     = named(`commit|entries|(log|prev|last)(index|idx)`)
-	labelField    = named(`(type|kind|method|rpc|op|action|cmd|command)(name)?$`)
-	payloadField  = named(`vote|append|heartbeat|snapshot|timeoutnow`)
-	entriesField  = named(`entr(ies|ys|y)|logs?$|suffix|records`)
-	grantField    = named(`grant`)
-	successField  = named(`^(is)?(suc+e.*|ok|accept(ed)?|appended|agreed?|vote[ds]?|result)$|grant`)
-	voteField     = named(`candidate|lastlog`)
-	appendField   = named(`entries|^prev`)
-	snapshotField = named(`lastinclude`)
-	groupField    = named(`^(raft)?(group|shard|partition|region|range)(id|name)?$`)
-	statusField   = named(`^(status|result|code)(code)?$`)
-	rejectField   = named(`^(is)?reject(ed)?$`)
-	failure       = named(`err|fail|reject|den(y|ied)|refus|stale|mismatch|conflict`)
-	etcdField     = named(`^(logterm|rejecthint)$`)
+	termField      = named(`term$|^term(id|no|num|number)$|epoch$`)
+	raftField      = named(`commit|entries|(log|prev|last)(index|idx)`)
+	labelField     = named(`(type|kind|method|rpc|op|action|cmd|command)(name)?$`)
+	payloadField   = named(`vote|append|heartbeat|snapshot|timeoutnow`)
+	entriesField   = named(`entr(ies|ys|y)|logs?$|suffix|records`)
+	grantField     = named(`grant`)
+	successField   = named(`^(is)?(suc+e.*|ok|accept(ed)?|appended|agreed?|vote[ds]?|result)$|grant`)
+	voteField      = named(`candidate|lastlog`)
+	appendField    = named(`entries|^prev`)
+	snapshotField  = named(`lastinclude`)
+	groupField     = named(`^(raft)?(group|shard|partition|region|range)(id|name)?$`)
+	statusField    = named(`^(status|result|code)(code)?$`)
+	rejectField    = named(`^(is)?reject(ed)?$`)
+	failure        = named(`err|fail|reject|den(y|ied)|refus|stale|mismatch|conflict`)
+	candidateField = named(`candidate`)
+	typeField      = named(`(type|kind)$`)
+	etcdField      = named(`^(logterm|rejecthint)$`)
 )
 
 func kindOfName(name string) Kind {
@@ -160,13 +162,60 @@ func (o object) methodOfFields() string {
 	switch isVote, isAppend, isSnapshot := o.has(voteField), o.has(appendField), o.has(snapshotField); {
 	case isVote && !isAppend && !isSnapshot:
 		return "RequestVote"
-	case isAppend && !isVote && !isSnapshot:
+	case isAppend && !isVote && !isSnapshot && o.has(raftField):
 		return "AppendEntries"
 	case isSnapshot && !isVote && !isAppend:
 		return "InstallSnapshot"
 	}
 	return ""
 }
+
+// asRequest returns whether a message is a request of Raft, and that request under a name that shows its
+// kind. If it may be one whose kind is unclear, it says so: a vote that is read as an AppendEntries
+// would show a second leader.
+func (m message) asRequest() (request message, isRaft bool, problem string) {
+	o, _ := m.value.(object)
+	kind := kindOfName(m.name)
+	_, hasFlag := o.flag()
+	isNamed := surelyRaftMethod.matches(m.name) || leaderMethod.matches(m.name) || kind == Snapshot
+	unclear := "the kind of a message " + strings.TrimSpace(m.name+" is not known")
+	switch {
+	case signalMethod.matches(m.name) || m.isEtcd() && strings.HasPrefix(m.name, "Msg"):
+		return m, true, ""
+	case !o.hasTerm():
+		if surelyRaftMethod.matches(m.name) || kind == Snapshot && len(o) > 0 || carriesLog(m.value) {
+			problem = "no term is found in a request " + m.name
+		}
+		return m, false, problem
+	case isNamed:
+		return m, true, ""
+	case m.isEtcd() || o.has(appendField) && (hasFlag || o.has(candidateField)): // one struct for all kinds
+		return m, false, unclear
+	case kind == Other && o.methodOfFields() != "":
+		return message{o.methodOfFields(), o.withTag(m.name)}, true, ""
+	case kind == Vote || o.has(raftField) || o.has(appendField) || carriesLog(o):
+		return m, true, ""
+	case m.name == "" || o.has(typeField):
+		return m, false, unclear
+	}
+	return m, false, "" // such as a command that a follower forwards with its term
+}
+
+// withTag adds a field for what else has told the receiver the kind of a message. The checker then
+// notices if vote requests come in two kinds, of which one may be a pre-vote.
+func (o object) withTag(tag any) object {
+	if tag == "" {
+		return o
+	}
+	for _, f := range o {
+		if f.name == tagField {
+			return o
+		}
+	}
+	return append(slices.Clip(o), field{tagField, tag})
+}
+
+const tagField = "(kind)"
 
 // isEtcd reports whether it is a message of etcd raft, whose responses the checker reads as requests.
 func (m message) isEtcd() bool {
@@ -178,7 +227,10 @@ func (m message) isEtcd() bool {
 // oneof of Protocol Buffers. The envelope's own numbers and flags are kept. Any other message is
 // returned as it is.
 func (m message) unwrapped() message {
-	o, _ := m.value.(object)
+	o := payloadIn(m.value, true)
+	if o == nil {
+		return m
+	}
 	hasTerm := o.has(termField)
 	name, isLabelled := m.name, false
 	var payloads []field
@@ -193,15 +245,18 @@ func (m message) unwrapped() message {
 	}
 	if m.isEtcd() || len(payloads) != 1 || hasTerm && (kindOfName(m.name) != Other || !isLabelled && !payloadField.matches(payloads[0].name)) ||
 		!hasTerm && o.has(raftField) && !payloadField.matches(payloads[0].name) {
-		return message{name, m.value}
+		return message{name, o}
 	}
 	if !isLabelled && payloadField.matches(payloads[0].name) {
 		name = payloads[0].name
 	}
 	inner := slices.Clone(payloads[0].value.(object))
 	for _, f := range o {
-		switch f.value.(type) {
-		case int64, bool:
+		switch _, isString := f.value.(string); f.value.(type) {
+		case int64, bool, string:
+			if isString && (isLabelled || !labelField.matches(f.name) || f.name == payloads[0].name) {
+				continue
+			}
 			if !slices.ContainsFunc(inner, func(own field) bool { return plain(own.name) == plain(f.name) }) {
 				inner = append(inner, f)
 			}

@@ -119,23 +119,16 @@ func (w *side) request(m message) *call {
 
 // send records a request, if it is one of Raft.
 func (w *side) send(m message) *call {
-	o, _ := m.value.(object)
 	c := &call{Message: Message{From: w.from, To: w.to, Kind: kindOfName(m.name)}, method: m.name, isEtcd: m.isEtcd()}
-	switch hasTerm := o.hasTerm(); {
-	case signalMethod.matches(m.name):
-		c.Kind = Other
-	case !hasTerm && (surelyRaftMethod.matches(m.name) || c.Kind == Snapshot && len(o) > 0 || carriesLog(m.value)):
-		w.miss("no term is found in a request " + m.name)
-		return c
-	case !hasTerm, w.isOfAnotherGroup(o):
-		return c
-	case c.Kind == Other && o.methodOfFields() != "":
-		c.method = o.methodOfFields()
-		c.Kind = kindOfName(c.method)
-	case (c.Kind == Other || c.Kind == Append && !leaderMethod.matches(m.name)) &&
-		!c.isEtcd && !o.has(raftField) && !o.has(appendField) && !carriesLog(o):
-		return c // such as a command that a follower forwards with its term
+	m, isRaft, problem := m.asRequest()
+	o, _ := m.value.(object)
+	if problem != "" {
+		w.miss(problem)
 	}
+	if !isRaft || w.isOfAnotherGroup(o) {
+		return c
+	}
+	c.method, c.Kind = m.name, kindOfName(m.name)
 	if c.Kind == Append && w.emptyVote != "" && !w.hasSeparateReplies {
 		w.miss("the reply to " + w.emptyVote + " cannot be read")
 	}

@@ -143,9 +143,12 @@ func (w *side) readGob() {
 		case isRPC:
 			w.calls[id] = w.request(message{method, next().value})
 		case header == nil: // a tag that says what follows
-			tag, _ := m.value.(string)
-			if m = next(); kindOfName(tag) != Other {
-				m.name = tag
+			tag := m.value
+			m = next()
+			if name, _ := tag.(string); kindOfName(name) != Other {
+				m.name = name
+			} else if o, isObject := m.value.(object); isObject {
+				m.value = o.withTag(tag)
 			}
 			fallthrough
 		default:
