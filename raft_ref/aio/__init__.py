@@ -1,4 +1,4 @@
-"""Runs an unchanged asyncio Raft as an adapter: subclass `AsyncioServer`, and call `serve`.
+"""Runs an unchanged Raft as an adapter: `serve` a subclass of `AsyncioServer` or `ThreadedServer`.
 
 Importing this package patches nothing. From the top down:
 
@@ -6,6 +6,7 @@ Importing this package patches nothing. From the top down:
 - `clients` calls the optional methods for writes and reads; `client_trial` tries them first.
 - `machine` is one server across its restarts, and `timers` lets its time pass.
 - `process` is one start of a server. `steps` and `races` observe it between callbacks.
+- `threads` runs its threads, one at a time, with their locks and blocking sockets.
 - `network` carries its messages. `messages`, `states` and `values` translate them and its state.
 - `sandbox` replaces clocks, randomness and files, and walls off the real ones.
 - `loop` is the event loop, and `server` the class that the user writes.
@@ -14,5 +15,14 @@ Importing this package patches nothing. From the top down:
 from raft_ref.aio.errors import CallFailed, WriteRefused
 from raft_ref.aio.server import AsyncioServer, State
 from raft_ref.aio.serving import install, serve
+from raft_ref.aio.threads.server import ThreadedServer
 
-__all__ = ["AsyncioServer", "CallFailed", "State", "WriteRefused", "install", "serve"]
+__all__ = [
+    "AsyncioServer",
+    "CallFailed",
+    "State",
+    "ThreadedServer",
+    "WriteRefused",
+    "install",
+    "serve",
+]

@@ -14,11 +14,13 @@ from raft_ref.aio import client_events, election_timer, timers
 from raft_ref.aio.client_reports import ClientReports
 from raft_ref.aio.clients import defines, shows_clients
 from raft_ref.aio.leases import Lease
+from raft_ref.aio.loop import Preempted
 from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import Step
+from raft_ref.aio.threads.preemption import LAST_POINT
 
 _CALL_TIMEOUT = {
     "name": "CallTimeout",
@@ -31,6 +33,21 @@ _CALL_TIMEOUT = {
 _EXECUTOR_DONE = {
     "name": "ExecutorDone",
     "description": "work in a thread, or a short sleep, ends",
+    "argument": "number",
+    "max": 7,
+    "listed_only": True,
+}
+_PREEMPT = {
+    "name": "Preempt",
+    "description": "in its next step, a thread stops before a lock or at its start",
+    "argument": "number",
+    "max": LAST_POINT,
+    "arms": True,
+    "weight": 6,
+}
+_THREAD_RESUMES = {
+    "name": "ThreadResumes",
+    "description": "a preempted thread goes on",
     "argument": "number",
     "max": 7,
     "listed_only": True,
@@ -139,7 +156,12 @@ class AsyncioAdapter(AdapterServer):
             return self.restart(loses_power=True)
         if name == _CALL_TIMEOUT["name"]:
             return self._timeout(timers.call_timeout, argument)
-        if name == _EXECUTOR_DONE["name"]:
+        if name == _PREEMPT["name"]:
+            self._process.threads.preemption.arm(argument)
+            self._record(name, argument)
+            self._history = None
+            return self._show(is_next=False)
+        if name in (_EXECUTOR_DONE["name"], _THREAD_RESUMES["name"]):
             self._stored = self._promised = None
             return self._run(finish_job, argument)
         if name == _SHORT_WAIT["name"]:
@@ -201,6 +223,7 @@ class AsyncioAdapter(AdapterServer):
             self._stored = self._promised = None
         if process.loop.callbacks > callbacks:
             self._record(event.__name__, *args)
+            process.threads.preemption.is_armed = False
             history = self._history
             is_short = history is not None and len(history) < election_timer.LONGEST_HISTORY
             self._history = (*(history or ()), (event, *args)) if is_short else None
@@ -274,7 +297,11 @@ class AsyncioAdapter(AdapterServer):
     def _due(self) -> list[Json]:
         if self._process.steps.finished:
             return [_listed(_NEXT_TASK, 0)]
-        return [_listed(_EXECUTOR_DONE, each) for each in self._process.loop.started_jobs()]
+        loop = self._process.loop
+        return [
+            _listed(_THREAD_RESUMES if type(loop.jobs[each]) is Preempted else _EXECUTOR_DONE, each)
+            for each in loop.started_jobs()
+        ]
 
     def fingerprint(self) -> str:
         """A digest of the events so far, since the state of a coroutine cannot be read."""
@@ -321,7 +348,8 @@ class AsyncioAdapter(AdapterServer):
         clients = self._setup.traits.clients
         waits = [_SHORT_WAIT] if clients.applies_late or clients.answers_late else []
         reads = [_LATE_READ] if clients.has_lease else []
-        return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes, *waits, *reads]
+        switches = [_PREEMPT, _THREAD_RESUMES] if self._setup.traits.uses_threads else []
+        return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes, *waits, *reads, *switches]
 
     def _loses_power(self) -> bool:
         is_wanted = self._setup.server_type.power_loss and self.provides("restart")
@@ -349,6 +377,7 @@ class AsyncioAdapter(AdapterServer):
             "crashes during a write": restarts,
             "a missing fsync": restarts and not self._loses_power(),
             "frames that arrive in pieces": has_whole_frames,
+            "a switch of threads between two plain lines": setup.traits.uses_threads,
         }
         return [*self._clients.left_out(), *(fault for fault in faults if faults[fault])]
 

@@ -16,6 +16,7 @@ from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.sleeps import Site
 from raft_ref.aio.states import Snapshot
+from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits
 
 _LONGEST_TIMEOUT = 1000.0
@@ -45,8 +46,9 @@ def calibrate(setup: Setup) -> None:
 
 
 def _isolated() -> int:
-    """The number of real files and global variables of which each server has its own."""
-    return len(Files.hidden) + len(Variables.private)
+    """The number of real files and global variables of which each server has its own, and of
+    busy loops."""
+    return len(Files.hidden) + len(Variables.private) + busy_loops.count()
 
 
 def _measure_timeouts(setup: Setup) -> None:

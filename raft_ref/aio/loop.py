@@ -1,4 +1,4 @@
-"""An event loop that runs only on request, in virtual time, and whose executors have no threads."""
+"""An event loop that runs only on request, in virtual time, and one callback at a time."""
 
 from __future__ import annotations
 
@@ -25,20 +25,30 @@ INSTANT = 1e-6
 _SLEEP = asyncio.sleep.__code__
 _MOST_CALLBACKS = 50_000
 SOCKET_ADVICE = (
-    "Nothing was sent. Use asyncio's streams or datagrams, or replace the transport by self.call()"
+    "Nothing was sent. Open each socket in start() or later, or replace it by self.call()"
 )
 
 
-class Task(asyncio.Task[Any]):
+class Activity:
+    """A task or a thread."""
+
+    done: Callable[[], bool]
+    frames: Callable[[], Iterator[FrameType]]
+
+    def __init__(self, loop: VirtualLoop, number: int) -> None:
+        self.number = number
+        self.peers: set[int] = set()
+        """The servers that it or its children have contacted."""
+        self.parents_peers: set[int] = loop.task.peers if loop.task else set()
+        self.last_seen: Any = None
+        """The server's state when it began to wait."""
+
+
+class Task(asyncio.Task[Any], Activity):
     """A task whose place in a set, as in the result of `asyncio.wait`, is the same in every run."""
 
     def __init__(self, coroutine: Any, loop: VirtualLoop, **options: Any) -> None:
-        self.number = next(loop.numbers)
-        self.peers: set[int] = set()
-        """The servers that the task or its children have contacted."""
-        self.parents_peers: set[int] = loop.task.peers if loop.task else set()
-        self.last_seen: Any = None
-        """The server's state when the task began to wait."""
+        Activity.__init__(self, loop, next(loop.numbers))
         super().__init__(coroutine, loop=loop, **options)
 
     def __hash__(self) -> int:
@@ -61,12 +71,12 @@ class _Future(asyncio.Future[Any]):
 
 
 class Timer(NamedTuple):
-    """A scheduled callback, and the task that scheduled it."""
+    """A scheduled callback, and the task or thread that scheduled it."""
 
     when: float
     number: int
     handle: asyncio.TimerHandle
-    owner: Task | None
+    owner: Activity | None
 
 
 class _Job(NamedTuple):
@@ -84,6 +94,14 @@ class _Sleep(NamedTuple):
     executor: object = SimpleNamespace(_max_workers=1)
 
 
+class Preempted(NamedTuple):
+    """A job that lets a preempted thread go on."""
+
+    resume: Callable[[], None]
+    caller: str
+    executor: object
+
+
 def _of_network(name: str) -> Any:
     return property(lambda loop: getattr(loop.network, name))
 
@@ -98,10 +116,13 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         """The modules of which this server has its own copy."""
         self.numbers = count()
         self.tasks: list[Task] = []
-        self.task: Task | None = None
-        """The task that runs."""
-        self.jobs: list[_Job | _Sleep] = []
-        """The unfinished calls of executors, and sleeps of handlers."""
+        self.task: Activity | None = None
+        """The task or thread that runs."""
+        self.threads: Any = None
+        self.thread: Any = None
+        """The thread that runs."""
+        self.jobs: list[_Job | _Sleep | Preempted] = []
+        """The unfinished calls of executors, sleeps of handlers, and preempted threads."""
         self.timers: list[Timer] = []
         self.errors: list[BaseException] = []
         self.callbacks = 0
@@ -119,7 +140,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
             if handle._cancelled:
                 continue
             owner = getattr(handle._callback, "__self__", None)
-            self.task = owner if isinstance(owner, Task) else None
+            self.task = owner if isinstance(owner, Activity) else None
             self.callbacks, self.sleeps, last = self.callbacks + 1, 0, self.task or last
             if self.callbacks > limit:
                 frames = [None, *(last.frames() if last else ())]
@@ -127,6 +148,28 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
                 refuse_here("is in a loop that never lets time pass", advice, frames[-1])
             run(handle)
         self.task = None
+
+    def run_a_thread(self, until: float | None) -> bool:
+        """While a coroutine blocks: run a thread, perhaps after time has passed up to ``until``.
+        Return False if none is left to run."""
+        self.callbacks, self.sleeps = self.callbacks + 1, self.sleeps + 1
+        if self.sleeps > _MOST_CALLBACKS:
+            return False
+        if job := next((each for each in self.jobs if isinstance(each, Preempted)), None):
+            self.finish_job(self.jobs.index(job))
+        if handle := next(filter(self._is_of_thread, self._ready), None):
+            del self._ready[[*map(id, self._ready)].index(id(handle))]
+            self.task = handle._callback.__self__  # type: ignore[attr-defined]
+            handle._run()
+            return True
+        times = [each.when for each in self.timers if self._is_of_thread(each.handle)]
+        if (time := min(times if until is None else [*times, until], default=None)) is not None:
+            self.advance(time)
+        return time != until and time is not None
+
+    def _is_of_thread(self, handle: Any) -> bool:
+        owner = getattr(handle._callback, "__self__", None)
+        return isinstance(owner, Activity) and not isinstance(owner, Task)
 
     def next_timer(self) -> Timer | None:
         """The timer that fires next."""
@@ -163,6 +206,9 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         if isinstance(job := self.jobs.pop(position), _Sleep):
             self.advance(job.timer.when())
             return
+        if isinstance(job, Preempted):
+            self.call_soon(job.resume)
+            return
         _, function, future, caller = job
 
         def work() -> None:
@@ -174,7 +220,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
                 report()
                 self._finished_jobs.append(future)
 
-        self.call_soon(work)
+        self.threads.run_job(work)
 
     def take_errors(self) -> tuple[list[BaseException], list[Any]]:
         """Since the last call: the exceptions of callbacks, and the tasks and jobs with unread
@@ -197,10 +243,14 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         timer, sleeps = self.call_at(self.now + delay, *args, context=context), self._sleeps
         if sleeps.of_handlers or sleeps.begun is not None:
             frame = sys._getframe(1)
-            caller = frame.f_back if frame.f_code is _SLEEP else None
-            if caller and sleeps.is_work((caller.f_code.co_filename, caller.f_lineno), delay):
-                self.jobs.append(_Sleep(timer, calling_place()))
+            if caller := frame.f_back if frame.f_code is _SLEEP else None:
+                self.note_sleep(timer, caller, delay)
         return timer
+
+    def note_sleep(self, timer: asyncio.TimerHandle, caller: FrameType, seconds: float) -> None:
+        """Make a job of the sleep that ends with ``timer``, if it is part of a handler."""
+        if self._sleeps.is_work((caller.f_code.co_filename, caller.f_lineno), seconds):
+            self.jobs.append(_Sleep(timer, calling_place()))
 
     def _timer_handle_cancelled(self, timer: asyncio.TimerHandle) -> None:
         """`asyncio.sleep` cancels its timer however it ends."""

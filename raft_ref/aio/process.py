@@ -9,6 +9,7 @@ import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import count
 from typing import Any
 
@@ -24,7 +25,10 @@ from raft_ref.aio.races import race_note
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.server import Server
 from raft_ref.aio.states import Snapshot
-from raft_ref.aio.steps import StepRecorder
+from raft_ref.aio.steps import StepRecorder, is_whole
+from raft_ref.aio.threads.runtime import Threads
+from raft_ref.aio.threads.scheduler import Thread
+from raft_ref.aio.threads.server import ThreadedServer
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.uncaught import Uncaught
 
@@ -47,6 +51,10 @@ class Process:
         self.loop = VirtualLoop(now, traits.sleeps)
         self.outbox = Outbox(server, self.loop, traits, tokens, self._on_send)
         self.network = self.loop.network = Network(self.outbox)
+        self.threads = self.loop.threads = Threads(self.loop, server, traits, self)
+        self._halfway: Thread | None = None
+        """The thread that waits while it has updated only a part of the state."""
+        self.network.calls.handle = partial(self._call, server.handle)
         self.sent: list[Message] = []
         """The messages of the current event."""
         self.asked: set[tuple[int, int]] = set()
@@ -87,7 +95,7 @@ class Process:
     def start(self, before: Snapshot) -> None:
         """Run until the server has a state, and listens if it ever does. ``before`` is its state
         before the crash."""
-        main = self._uncaught.main = self.loop.create_task(_awaited(self.server.start))
+        main = self._uncaught.main = self.loop.create_task(self._call(self.server.start))
         problem = ""
         for _ in range(_MOST_STARTUP_TURNS):
             self.finish_jobs()
@@ -155,7 +163,7 @@ class Process:
 
         async def client() -> None:
             try:
-                result = await _awaited(function, *args)
+                result = await self._call(function, *args)
             except Exception as error:
                 note_denial(error)
                 done(None, error)
@@ -163,6 +171,23 @@ class Process:
                 done(result, None)
 
         self.loop.create_task(client())
+
+    async def _call(self, function: Callable[..., object], /, *args: Any, **kwargs: Any) -> object:
+        """Call a method of the user's that may wait."""
+        if isinstance(self.server, ThreadedServer) and not inspect.iscoroutinefunction(function):
+            result = await self.threads.call(function, *args, **kwargs)
+        else:
+            result = function(*args, **kwargs)
+        return await result if inspect.isawaitable(result) else result
+
+    def has_changed(self) -> bool:
+        """Whether the state differs from the last observation."""
+        return self._has_started and self._read() is not self.state
+
+    def is_whole(self) -> bool:
+        """Whether the state may be observed, although a thread is amid a handler."""
+        terms = self.outbox.messages.terms
+        return self._has_started and is_whole(self.server.id, self.state, self._read(), terms)
 
     def deliver(self, message: Message) -> None:
         """Deliver a message."""
@@ -172,14 +197,20 @@ class Process:
     def settle(self, *, on_timer: bool = False) -> None:
         """Run until every task waits, and raise any exception that nothing has caught."""
         self._is_on_timer, streams = on_timer, self.network.streams
-        self.loop.run_ready(self._run)
-        while streams.following:
-            self.loop.call_soon(streams.following.pop(0))
-            self.loop.run_ready(self._run)
+        self._run_ready()
+        self.threads.poll(self._run_ready)
         if streams.written:
             streams.flush()
-        if (notes := self._uncaught.check()) and self._has_started:
+        notes = self._uncaught.check() + self.threads.preemption.take_notes()
+        if notes and self._has_started:
             self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
+
+    def _run_ready(self) -> Snapshot | None:
+        self.loop.run_ready(self._run)
+        while following := self.network.streams.following:
+            self.loop.call_soon(following.pop(0))
+            self.loop.run_ready(self._run)
+        return self.state if self._has_started else None
 
     def finish_jobs(self) -> None:
         """Let the executors finish all their work."""
@@ -200,15 +231,17 @@ class Process:
             state = self.outbox.states.read(thoroughly=True)
         except Exception as error:
             refuse(f"{type(self.server).__name__}.state() fails with {error!r}")
+        self._halfway = None
         self._observe(state)
         self.steps.end_event(is_writing=bool(self.loop.jobs))
 
     def crash(self) -> None:
-        """Stop for good. Python runs the ``finally`` blocks of every coroutine that it frees, so
-        they run now, while files fail and messages go nowhere."""
+        """Stop for good. Python runs the ``finally`` blocks of every coroutine and thread that
+        it frees, so they run now, while files fail and messages go nowhere."""
         self.files.crash()
         self.files.is_down, self._has_started = True, False
         with suppress(Unsupported), self.entered():
+            self.threads.kill()
             for task in [*self.loop.tasks]:
                 coroutine: Any = task.get_coro()
                 with suppress(BaseException):
@@ -226,6 +259,8 @@ class Process:
         self._unobserved.append(message)
         if self._has_started and message.request not in (None, self.outbox.messages.arriving):
             self._observe(self._read())  # this callback may go on to the next request in a queue
+        elif self.loop.thread and message.kind in REQUESTS and self.is_whole():
+            self._observe(self._read())  # this thread may go on to the next reply
 
     def _run(self, handle: asyncio.Handle) -> None:
         if not self._has_started:
@@ -235,7 +270,11 @@ class Process:
         note = race_note(task, before) if task else None
         sent = len(self.sent)
         handle._run()
-        self._observe(self._read())
+        if isinstance(task, Thread) and self._halfway in (None, task):
+            is_amid = (task.sections or task.blocker) and not self.is_whole()
+            self._halfway = task if is_amid else None
+        if self._halfway is None or self._unobserved:
+            self._observe(self._read())
         if task:
             task.last_seen = self.state
         if (
@@ -281,8 +320,3 @@ class Process:
         if state is not self.state or self._unobserved:
             messages, self._unobserved, self.state = self._unobserved, [], state
             self.steps.observe(state, messages)
-
-
-async def _awaited(function: Callable[..., object], *args: object) -> object:
-    result = function(*args)
-    return await result if inspect.isawaitable(result) else result

@@ -1,4 +1,5 @@
-"""Names the ``await`` across which a server's state has changed under a task."""
+"""Names the ``await`` across which a server's state has changed under a task,
+or the line at which a thread has waited."""
 
 from __future__ import annotations
 
@@ -8,14 +9,14 @@ from functools import cache
 from types import CodeType
 
 from raft_ref.aio.errors import place, source_line
-from raft_ref.aio.loop import Task
+from raft_ref.aio.loop import Activity
 from raft_ref.aio.states import Snapshot
 
 _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|(next|match|commit)_?index", re.IGNORECASE)
 
 
-def race_note(task: Task, now: Snapshot) -> str | None:
-    """A sentence on a task that is about to resume, if other code has changed the state since."""
+def race_note(task: Activity, now: Snapshot) -> str | None:
+    """A sentence on a task or thread that resumes, if other code has changed the state since."""
     then: Snapshot | None = task.last_seen
     if then is None or then is now or (then[:4], then[5:]) == (now[:4], now[5:]):
         return None

@@ -31,7 +31,7 @@ class State(NamedTuple):
 class Server(ABC):
     """One start of one server. The kit makes a new instance for each restart.
 
-    Subclass `AsyncioServer`, which adds the methods that may wait.
+    Subclass `AsyncioServer` or `ThreadedServer`, which add the methods that may wait.
     """
 
     id: int

@@ -9,12 +9,13 @@ import sys
 import tempfile
 import traceback
 import warnings
+from contextlib import suppress
 from functools import cache
 
 from raft_ref import adapter
 from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
-from raft_ref.aio.errors import begin_exit, raise_refusal
+from raft_ref.aio.errors import Refused, begin_exit, raise_refusal
 from raft_ref.aio.files import Files, using
 from raft_ref.aio.machine import Setup
 from raft_ref.aio.network import grpc, http
@@ -30,6 +31,7 @@ from raft_ref.aio.sandbox import (
 )
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import Server
+from raft_ref.aio.threads import libraries, polling, sockets, standard
 
 _TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
 _LOADED_FILES = "RAFT_REF_LOADED"
@@ -67,6 +69,8 @@ def _confine() -> None:
     with using(None):
         for part in wall, processes, clock, randomness, guards, threads, http, grpc:
             part.install()
+        for part in standard, sockets, polling, libraries:
+            part.install()
         patching.rebind()
 
 
@@ -76,9 +80,11 @@ def serve(server_type: type[Server]) -> None:
     The Raft's prints and logging are dropped, unless ``--option output=FILE`` names a file.
     """
     if Server not in getattr(server_type, "__mro__", ()):
-        raise TypeError(f"serve() takes a subclass of AsyncioServer, not {server_type!r}")
+        kinds = "AsyncioServer or ThreadedServer"
+        raise TypeError(f"serve() takes a subclass of {kinds}, not {server_type!r}")
     _confine()
     Files.current = None
+    sys.stdin = standard.Console()
     randomness.adopt_global_generators()
     record_initial_values()
     sys.dont_write_bytecode = True
@@ -104,6 +110,9 @@ class _Starter:
         self._setups: dict[str, Setup] = {}
 
     def __call__(self, node: int, nodes: list[int], options: dict[str, str]) -> AsyncioAdapter:
+        if not self._setups:
+            with suppress(Refused):
+                standard.refuse_real_threads()
         raise_refusal()  # that of an import or a destructor
         if (key := repr((nodes, options))) not in self._setups:
             _direct_output(None)

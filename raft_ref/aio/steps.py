@@ -172,6 +172,21 @@ class StepRecorder:
         return kind == VOTE_REPLY and message.agrees and then.voted_for == message.peer
 
 
+def is_whole(node: int, before: Snapshot, after: Snapshot, terms: set[int | None]) -> bool:
+    """Whether the change is surely a step of Raft by itself, and no part of a larger update.
+    ``terms`` are those of the messages that have arrived."""
+    if after.role == before.role == "leader":
+        return after[:2] == before[:2] and after.log[: len(before.log)] == before.log
+    if after[3:] != before[3:]:
+        return False
+    if after.current_term > before.current_term:
+        if after.role == "follower":
+            return after.voted_for is None and after.current_term in terms
+        return after.role == "candidate" and after.voted_for == node != before.voted_for
+    wins = (before.role, after.role) == ("candidate", "leader")
+    return after[:2] == before[:2] and (after.role == before.role or wins)
+
+
 def _holds(state: Snapshot, append: Message) -> bool:
     """Whether a log has the entries of a leader's request, and the one before them."""
     fields = append.fields

@@ -19,6 +19,7 @@ class Traits:
     """The shortest time from a start to an election."""
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
+    uses_threads: bool = False
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""

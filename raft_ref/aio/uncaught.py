@@ -1,4 +1,4 @@
-"""Decides which exceptions of tasks and executors the Raft has left uncaught.
+"""Decides which exceptions of tasks, threads and executors the Raft has left uncaught.
 
 asyncio reports one only when its future is collected, which may be never. But the Raft may also
 read it some events later, as after ``gather(..., return_exceptions=True)``.
@@ -13,7 +13,7 @@ from functools import cache
 from types import CodeType
 from typing import Any
 
-from raft_ref.aio.errors import is_mistake, is_network_error, is_ours, place
+from raft_ref.aio.errors import is_mistake, is_network_error, is_ours, note_denial, place
 from raft_ref.aio.loop import Task, VirtualLoop
 
 
@@ -31,8 +31,10 @@ class Uncaught:
     def check(self) -> list[str]:
         """Raise the first uncaught exception, or return notes on loops that others have ended."""
         errors, failed = self._loop.take_errors()
-        if not (errors or failed or self._unread):
+        if not (errors or failed or self._unread or self._loop.threads.failures):
             return []
+        of_threads = [*self._loop.threads.failures]
+        self._loop.threads.failures.clear()
         unread, self._unread = [*self._unread, *failed], []
         for future in unread:
             error = future._exception  # `exception()` would count as reading it
@@ -42,10 +44,12 @@ class Uncaught:
                 if future in self.background or not self._may_be_read(future, error):
                     raise _single(error)
                 self._unread.append(future)
-        for error in errors:
+        for error in *errors, *of_threads:
+            note_denial(error)
             if not is_network_error(error):
                 raise _single(error)
-        return [note for each in failed if (note := _ended_loop(each._exception))]
+        notes = [_ended_loop(each._exception, "task") for each in failed]
+        return [*filter(None, notes + [_ended_loop(each, "thread") for each in of_threads])]
 
     def _may_be_read(self, future: Any, error: BaseException) -> bool:
         """Whether a task waits for the future's group, or holds a deliberate exception."""
@@ -84,11 +88,11 @@ def _members(value: Any, depth: int = 2) -> list[Any]:
     return [value]
 
 
-def _ended_loop(error: BaseException) -> str | None:
-    """A note if ``error`` has ended a task with a loop, which may explain a later stall."""
+def _ended_loop(error: BaseException, kind: str) -> str | None:
+    """A note if ``error`` has ended a loop in a task or thread, which may explain a stall."""
     for frame, line in traceback.walk_tb(error.__traceback__):
         if not is_ours(frame.f_code.co_filename) and _has_loop(frame.f_code):
-            return f"{place(frame, line)}: an uncaught {type(error).__name__} ends this task"
+            return f"{place(frame, line)}: an uncaught {type(error).__name__} ends this {kind}"
     return None
 
 

@@ -11,11 +11,12 @@ from tests.aio.driver import ROOT, AdapterError, driving_source
 pytestmark = pytest.mark.expensive
 
 REFUSED = {
-    "socket.create_connection(own_listener)": "uses a real socket",
-    "socket.socket().connect(own_listener)": "uses a real socket",
-    "await asyncio.to_thread(lambda: socket.socket().connect(own_listener))": "uses a real socket",
+    "socket.create_connection(own_listener)": "no server's address",
+    "socket.socket().connect(own_listener)": "no server's address",
+    "await asyncio.to_thread(lambda: socket.socket().connect(own_listener))": "no server's address",
     "await asyncio.open_connection(*own_listener)": "no server's address",
-    "threading.Timer(0, print).start()": "starts a thread",
+    "threading.Event().wait()": "blocks the event loop",
+    "input()": "reads standard input",
     "subprocess.run(['touch', 'made'])": "starts a process",
     "await asyncio.create_subprocess_exec('touch', 'made')": "starts a process",
     "while True: time.sleep(0.1)": "blocks the event loop",

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import io
 import pickle
 import sys
 from base64 import b64decode, b64encode
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -34,10 +32,8 @@ class Calls:
     def send(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> Message:
         """Send a request."""
         body = [method, *map(self._decoded, args), kwargs]
-        if any(isinstance(each, int) for each in args):  # the handler's parameters name them
-            with suppress(AttributeError, TypeError):
-                handler = getattr(self._outbox.server.node, method)
-                body = [method, inspect.signature(handler).bind_partial(*args, **kwargs).arguments]
+        if named := self._decoder.named(method, args, kwargs):
+            body = [method, named]
         packet = {"call": None, "request": _pickled((method, args, kwargs))}
         return self._outbox.send(self._outbox.resolve(to), body, packet)
 

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import ast
+import gzip
+import inspect
 import io
 import json
 import pickle
 import re
 import sys
+import zlib
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
@@ -21,6 +25,8 @@ Frame: TypeAlias = tuple[int, Any]
 DELIMITERS = b"\r\n\0 \x1e\x03\x04"
 _HTTP = re.compile(rb"HTTP/1\.\d \d|[A-Z]+ \S+ HTTP/1\.\d\r\n")
 _JSON = re.compile(r'\{\s*"|\[\s*(?:"|\{|\d+,|true|false)')
+_LITERAL = re.compile(rb"[^{]{0,16}(\{)'\w+': ")
+_ZLIB = re.compile(rb"\x78[\x01\x5e\x9c\xda]")
 _LONGEST_HEADER = 64
 _decode_json = json.JSONDecoder().raw_decode
 
@@ -57,18 +63,42 @@ def parse_http(data: bytes) -> HttpMessage | None:
 
 
 class Decoder:
-    """Decodes with `Server.decode`, or else as JSON, pickle or MessagePack."""
+    """Decodes with `Server.decode`, or else as JSON, pickle, MessagePack, XML-RPC or a literal."""
 
     def __init__(self, server: Server) -> None:
         is_custom = type(server).decode is not Server.decode
         self._custom: Callable[[bytes], Any] | None = server.decode if is_custom else None
         self.error: Exception | None = None
         """The last exception of `Server.decode`."""
+        self._server = server
+        self.dispatchers: list[Any] = []
+        """The server's XML-RPC servers."""
 
     def whole(self, data: bytes) -> Any:
         """The message in a datagram or body; the bytes themselves if they cannot be decoded."""
         frame = self.first(data, [len(data)])
         return frame[1] if frame else data
+
+    def last(self, data: bytes) -> Any:
+        """The message in the bytes with which a stream ends, as an HTTP response may."""
+        if data.startswith(b"HTTP/") and (message := parse_http(data)):
+            return self.whole(data[message.length :])
+        return data
+
+    def named(self, method: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        """The arguments of a call by the names of its handler's parameters, if those are needed
+        and known. The caller has the same handlers as the receiver."""
+        if not any(isinstance(each, int) for each in args):
+            return None
+        owners = [
+            *(each.instance for each in self.dispatchers),
+            getattr(self._server, "node", None),
+        ]
+        functions = [each.funcs.get(method) for each in self.dispatchers]
+        for handler in *functions, *(getattr(each, method, None) for each in owners):
+            with suppress(TypeError, ValueError):
+                return inspect.signature(handler).bind_partial(*args, **kwargs).arguments  # type: ignore[arg-type]
+        return None
 
     def first(self, data: bytes, ends: Iterable[int]) -> Frame | None:
         """The first frame, if it is complete. ``ends`` are the positions at which writes ended."""
@@ -82,15 +112,44 @@ class Decoder:
                 except Exception as error:
                     self.error = error
             return None
-        return _pickle(data) or _message_pack(data) or _json(data)
+        if data.startswith(b"<?xml") and "xmlrpc.client" in sys.modules:
+            return self._xml_rpc(data)
+        frame = self._compressed(data) or _pickle(data) or _message_pack(data)
+        return frame or _literal(data, ends) or _json(data)
+
+    def _compressed(self, data: bytes) -> Frame | None:
+        if found := _ZLIB.search(data, 0, 10):
+            with suppress(zlib.error):
+                content = (stream := zlib.decompressobj()).decompress(data[found.start() :])
+                if stream.eof:
+                    return len(data) - len(stream.unused_data), self.whole(content)
+        return None
+
+    def _xml_rpc(self, data: bytes) -> Frame | None:
+        client = sys.modules["xmlrpc.client"]
+        try:
+            values, method = client.loads(data, use_builtin_types=True)
+        except client.Fault as fault:
+            return len(data), {"fault": fault.faultString}
+        except Exception:  # it is incomplete
+            return None
+        decoded = [self.whole(each) if isinstance(each, bytes) else each for each in values]
+        if method is None:
+            return len(data), decoded[0]
+        return len(data), [method, self.named(method, values, {}) or decoded]
 
     def _http(self, data: bytes) -> Frame | None:
         if (message := parse_http(data)) is None:
             return None
         if (b"upgrade", b"websocket") in message.headers:
             refuse_here("opens a WebSocket", "Replace the transport by self.call() or self.send()")
-        body = self.whole(message.body)
-        if message.start[0].startswith("HTTP"):
+        is_response, headers = message.start[0].startswith("HTTP"), dict(message.headers)
+        has_length = headers.keys() & {b"content-length", b"transfer-encoding"}
+        if is_response and not has_length and not re.fullmatch("1..|[23]04", message.start[1]):
+            return None  # it ends with the stream
+        is_gzip = headers.get(b"content-encoding") == b"gzip"
+        body = self.whole(gzip.decompress(message.body) if is_gzip else message.body)
+        if is_response:
             return message.length, body
         path, _, query = message.start[1].partition("?")
         form = parse_qsl(f"{query}&{body.decode('latin-1')}" if isinstance(body, bytes) else query)
@@ -121,6 +180,15 @@ def _json(data: bytes) -> Frame | None:
     if header.isprintable():  # otherwise a NUL or a newline may begin the next length
         end = len(data) - len(data[end:].lstrip(DELIMITERS))
     return end, [header, message] if re.search("[A-Za-z]{4}", header) else message
+
+
+def _literal(data: bytes, ends: Iterable[int]) -> Frame | None:
+    """A dict as `str` prints it."""
+    if found := _LITERAL.match(data):
+        for end in ends:
+            with suppress(ValueError, SyntaxError):
+                return end, ast.literal_eval(data[found.start(1) : end].decode())
+    return None
 
 
 def _pickle(data: bytes) -> Frame | None:

@@ -48,6 +48,33 @@ class Network:
         port = int(self._outbox.server.address(self._outbox.server.id)[1])
         return port in self.streams.listeners or port in self._endpoints
 
+    def host(self) -> str:
+        """The host at which the others reach this server."""
+        return self._outbox.server.address(self._outbox.server.id)[0]
+
+    def free_port(self) -> int:
+        """A port that no server has used."""
+        outbox = self._outbox
+        outbox.tokens["ports"] += 1
+        return 32768 + outbox.tokens["ports"] * len(outbox.server.servers) + outbox.server.id
+
+    def own_listener(self, address: Any) -> Listener | None:
+        """This server's listener at ``address``, unless that is the address of another server."""
+        listener = self.streams.listeners.get(int(address[1]))
+        is_own = self._outbox.states.number(tuple(address[:2])) in (None, self._outbox.server.id)
+        return listener if is_own else None
+
+    def connect(self, protocol: Any, address: Any) -> Connection:
+        """Open a TCP connection."""
+        host, port = address[:2]
+        return Connection(self.streams, self._outbox.resolve((host, port)), protocol, int(port))
+
+    def open_endpoint(self, protocol: Any, local: Any, remote: Any) -> Endpoint:
+        """Open a UDP socket."""
+        port = (int(local[1]) if local else 0) or self.free_port()
+        self._endpoints[port] = Endpoint(self._outbox, self.decoder, protocol, port, remote)
+        return self._endpoints[port]
+
     async def create_server(
         self, protocol_factory: Any, host: Any = None, port: Any = None, **_: Any
     ) -> Listener:
@@ -68,8 +95,7 @@ class Network:
                 refuse_here("uses a real socket", SOCKET_ADVICE)
             host, port = self._destinations.pop(unconnected)[:2]
             unconnected.close()
-        peer, protocol = self._outbox.resolve((host, port)), protocol_factory()
-        return Connection(self.streams, peer, protocol, int(port)), protocol
+        return self.connect(protocol := protocol_factory(), (host, port)), protocol
 
     async def sock_connect(self, sock: socket.socket, address: Any) -> None:
         self._destinations[sock] = address  # aiohttp passes the socket to create_connection
@@ -82,9 +108,5 @@ class Network:
     ) -> tuple[Endpoint, Any]:
         if options.get("sock"):
             refuse_here("uses a real socket", SOCKET_ADVICE)
-        outbox, protocol = self._outbox, protocol_factory()
-        if not (port := int(local_addr[1]) if local_addr else 0):
-            outbox.tokens["ports"] += 1
-            port = 32768 + outbox.tokens["ports"] * len(outbox.server.servers) + outbox.server.id
-        self._endpoints[port] = Endpoint(outbox, self.decoder, protocol, port, remote_addr)
-        return self._endpoints[port], protocol
+        protocol = protocol_factory()
+        return self.open_endpoint(protocol, local_addr, remote_addr), protocol

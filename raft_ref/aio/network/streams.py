@@ -75,6 +75,8 @@ class Connection(asyncio.Transport):
         self.peer, self._port = peer, port
         self.token: str | None = None
         self.unanswered = 0
+        self.is_awaited = False
+        """Whether a thread has written, and now waits in a read."""
         self.unsent = b""
         self._ends: list[int] = []
         self._sent = self._received = 0
@@ -129,7 +131,9 @@ class Connection(asyncio.Transport):
         """End a step: send the bytes that are no frame, unless more of them may follow."""
         if self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
-        elif self.unsent and (self._has_ended or self.unsent.endswith(b"\n")):
+        elif self.unsent and (self._has_ended or self.is_awaited):
+            self._send(len(self.unsent), self._streams.decoder.last(self.unsent))
+        elif self.unsent.endswith(b"\n") and not self.unsent.startswith(b"HTTP/"):
             self._send(len(self.unsent), self.unsent)
         if self._last and self._has_ended:
             self._last.packet["end"] = True
@@ -169,12 +173,20 @@ class Connection(asyncio.Transport):
 
     def close(self, error: Exception | None = None) -> None:
         if not self._is_closed:
-            self._is_closed = self._has_ended = True
-            self._streams.connections.pop((self.token, self._port is not None), None)
+            self.forget()
             self._outbox.loop.call_soon(self._protocol.connection_lost, error)
             # A reader raises its exception for ever, but only the first read may time out.
             if error and (reader := getattr(self._protocol, "_stream_reader", None)):
                 self._outbox.loop.call_soon(reader.set_exception, ConnectionResetError())
+
+    def forget(self) -> None:
+        """Close without telling the protocol."""
+        self._is_closed = self._has_ended = True
+        self._streams.connections.pop((self.token, self._port is not None), None)
+
+    def owes_reply(self) -> bool:
+        """Whether a request that has arrived here is unanswered."""
+        return any(each.channel is self for each in self._outbox.messages.unanswered)
 
     def abort(self) -> None:
         self.close()
@@ -242,7 +254,7 @@ class Streams:
 
     def open_calls(self) -> Iterator[tuple[int, Callable[[], None]]]:
         """For each connection that waits for a reply: its peer, and a function that resets it."""
-        if self.outbox.traits.replies_on_connection:
-            for (_, has_connected), each in self.connections.items():
-                if has_connected and each.unanswered:
-                    yield each.peer, partial(each.close, CallFailed())
+        has_replies = self.outbox.traits.replies_on_connection
+        for (_, has_connected), each in self.connections.items():
+            if has_connected and (each.is_awaited or (has_replies and each.unanswered)):
+                yield each.peer, partial(each.close, CallFailed())

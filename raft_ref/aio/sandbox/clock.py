@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import ctypes
-import gc
 import time
 from datetime import UTC, datetime, tzinfo
 
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.loop import running
-from raft_ref.aio.sandbox.patching import replace_in_servers
+from raft_ref.aio.sandbox.patching import replace_in_servers, set_attributes
 
 _EPOCH = 1_700_000_000
-_MOST_SLEEPS = 1000
+_MOST_SLEEPS, _MOST_SLEEPS_OF_JOB = 1000, 20
 
 
 def install() -> None:
@@ -23,10 +21,7 @@ def install() -> None:
     replace_in_servers(time, "clock_gettime", _read_clock)
     replace_in_servers(time, "clock_gettime_ns", lambda clock: int(_read_clock(clock) * 1e9))
     replace_in_servers(time, "sleep", _sleep)
-    # The type is immutable. A subclass in its place would break pickle, and miss earlier imports.
-    (methods,) = gc.get_referents(vars(datetime))
-    methods.update(now=classmethod(_now), utcnow=classmethod(_utcnow))
-    ctypes.pythonapi.PyType_Modified(ctypes.py_object(datetime))
+    set_attributes(datetime, {"now": classmethod(_now), "utcnow": classmethod(_utcnow)})
 
 
 def _read_clock(clock: int) -> float:
@@ -43,6 +38,12 @@ def _utcnow(cls: type[datetime], /) -> datetime:
 
 def _sleep(seconds: float) -> None:
     loop = running()
+    # A job of the executor is one step, unless it polls.
+    if (thread := loop.thread) and (
+        not thread.is_job or thread.slices > 1 or loop.sleeps > _MOST_SLEEPS_OF_JOB
+    ):
+        thread.sleep(seconds)
+        return
     loop.now, loop.sleeps = loop.now + seconds, loop.sleeps + 1
     if loop.sleeps > _MOST_SLEEPS:
         refuse_here("blocks the event loop", "Use `await asyncio.sleep()` in a loop")

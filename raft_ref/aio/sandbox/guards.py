@@ -1,4 +1,4 @@
-"""Refuses real sockets, threads, stores in C, and code that blocks the event loop.
+"""Refuses real sockets and threads, stores in C, and code that blocks the event loop.
 
 The guards catch mistakes. They do not confine hostile code. `wall` stops what they do not know.
 """
@@ -6,29 +6,34 @@ The guards catch mistakes. They do not confine hostile code. `wall` stops what t
 from __future__ import annotations
 
 import atexit
+import os
 import re
 import signal
 import socket
-import threading
-import time
 import traceback
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from types import FrameType
 from typing import Any
 
-from raft_ref.aio.errors import call_for, calling_place, is_called_by_user, refuse_here
+from raft_ref.aio.errors import Refused, call_for, calling_place, is_called_by_user, refuse_here
 from raft_ref.aio.loop import SOCKET_ADVICE, current
-from raft_ref.aio.sandbox.patching import on_audit, replace_in_servers, when_imported, wrap
+from raft_ref.aio.sandbox.patching import (
+    on_audit,
+    replace_in_servers,
+    replace_methods,
+    when_imported,
+    wrap,
+)
 
 _SOCKET = "uses a real socket", SOCKET_ADVICE
-_THREAD = "starts a thread", "Use a task or asyncio.to_thread(), or replace that part in start()"
+_THREAD = "starts a real thread", "Use threading.Thread, or replace that part in start()"
 _SENDING = "socket.connect", "socket.sendto", "socket.sendmsg"
 _IN_SERVERS = {
     **dict.fromkeys(["socket.getaddrinfo", "socket.gethostbyname"], _SOCKET),
     "socket.gethostbyaddr": _SOCKET,
     **dict.fromkeys(["_thread.start_new_thread", "_thread.start_joinable_thread"], _THREAD),
-    "builtins.input": ("reads standard input", "Start the Raft without its console"),
 }
 """The audit events that an import may cause, but a server may not."""
 _STORE = "opens files that the kit cannot redirect", "Give the Raft a store in self.disk"
@@ -45,7 +50,8 @@ _C_FUNCTION = re.compile(
 )
 """Matches the functions of the C library that the user's code must not call by ctypes. They report
 a denial only by their result."""
-_MOST_PROCESSOR_SECONDS, _MOST_IDLE_CHECKS, _CHECK_SECONDS = 1.0, 16, 0.25
+_MOST_PROCESSOR_SECONDS, _MOST_IDLE_CHECKS, _CHECK_SECONDS = 1.0, 40, 0.1
+_SECONDS_OF_BUSY_LOOP = 0.03
 
 
 def install() -> None:
@@ -55,14 +61,11 @@ def install() -> None:
     on_audit(["socket.bind"], _check_bind)
     on_audit(["ctypes.dlsym"], _check_symbol)
     # These resolve a host's name before they raise their audit event, or raise none.
-    for name in "connect", "connect_ex", "bind", "sendto", "send", "sendall":
-        _guard_method(socket.socket, name, _SOCKET)
-    _guard_method(threading.Thread, "start", _THREAD)
-    when_imported("zmq", lambda zmq: _guard_method(zmq.Socket, "__init__", _SOCKET))
-    when_imported("pycares", lambda dns: _guard_method(dns.Channel, "__init__", _SOCKET))
+    methods = "connect", "connect_ex", "bind", "sendto", "send", "sendall", "recv", "accept"
+    replace_methods(socket.socket, dict.fromkeys(methods, _refuse_socket))
+    when_imported("pycares", lambda dns: replace_methods(dns.Channel, {"__init__": _refuse_socket}))
     for library, opener in _NATIVE_STORES.items():
         when_imported(library, partial(_guard_store, opener))
-    replace_in_servers(socket, "gethostbyname", lambda host: host)
     wrap(atexit, "register", _register)
     replace_in_servers(signal, "signal", lambda *_: signal.SIG_DFL)
 
@@ -108,13 +111,8 @@ def _guard_store(opener: str, library: object) -> None:
     wrap(library, opener, lambda *_, **__: refuse_here(*_STORE))
 
 
-def _guard_method(owner: type, name: str, refusal: tuple[str, str]) -> None:
-    real = getattr(owner, name)
-
-    def guarded(*args: Any, **kwargs: Any) -> Any:
-        return refuse_here(*refusal) if current.loop else real(*args, **kwargs)
-
-    setattr(owner, name, guarded)
+def _refuse_socket(*_: object, **__: object) -> None:
+    refuse_here(*_SOCKET)
 
 
 class Watchdog:
@@ -133,7 +131,7 @@ class Watchdog:
         signal.setitimer(signal.ITIMER_REAL, 0)
 
     def _check(self, _: int, frame: FrameType | None) -> None:
-        loop, now = current.loop, time.process_time()
+        loop, now = current.loop, sum(os.times()[:2])
         if loop is None or frame is None:
             return
         callback, instruction = (loop, loop.callbacks), (frame.f_code, frame.f_lasti)
@@ -142,6 +140,17 @@ class Watchdog:
             self._callback, self._since, self._instruction = callback, now, None
         self._idle_checks = self._idle_checks + 1 if instruction == self._instruction else 0
         self._instruction = instruction
-        if now - self._since > _MOST_PROCESSOR_SECONDS or self._idle_checks > _MOST_IDLE_CHECKS:
-            advice = "No other task runs and no time passes until it awaits"
-            refuse_here("blocks the event loop", advice, frame)
+        thread, seconds = loop.thread, now - self._since
+        if thread and seconds > _SECONDS_OF_BUSY_LOOP and thread.interrupt(frame):
+            self._since = now
+        elif (
+            seconds > _MOST_PROCESSOR_SECONDS * (3 if thread else 1)
+            or self._idle_checks > _MOST_IDLE_CHECKS
+        ):
+            if not thread:
+                advice = "No other task runs and no time passes until it awaits"
+                refuse_here("blocks the event loop", advice, frame)
+            with suppress(Refused):
+                advice = "Threads run one at a time: replace a long computation or a wait in C"
+                refuse_here("never lets another thread run", advice, frame)
+            thread.abandon()

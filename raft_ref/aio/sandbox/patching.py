@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import _thread
+import ctypes
 import gc
 import importlib.util
 import sys
 from collections.abc import Callable, Iterable
+from functools import partial, wraps
 from importlib.machinery import ModuleSpec
 from types import CellType, FunctionType, MethodType, ModuleType
 from typing import Any
@@ -15,6 +18,8 @@ from raft_ref.aio.loop import current
 _replaced: list[MethodType] = []
 _audited: dict[str, Callable[[str, tuple[Any, ...]], object]] = {}
 _KEEP_ORIGINALS = "posix", "_io", "_thread", "_sqlite3", "threading", "tokenize", "queue"
+_IMMUTABLE = 1 << 8
+_kit_thread = _thread.get_ident()
 
 
 def wrap(module: object, name: str, wrapper: Callable[..., Any]) -> None:
@@ -32,6 +37,41 @@ def replace_in_servers(module: object, name: str, virtual: Callable[..., Any]) -
         return (virtual if current.loop else real)(*args, **kwargs)
 
     wrap(module, name, choose)
+
+
+def in_server() -> bool:
+    """Whether a server's code is the caller, and not a real thread that an import has started."""
+    return current.loop is not None and _thread.get_ident() == _kit_thread
+
+
+def replace_methods(owner: type, methods: dict[str, Callable[..., Any]]) -> None:
+    """Replace those ``methods`` that a class has, whenever a server's code runs. Each replacement
+    gets the real method as its first argument."""
+
+    def chooser(real: Any, virtual: Callable[..., Any]) -> Callable[..., Any]:
+        @wraps(real)
+        def choose(*args: Any, **kwargs: Any) -> Any:
+            if state.loop is None or real_threads.get_ident() != kit_thread:
+                return real(*args, **kwargs)
+            return virtual(real, *args, **kwargs)
+
+        return choose
+
+    # Locks are used even after Python has emptied this module.
+    state, real_threads, kit_thread = current, _thread, _kit_thread
+    names = filter(partial(hasattr, owner), methods)
+    set_attributes(owner, {name: chooser(getattr(owner, name), methods[name]) for name in names})
+
+
+def set_attributes(owner: type, attributes: dict[str, Any]) -> None:
+    """Change a class, even a built-in one. A subclass in its place would break pickle, and miss
+    earlier imports and instances."""
+    if owner.__flags__ & _IMMUTABLE:
+        gc.get_referents(vars(owner))[0].update(attributes)
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
+    else:
+        for name, value in attributes.items():
+            setattr(owner, name, value)
 
 
 def on_audit(events: Iterable[str], handler: Callable[[str, tuple[Any, ...]], object]) -> None:
@@ -52,8 +92,7 @@ def rebind() -> None:
     new = {id(each.__self__): each for each in _replaced}
     holders = gc.get_referrers(*(each.__self__ for each in _replaced))
     for holder in holders:
-        if isinstance(holder, CellType):
-            holder.cell_contents = new[id(holder.cell_contents)]
+        _rebind_in(holder, new)
     for owner in gc.get_referrers(*(each for each in holders if type(each) in (dict, tuple))):
         if isinstance(owner, FunctionType):
             if owner.__defaults__:
@@ -64,6 +103,13 @@ def rebind() -> None:
             for name, old in [*vars(owner).items()]:
                 if id(old) in new:
                     setattr(owner, name, new[id(old)])
+
+
+def _rebind_in(holder: object, new: dict[int, MethodType]) -> None:
+    if isinstance(holder, CellType):
+        holder.cell_contents = new[id(holder.cell_contents)]
+    elif type(holder) is staticmethod:
+        staticmethod.__init__(holder, new[id(holder.__func__)])
 
 
 def _generated_globals(function: FunctionType) -> dict[str, Any] | None:

@@ -10,11 +10,16 @@ import asyncio
 import copy
 import enum
 import itertools
+import queue
+import sched
 import sys
+import threading
+import time
 from ast import literal_eval
 from collections import deque
 from collections.abc import Iterator
-from types import ModuleType
+from concurrent.futures import ThreadPoolExecutor
+from types import BuiltinFunctionType, ModuleType
 from typing import Any, ClassVar, TypeAlias
 
 from raft_ref.aio.errors import is_installed, is_ours
@@ -25,6 +30,11 @@ _Place: TypeAlias = tuple[int, str]
 
 _UNSET = object()
 _BOUND_TO_A_LOOP = asyncio.Lock, asyncio.Event, asyncio.Queue, asyncio.Semaphore
+_OF_THREADS = (
+    *(threading.Event, threading.Condition, threading.Semaphore, threading.Barrier),
+    *(threading.Thread, queue.Queue, queue.SimpleQueue, ThreadPoolExecutor, sched.scheduler),
+)
+"""Their plain locks need no copy, since each server has its own state of every lock."""
 _DEEPEST = 8
 _owners: dict[int, Any] = {}
 _initial: dict[_Place, Any] = {}
@@ -120,7 +130,7 @@ def _is_variable(name: str, value: object) -> bool:
 
 
 def _copied(value: Any, copies: dict[int, Any]) -> Any:
-    """A deep copy of collections, counters and asyncio's locks. Other objects are shared."""
+    """A deep copy of collections, counters, locks, queues and pools. Other objects are shared."""
     if id(value) in copies:
         return copies[id(value)]
     if type(value) is itertools.count:  # which Python 3.14 cannot copy
@@ -130,12 +140,28 @@ def _copied(value: Any, copies: dict[int, Any]) -> Any:
         vars(lock).update(_copied(vars(value), copies), _loop=None)
         for name in vars(lock).keys() & {"_waiters", "_getters", "_putters"}:
             setattr(lock, name, deque())
+    elif isinstance(value, _OF_THREADS) and value is not threading.main_thread():
+        _copy_for_threads(value, copies)
+    elif type(value).__module__ == "requests.sessions":  # it has a pool of connections
+        copies[id(value)] = copy.deepcopy(value)
     elif _is_collection(value):
         new = copies[id(value)] = value.copy()
         if not isinstance(value, set):
             for key, item in value.items() if isinstance(value, dict) else enumerate(value):
                 new[key] = _copied(item, copies)
     return copies.get(id(value), value)
+
+
+def _copy_for_threads(value: Any, copies: dict[int, Any]) -> None:
+    if isinstance(value, queue.SimpleQueue):
+        copies[id(value)] = type(value)()
+        return
+    new = copies[id(value)] = copy.copy(value)
+    vars(new).update(_copied(vars(value), copies))
+    getattr(new, "_waiters", []).clear()
+    for name in vars(new).keys() & {"timefunc", "delayfunc"}:  # those of a `sched.scheduler`
+        if isinstance(function := vars(new)[name], BuiltinFunctionType):
+            setattr(new, name, getattr(time, function.__name__, function))
 
 
 def _is_collection(value: object) -> bool:

@@ -83,9 +83,13 @@ def outside(function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> _
     with using(None):
         if _outside_thread is None or is_outside() or sys.is_finalizing():
             return function(*args, **kwargs)
-        result = Future[_Result]()
-        _jobs.put((partial(function, *args, **kwargs), result))
-        return result.result()
+        loop, current.loop = current.loop, None  # a server's locks are not real
+        try:
+            result = Future[_Result]()
+            _jobs.put((partial(function, *args, **kwargs), result))
+            return result.result()
+        finally:
+            current.loop = loop
 
 
 def is_outside() -> bool:
@@ -150,6 +154,9 @@ def _check(private: str, event: str, arguments: tuple[Any, ...]) -> None:
         return
     if (event in ("open", "os.truncate") and isinstance(arguments[0], int)) or is_outside():
         return
+    if event == "os.symlink":  # a relative target counts from the link's folder
+        folder = os.path.dirname(absolute(*arguments[1:]))
+        arguments = os.path.join(folder, os.fsdecode(arguments[0])), *arguments[1:]
     for position, directory in _PATHS[event]:
         path = absolute(arguments[position], None if directory is None else arguments[directory])
         if not path.startswith(private) and _is_protected(event, path):

@@ -1,0 +1,8 @@
+"""Runs a Raft's threads as greenlets on its server's event loop, one at a time.
+
+- `server` is the class that the user writes.
+- `standard`, `local_data`, `sockets`, `polling`, `libraries` and `grpc` patch what threads call.
+- `locks` makes Python's locks virtual, and with them all that `threading` and `queue` build on.
+- `preemption` stops a thread where another may overtake it. `busy_loops` makes a loop wait.
+- `scheduler` has the threads of one server.
+"""

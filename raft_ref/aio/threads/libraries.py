@@ -1,0 +1,133 @@
+"""Adapts the servers and clients that threaded Rafts use, and refuses those that cannot run.
+
+The libraries run unchanged on `sockets`. But each catches the exceptions of handlers, and some
+write the time into their messages.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+from functools import partial
+from typing import Any
+
+from raft_ref.aio.errors import is_mistake, refuse_here
+from raft_ref.aio.loop import running
+from raft_ref.aio.sandbox.patching import replace_methods, when_imported
+from raft_ref.aio.threads.scheduler import report
+
+_STUB = "Nothing was sent. In start(), replace the Raft's function that sends by self.call(peer, "
+_STUB += '"method", request), or self.send() if it awaits no reply, and start no listener'
+_THREAD = "In start(), call its target in a threading.Thread instead"
+_REFUSED = {
+    "zmq": ("Socket.__init__", "uses ZeroMQ", _STUB),
+    "rpyc.core.protocol": ("Connection.__init__", "uses RPyC", _STUB),
+    "Pyro4.core": ("Proxy._pyroInvoke", "uses Pyro", _STUB),
+    "Pyro5.client": ("Proxy._pyroInvoke", "uses Pyro", _STUB),
+    "multiprocessing.connection": ("SocketListener.__init__", "uses multiprocessing", _STUB),
+    "multiprocessing.process": (
+        "BaseProcess.start",
+        "starts a process of multiprocessing",
+        _THREAD,
+    ),
+    "multiprocessing.synchronize": (
+        "SemLock.__init__",
+        "uses a lock or queue of multiprocessing",
+        "In start(), replace it by that of threading or queue",
+    ),
+    "gevent.hub": ("Hub.__init__", "uses gevent", "Only threading and asyncio are supported"),
+    "eventlet.hubs.hub": (
+        "BaseHub.__init__",
+        "uses eventlet",
+        "Only threading and asyncio are supported",
+    ),
+}
+"""For each module: the method that is refused, what it does, and the advice."""
+
+
+def install() -> None:
+    """Patch each library once it is imported."""
+    os.environ["no_proxy"] = "*"
+    when_imported("socketserver", _patch_socketserver)
+    when_imported("http.server", _patch_http_server)
+    when_imported("xmlrpc.server", _patch_xmlrpc)
+    when_imported("flask.app", _patch_flask)
+    when_imported("werkzeug.serving", _patch_werkzeug)
+    when_imported("requests.sessions", _patch_requests)
+    for module, refusal in _REFUSED.items():
+        when_imported(module, partial(_refuse, *refusal))
+    replace_methods(asyncio.BaseEventLoop, {"call_exception_handler": _on_error_of_loop})
+    nothing = dict.fromkeys(["add_signal_handler", "remove_signal_handler"], _nothing)
+    replace_methods(asyncio.SelectorEventLoop, nothing)
+
+
+def _nothing(*_: object, **__: object) -> None:
+    pass
+
+
+def _refuse(method: str, what: str, advice: str, module: Any) -> None:
+    owner, name = method.split(".")
+    if hasattr(module, owner):
+        replace_methods(getattr(module, owner), {name: lambda *_, **__: refuse_here(what, advice)})
+
+
+def _report_current(*_: object) -> None:
+    if isinstance(error := sys.exception(), Exception):
+        report(error)
+
+
+def _on_error_of_loop(_: Any, loop: object, context: dict[str, Any]) -> None:
+    """Report an exception in the event loop of a thread."""
+    if isinstance(error := context.get("exception"), Exception) and running().thread:
+        report(error)
+
+
+def _patch_socketserver(module: Any) -> None:
+    replace_methods(module.BaseServer, {"handle_error": _report_current})
+
+
+def _patch_http_server(module: Any) -> None:
+    def log(_: Any, handler: object, template: str, *args: object) -> None:
+        print(template % args)
+
+    # A message must stay the same when shortening removes a timeout before it.
+    methods = {"log_message": log, "date_time_string": lambda real, handler, *_: real(handler, 0)}
+    replace_methods(module.BaseHTTPRequestHandler, methods)
+
+
+def _patch_xmlrpc(module: Any) -> None:
+    def initialize(real: Any, dispatcher: Any, *args: Any, **kwargs: Any) -> None:
+        real(dispatcher, *args, **kwargs)
+        running().network.decoder.dispatchers.append(dispatcher)
+
+    def dispatch(real: Any, dispatcher: Any, method: str, params: Any) -> Any:
+        try:
+            return real(dispatcher, method, params)
+        except Exception as error:  # the caller gets a Fault, which may be a deliberate refusal
+            if is_mistake(error):
+                report(error)
+            raise
+
+    replace_methods(module.SimpleXMLRPCDispatcher, {"__init__": initialize, "_dispatch": dispatch})
+
+
+def _patch_flask(module: Any) -> None:
+    def run(real: Any, app: Any, *args: Any, **options: Any) -> None:
+        # The reloader would start a process, and the debugger would catch exceptions.
+        real(app, *args[:2], **options | {"debug": False, "use_reloader": False})
+
+    replace_methods(module.Flask, {"log_exception": _report_current, "run": run})
+
+
+def _patch_werkzeug(module: Any) -> None:
+    replace_methods(module.BaseWSGIServer, {"log_startup": _nothing})
+    replace_methods(module.WSGIRequestHandler, {"log_request": _nothing})
+
+
+def _patch_requests(module: Any) -> None:
+    def initialize(real: Any, session: Any) -> None:
+        real(session)
+        session.trust_env = False  # each request would read the user's proxies and ~/.netrc
+
+    replace_methods(module.Session, {"__init__": initialize})

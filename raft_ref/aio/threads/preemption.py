@@ -1,0 +1,94 @@
+"""Stops a thread at a point where the others may overtake it.
+
+A thread normally runs until it waits. The event ``Preempt`` chooses one point of the server's next
+event: the start of a thread, or a lock that a thread takes after it has read the state. The thread
+stays there, as a job of the loop, until the event ``ThreadResumes``.
+
+No point lies in a critical section, or where the state is only partly updated.
+"""
+
+from __future__ import annotations
+
+import dis
+import re
+import sys
+import traceback
+from collections.abc import Callable
+from functools import cache
+from types import CodeType, FrameType
+
+from raft_ref.aio.errors import is_installed, is_ours, place, source_line
+from raft_ref.aio.loop import Preempted, VirtualLoop
+from raft_ref.aio.threads.scheduler import Thread
+
+LAST_POINT = 3
+_VARIABLE = re.compile(r"term(?!in)|vote|role|leader|state|status|log(?!g)|commit|index", re.I)
+_LOADS = "LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_CONST"
+
+
+class Preemption:
+    """The preemption of one server's threads. ``is_whole`` tells whether its state may be shown."""
+
+    def __init__(self, loop: VirtualLoop, is_whole: Callable[[], bool]) -> None:
+        self._loop, self._is_whole = loop, is_whole
+        self.is_armed, self._points = False, 0
+        self._notes: list[str] = []
+
+    def arm(self, point: int) -> None:
+        """Stop a thread at this point of the next event, counted from 0."""
+        self.is_armed, self._points = True, point
+
+    def take_notes(self) -> list[str]:
+        """A sentence on each thread that was stopped since the last call."""
+        notes, self._notes = self._notes, []
+        return notes
+
+    def before_lock(self, thread: Thread, frame: FrameType) -> None:
+        """Perhaps stop the running thread, whose ``frame`` is about to take a lock."""
+        if thread.sections or not _is_of_raft(frame):
+            return
+        may_have_read = thread.last_section == thread.slices or any(
+            _first_read(each.f_code) < each.f_lasti for each in thread.frames() if _is_of_raft(each)
+        )
+        if may_have_read and self._is_whole() and self._strikes():
+            self._hold(thread, frame, f"a thread is preempted before `{source_line(frame)}`")
+            thread.suspend()
+
+    def delays(self, thread: Thread) -> bool:
+        """Perhaps keep a new thread from running, and return whether that is so."""
+        if not self.is_armed:
+            return False
+        frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+        frame = next((each for each in frames if not is_ours(each.f_code.co_filename)), None)
+        is_timer = hasattr(thread.face, "finished")
+        if frame is None or is_timer or not _is_of_raft(frame) or not self._strikes():
+            return False
+        self._hold(thread, frame, f"the thread of `{source_line(frame)}` does not run yet")
+        return True
+
+    def _strikes(self) -> bool:
+        self._points -= 1
+        self.is_armed = self._points >= 0
+        return not self.is_armed
+
+    def _hold(self, thread: Thread, frame: FrameType, text: str) -> None:
+        self._loop.jobs.append(Preempted(thread.resume, place(frame), thread))
+        self._notes.append(f"{place(frame)}: {text}")
+
+
+def _is_of_raft(frame: FrameType) -> bool:
+    """Whether a frame is the user's, or that of an installed Raft."""
+    code = frame.f_code
+    return not is_installed(code.co_filename) or any(
+        "term" in each.lower() for each in code.co_names
+    )
+
+
+@cache
+def _first_read(code: CodeType) -> float:
+    """The offset of the first instruction that may read the Raft's state."""
+    for each in dis.get_instructions(code):
+        is_name = isinstance(each.argval, str) and each.argval.isidentifier()
+        if each.opname in _LOADS and is_name and _VARIABLE.search(each.argval):
+            return each.offset
+    return float("inf")

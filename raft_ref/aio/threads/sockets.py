@@ -1,0 +1,389 @@
+"""Blocking and non-blocking sockets on the server's connections and datagram endpoints.
+
+A read returns bytes of only one frame, as it does on a network that is not congested. A write
+never blocks. The sockets of one server reach each other directly.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+import ssl
+from collections import deque
+from typing import Any, NoReturn
+
+from raft_ref.aio.errors import CallFailed, refuse_here
+from raft_ref.aio.loop import SOCKET_ADVICE, current, running
+from raft_ref.aio.network.streams import Connection, Listener
+from raft_ref.aio.sandbox.patching import in_server, replace_in_servers, replace_methods
+from raft_ref.aio.threads.scheduler import notify, scheduler
+
+_MOST_IDLE_CONNECTIONS = 3
+_subclasses: dict[type, type] = {}
+
+
+def install() -> None:
+    """Let servers make virtual sockets, and resolve each name to itself."""
+    real = socket.socket.__new__
+
+    def new(cls: Any, /, *args: Any, **kwargs: Any) -> Any:
+        if in_server() and not issubclass(cls, Socket):
+            if cls is not socket.socket and cls not in _subclasses:
+                _subclasses[cls] = type(cls.__name__, (cls, Socket), {})
+            cls = _subclasses.get(cls, Socket)
+        return real(cls, *args, **kwargs)
+
+    socket.socket.__new__ = new  # type: ignore[method-assign]
+    replace_in_servers(socket, "socketpair", lambda *_, **__: _pair())
+    replace_in_servers(socket, "getaddrinfo", _getaddrinfo)
+    replace_in_servers(socket, "gethostbyname", _address_of)
+    for name in "gethostbyaddr", "gethostbyname_ex":
+        replace_in_servers(socket, name, lambda host: (host, [], [_address_of(host)]))
+    replace_methods(ssl.SSLContext, {"wrap_socket": _refuse_tls})
+
+
+def _address_of(host: Any) -> Any:
+    return "127.0.0.1" if host in ("localhost", None, socket.gethostname()) else host
+
+
+def _getaddrinfo(host: Any, port: Any, family: int = 0, type: int = 0, *_: Any, **__: Any) -> Any:  # noqa: A002
+    kind = socket.SocketKind(type or socket.SOCK_STREAM)
+    return [(socket.AF_INET, kind, 0, "", (_address_of(host), int(port or 0)))]
+
+
+def _refuse_tls(*_: object, **__: object) -> NoReturn:
+    refuse_here("uses TLS on a blocking socket", "Nothing was sent. Turn TLS off in start()")
+
+
+def _error(number: int) -> OSError:
+    return OSError(number, os.strerror(number))
+
+
+class End:
+    """The state of one socket, and the protocol of its transport."""
+
+    def __init__(self) -> None:
+        self.threads = scheduler()
+        self.received = deque[tuple[Any, Any]]()
+        """Chunks of bytes with their senders; or, at a listener, connections with their peers."""
+        self.transport: Any = None
+        self.own: Any = ("0.0.0.0", 0)  # noqa: S104 - no real socket
+        self.peer: Any = None
+        self.has_ended = False
+        """Whether nothing more will arrive."""
+        self.error: OSError | None = None
+        self.accepted: list[End] = []
+        self.readers = 0
+        """The number of threads that wait in a read."""
+        self.writer: object = None
+        """The thread that has written last."""
+
+    def is_readable(self) -> bool:
+        """Whether a read would return at once."""
+        return bool(self.received or self.has_ended)
+
+    def connection_made(self, transport: Any) -> None:
+        """As in `asyncio.Protocol`."""
+        self.transport = transport
+        self.own, self.peer = map(transport.get_extra_info, ("sockname", "peername"))
+
+    def datagram_received(self, data: Any, sender: Any = None) -> None:
+        """As in `asyncio.DatagramProtocol`."""
+        self.received.append((data, sender))
+        notify(self.threads.readers)
+
+    data_received = datagram_received
+
+    def eof_received(self) -> bool:
+        """As in `asyncio.Protocol`."""
+        self.has_ended = True
+        notify(self.threads.readers)
+        return True
+
+    def connection_lost(self, error: OSError | None) -> None:
+        """As in `asyncio.Protocol`."""
+        self.error = error
+        self.eof_received()
+
+    def incoming(self) -> End:
+        """At a listener: the end of a new connection."""
+        self.accepted = [each for each in self.accepted if not each.has_ended]
+        self.accepted.append(end := End())
+        self.datagram_received(end)
+        self.threads.loop.network.streams.following.append(lambda: self._end_idle(end))
+        return end
+
+    def _end_idle(self, new: End) -> None:
+        """End earlier connections that keep the server busy. A peer's `close` is no message, so the
+        server would never learn of it. If the peer does go on, it is accepted again."""
+        idle = [
+            each
+            for each in self.accepted
+            if each is not new and isinstance(each.transport, Connection)
+            if each.readers and not each.is_readable()
+        ]
+        if not any(each is new for each, _ in self.received):
+            peer = getattr(new.transport, "peer", None)
+            idle = [each for each in idle if each.transport.peer == peer][:-_MOST_IDLE_CONNECTIONS]
+            idle = [each for each in idle if not each.transport.owes_reply()]
+        for each in idle:
+            each.transport.forget()
+            each.eof_received()
+
+
+class _Direct:
+    """The transport to another socket of the same server."""
+
+    def __init__(self, other: End) -> None:
+        self._other = other
+
+    def write(self, data: bytes) -> None:
+        self._other.data_received(data)
+
+    def close(self) -> None:
+        self._other.eof_received()
+
+    write_eof = close
+
+
+def _pair() -> tuple[Socket, Socket]:
+    first, second = Socket(socket.AF_UNIX), Socket(socket.AF_UNIX)
+    _link(first._end, second._end)
+    return first, second
+
+
+def _link(first: End, second: End) -> None:
+    first.transport, second.transport = _Direct(second), _Direct(first)
+    first.peer, second.peer = second.own, first.own
+
+
+class Socket(socket.socket):
+    """A socket without a descriptor of the kernel. The methods are those of `socket.socket`."""
+
+    family: Any = socket.AF_INET
+    type: Any = socket.SOCK_STREAM
+    proto: Any = 0
+    timeout: Any = None
+    _descriptor = -1
+    _closed: bool
+
+    def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: Any = None):  # noqa: A002
+        threads = scheduler()
+        if fileno is not None and fileno not in threads.sockets:
+            refuse_here("uses a real socket", SOCKET_ADVICE)
+        self._io_refs, self._closed, self._is_shut = 0, False, False
+        self.family = socket.AF_INET if family == -1 else socket.AddressFamily(family)
+        self.type = socket.SOCK_STREAM if type == -1 else socket.SocketKind(type & 0xF)
+        self.timeout = socket.getdefaulttimeout()
+        self._descriptor = next(threads.descriptors) if fileno is None else fileno
+        self._end: End = threads.sockets.get(fileno) or End()
+        threads.sockets[self._descriptor], self._number = self._end, self._descriptor
+
+    def __hash__(self) -> int:
+        return self._number
+
+    def __del__(self) -> None:
+        if self._descriptor >= 0 and self._end.threads.loop is current.loop:
+            self._real_close()
+
+    def _open_end(self) -> End:
+        end = self._end
+        if thread := running().thread:
+            thread.check_alive()
+        if self._descriptor < 0:
+            raise _error(errno.EBADF)
+        if end.threads.loop is not current.loop:  # a pool in an installed package has kept it
+            raise _error(errno.ECONNRESET)
+        return end
+
+    # --- connecting ------------------------------------------------------------------------------
+
+    def bind(self, address: Any) -> None:
+        end = self._open_end()
+        end.own = address
+        if self.type == socket.SOCK_DGRAM and self.family != socket.AF_UNIX:
+            running().network.open_endpoint(end, address, end.peer)
+
+    def listen(self, backlog: int = 0) -> None:
+        end, listeners = self._open_end(), running().network.streams.listeners
+        if self.family != socket.AF_UNIX:
+            port = end.own[1] or running().network.free_port()
+            end.own = _address_of(end.own[0] or "0.0.0.0"), port  # noqa: S104 - no real socket
+            end.transport = listeners[port] = Listener(end.incoming, end.own)
+
+    def accept(self) -> tuple[Socket, Any]:
+        end = self._readable(0)
+        if not end.received:
+            raise _error(errno.EINVAL)
+        end.threads.sockets[descriptor := next(end.threads.descriptors)] = end.received.popleft()[0]
+        end.threads.progress += 1
+        accepted = Socket(self.family, self.type, fileno=descriptor)
+        return accepted, accepted._end.peer
+
+    def connect(self, address: Any) -> None:
+        end, network = self._open_end(), running().network
+        if self.family == socket.AF_UNIX:
+            refuse_here("connects to a Unix socket", "Nothing was sent. Use TCP, or self.call()")
+        if self.type == socket.SOCK_DGRAM:
+            end.peer = address
+            end.own = end.own if end.transport else (network.host(), 0)
+        elif end.transport:
+            raise _error(errno.EISCONN)
+        elif (own := network.own_listener(address)) and hasattr(own.factory, "__self__"):
+            end.own = network.host(), network.free_port()
+            (other := own.factory()).own = address
+            _link(end, other)
+        else:
+            network.connect(end, address)
+
+    def connect_ex(self, address: Any) -> int:
+        try:
+            self.connect(address)
+        except OSError as error:
+            return error.errno or errno.ECONNRESET
+        return 0
+
+    # --- reading and writing ---------------------------------------------------------------------
+
+    def _readable(self, flags: int) -> End:
+        end = self._open_end()
+        timeout = 0 if flags & socket.MSG_DONTWAIT else self.timeout
+        transport, threads = end.transport, end.threads
+        if transport is None and self.type == socket.SOCK_STREAM and self.family != socket.AF_UNIX:
+            raise _error(errno.ENOTCONN)
+        is_call = isinstance(transport, Connection) and end.writer is threads.loop.thread
+        if is_call and timeout != 0 and not end.is_readable():
+            transport.is_awaited = True
+        end.readers += 1
+        is_readable = threads.wait_until(end.is_readable, threads.readers, timeout)
+        end.readers -= 1
+        if is_call:
+            transport.is_awaited = False
+        if not is_readable:
+            raise _error(errno.EAGAIN) if timeout == 0 else TimeoutError("timed out")
+        if end.error and not end.received:
+            end.error = None
+            raise CallFailed("timed out") if timeout else _error(errno.ECONNRESET)
+        return self._open_end()
+
+    def recvfrom(self, bufsize: int, flags: int = 0) -> tuple[bytes, Any]:
+        end = self._readable(flags)
+        if not end.received:
+            if thread := running().thread:
+                thread.last_end_of_stream = thread.slices
+            return b"", None
+        data, sender = end.received[0]
+        if not flags & socket.MSG_PEEK:
+            end.received.popleft()
+            end.threads.progress += 1
+            if len(data) > bufsize and self.type == socket.SOCK_STREAM:
+                end.received.appendleft((data[bufsize:], sender))
+            elif flags & socket.MSG_WAITALL and len(data) < bufsize:
+                data += self.recv(bufsize - len(data), flags)
+        return data[:bufsize], sender
+
+    def recv(self, bufsize: int, flags: int = 0) -> bytes:
+        return self.recvfrom(bufsize, flags)[0] if bufsize else b""
+
+    def recvfrom_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> tuple[int, Any]:
+        view = memoryview(buffer).cast("B")
+        data, sender = self.recvfrom(nbytes or len(view), flags)
+        view[: len(data)] = data
+        return len(data), sender
+
+    def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
+        return self.recvfrom_into(buffer, nbytes, flags)[0]
+
+    def send(self, data: Any, flags: int = 0) -> int:
+        end, data = self._open_end(), bytes(memoryview(data))
+        if self.type == socket.SOCK_DGRAM and end.peer:
+            return self.sendto(data, end.peer)
+        if end.peer is None or self._is_shut or (end.has_ended and _is_broken(end)):
+            raise _error(errno.EPIPE)
+        end.writer = end.threads.loop.thread
+        if data:
+            end.transport.write(data)
+        return len(data)
+
+    def sendall(self, data: Any, flags: int = 0) -> None:
+        self.send(data)
+
+    def sendmsg(self, buffers: Any, *_: Any) -> int:
+        return self.send(b"".join(buffers))
+
+    def sendto(self, data: Any, *flags_and_address: Any) -> int:
+        if self.type == socket.SOCK_STREAM:
+            return self.send(data)
+        end, data = self._open_end(), bytes(memoryview(data))
+        if end.transport is None:
+            running().network.open_endpoint(end, None, end.peer)
+        end.transport.sendto(data, flags_and_address[-1])
+        return len(data)
+
+    # --- closing ---------------------------------------------------------------------------------
+
+    def shutdown(self, how: int) -> None:
+        end = self._open_end()
+        if end.transport is None:
+            raise _error(errno.ENOTCONN)
+        if how != socket.SHUT_RD and hasattr(end.transport, "write_eof"):
+            self._is_shut = True
+            end.transport.write_eof()
+        if how != socket.SHUT_WR:
+            end.eof_received()
+
+    def _real_close(self) -> None:
+        end = self._end
+        if end.threads.sockets.pop(self._descriptor, None) and end.transport:
+            end.transport.close()
+        self._descriptor = -1
+
+    def detach(self) -> int:
+        self._closed, descriptor, self._descriptor = True, self._descriptor, -1
+        return descriptor
+
+    def dup(self) -> NoReturn:
+        refuse_here("duplicates a socket", "Use the socket itself, or self.call()")
+
+    # --- options ---------------------------------------------------------------------------------
+
+    def fileno(self) -> int:
+        return self._descriptor
+
+    def getsockname(self) -> Any:
+        return self._open_end().own
+
+    def getpeername(self) -> Any:
+        if (peer := self._open_end().peer) is None:
+            raise _error(errno.ENOTCONN)
+        return peer
+
+    def settimeout(self, value: float | None) -> None:
+        if value is not None and value < 0:
+            raise ValueError("Timeout value out of range")
+        self.timeout = None if value is None else float(value)
+
+    def gettimeout(self) -> Any:
+        return self.timeout
+
+    def setblocking(self, flag: bool) -> None:
+        self.timeout = None if flag else 0.0
+
+    def getblocking(self) -> bool:
+        return bool(self.timeout != 0)
+
+    def getsockopt(self, *_: Any) -> Any:
+        return 0
+
+    def setsockopt(self, *_: Any) -> None:
+        pass
+
+    def get_inheritable(self) -> bool:
+        return False
+
+    set_inheritable = setsockopt
+
+
+def _is_broken(end: End) -> bool:
+    return isinstance(end.transport, Connection) and end.transport.is_closing()
