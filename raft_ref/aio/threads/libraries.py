@@ -31,10 +31,10 @@ _REFUSED = {
         "starts a process of multiprocessing",
         _THREAD,
     ),
-    "multiprocessing.synchronize": (
-        "SemLock.__init__",
-        "uses a lock or queue of multiprocessing",
-        "In start(), replace it by that of threading or queue",
+    "multiprocessing.queues": (
+        "Queue.__init__",
+        "uses a queue of multiprocessing",
+        "In start(), replace it by a queue.Queue",
     ),
     "gevent.hub": ("Hub.__init__", "uses gevent", "Only threading and asyncio are supported"),
     "eventlet.hubs.hub": (

@@ -10,6 +10,7 @@ import builtins
 import concurrent.futures
 import getpass
 import io
+import os
 import queue
 import signal
 import sys
@@ -20,11 +21,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, NoReturn
 
-from raft_ref.aio.errors import is_installed, is_mistake, is_ours, refuse
+from raft_ref.aio.errors import calling_place, is_installed, is_mistake, is_ours, refuse
 from raft_ref.aio.loop import current, running
 from raft_ref.aio.sandbox.patching import replace_in_servers, replace_methods, wrap
 from raft_ref.aio.threads import local_data, locks
-from raft_ref.aio.threads.scheduler import Thread, notify, scheduler, wait_for_ever
+from raft_ref.aio.threads.scheduler import Crash, Thread, notify, report, scheduler, wait_for_ever
 
 _THREAD = "_raft_ref_thread"
 """The attribute of a `threading.Thread` that a server has started."""
@@ -50,6 +51,7 @@ def install() -> None:
     replace_methods(queue.Queue, {"get": _get})
     replace_methods(queue.SimpleQueue, {"get": _get_simply, "put": _put, "put_nowait": _put})
     _patch_futures()
+    replace_in_servers(os, "_exit", _exit)
     for module, name in (builtins, "input"), (getpass, "getpass"), (signal, "pause"):
         replace_in_servers(module, name, lambda *_, **__: wait_for_ever())
 
@@ -145,6 +147,12 @@ def _get_ident(real: Any) -> int:
 def _enumerate() -> list[threading.Thread]:
     faces = [threading.main_thread(), *(each.face for each in scheduler().threads)]
     return [*dict.fromkeys(filter(None, faces))]
+
+
+def _exit(status: int) -> NoReturn:
+    """End only the caller. The end of the server is a finding, unless it has crashed already."""
+    report(RuntimeError(f"{calling_place()}: the server exits with {status!r}"))
+    raise Crash
 
 
 def _before_get() -> None:
