@@ -3,15 +3,12 @@ for ``--against``, the changed lines."""
 
 from __future__ import annotations
 
-import os
-import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.base import BuiltBase
-from model_check.targets.cache import cache_directory
 from model_check.targets.coverage.changes import SourceLines, unreached_lines
 from model_check.targets.coverage.meter import CodeCoverage, recording_hits
 from model_check.targets.errors import TargetError
@@ -31,7 +28,7 @@ class CoverageRecorder:
     ) -> None:
         self._path, self._session = path, session
         self.meter = target.meter(settings, session)
-        self.command = _startable(self.meter.start(), target, session)
+        self.command = tuple(self.meter.start())
         """The command of the adapter or harness whose processes count."""
 
     def write(self) -> CodeCoverage | None:
@@ -85,7 +82,7 @@ class ChangeRecorder:
                 hits = session.scratch() / "hits"
                 command = build.watching_changes(old, session.scratch())
                 recording = recording_hits(command, build.table, hits)
-                self.command = _startable(recording, target, session)
+                self.command = tuple(recording)
             elif coverage.meter.hits is None:
                 raise TargetError("see the file of --coverage, whose build has no probes")
             else:
@@ -111,15 +108,3 @@ class ChangeRecorder:
             yield
         except (TargetError, OSError) as error:
             self._obstacle = str(error)
-
-
-def _startable(command: Sequence[str], target: Target, session: BuildSession) -> tuple[str, ...]:
-    """Return ``command``, or a script that runs it: a harness is started by its path alone."""
-    if not target.has_threads:
-        return tuple(command)
-    # Unlike /tmp, the cache surely allows running a script.
-    (cache := cache_directory()).mkdir(parents=True, exist_ok=True)
-    script = session.scratch(cache) / "harness"
-    script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n'))
-    script.chmod(0o700)
-    return (str(script),)

@@ -15,15 +15,13 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass
-from multiprocessing.connection import wait
 from pathlib import Path
-from threading import Event
+from threading import Event, Thread
 
 from model_check.recorded.runner.wall import behind_wall, scratch_directory
 from model_check.targets.processes import kill_group
@@ -203,8 +201,12 @@ def _watch(
     """
     began = last_growth = time.monotonic()
     size = 0
+    # With a timeout, ``Popen.wait`` polls at doubling intervals, which slows a short run.
+    waiter = Thread(target=process.wait, daemon=True)
+    waiter.start()
     while not stop.is_set():
-        if _ends_within(process, 0.1):
+        waiter.join(0.1)
+        if not waiter.is_alive():
             return ""
         now = time.monotonic()
         earlier_size, size = size, sum(path.stat().st_size for path in records)
@@ -214,26 +216,7 @@ def _watch(
             return f"it has printed more than {MOST_OUTPUT >> 20} MiB"
         if now - last_growth > STANDSTILL or now - began > RUN_LIMIT:
             process.send_signal(signal.SIGQUIT)  # Go prints its goroutines
-            _ends_within(process, 2)
+            waiter.join(2)
             is_late = now - began > RUN_LIMIT
             return f"it has not ended in {RUN_LIMIT:.0f} s" if is_late else CLOCK_STANDS
     return "an interrupt"
-
-
-def _ends_within(process: subprocess.Popen[bytes], seconds: float) -> bool:
-    """Wait for the process, and return whether it has ended.
-
-    ``Popen.wait`` polls at doubling intervals, which can double the time of a short run. On Linux,
-    a pidfd wakes the caller as soon as the process ends.
-    """
-    if sys.platform == "linux" and hasattr(os, "pidfd_open") and process.returncode is None:
-        with suppress(OSError):  # an old kernel
-            descriptor = os.pidfd_open(process.pid)
-            try:
-                wait([descriptor], seconds)
-            finally:
-                os.close(descriptor)
-            seconds = 0
-    with suppress(subprocess.TimeoutExpired):
-        process.wait(seconds)
-    return process.returncode is not None

@@ -26,7 +26,7 @@ from model_check.findings.consequence import CONSEQUENCES, rank, risks_no_data
 from model_check.findings.promises import is_promise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.stall import PROGRESS
-from model_check.linearizability.judging import JudgedHistory, verdict_of
+from model_check.linearizability.judging import JudgedHistory, verdict_of, without_collection
 from model_check.recorded.runner.process import ClusterProgram, EndedRun, RunSpec, run_once
 from model_check.recorded.runner.series import event_counts
 from model_check.recorded.threaded.harness import Harness
@@ -177,7 +177,8 @@ def run_and_check(
     ended, world = start(), None
     history = ended.wire.with_suffix(".history.ndjson")
     if harness.is_world:
-        judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
+        with without_collection():
+            judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
         found, reasons, reached, world = judged
         if first is not None and not ended.stopped_by:
             difference = first_difference(seed, first, records_of(ended))

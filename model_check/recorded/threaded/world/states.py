@@ -149,6 +149,9 @@ class StateJudge:
         old, new = life.log, dict(enumerate(change.add or (), change.start))
         is_cut = change.first > self._origin
         lowest = change.first + is_cut
+        if old and next(iter(old)) == lowest and next(reversed(old)) == change.start - 1:
+            old |= new  # most changes only append
+            return [*new]
         log = {index: it for index, it in old.items() if lowest <= index < change.start}
         log |= {index: entry for index, entry in new.items() if index >= lowest}
         life.log, life.has_log, life.is_compacted = log, True, life.is_compacted or is_cut
@@ -179,7 +182,7 @@ class StateJudge:
     def _elect(self, life: ReportedLife, note: StateNote) -> None:
         assert life.term is not None
         term = life.leads = life.term
-        election = _Election(note, life.log if life.has_log else None, life.is_compacted)
+        election = _Election(note, dict(life.log) if life.has_log else None, life.is_compacted)
         first = self.elections.setdefault(term, election)
         if first.note.server != note.server:
             self._report(
