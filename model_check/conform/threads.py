@@ -66,8 +66,8 @@ from model_check.targets.known_bugs import KnownBug, signatures_of
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
 
-_WORLD_UNUSUAL = frozenset({"power loss"})
-"""Many Rafts sync nothing. What follows a power loss is then one cause, and hides no other."""
+_WORLD_UNUSUAL = frozenset({"lost write"})
+"""Many Rafts sync nothing. All that follows the loss of unsynced data is then one cause."""
 
 
 @dataclass(frozen=True, kw_only=True)

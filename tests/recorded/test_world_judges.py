@@ -199,6 +199,12 @@ def test_a_gap_needs_proof_that_no_snapshot_explains_it(words, found, tmp_path):
     assert found(applying(*words).state(2, log="1 1 1").state(2, log="1", first=3)) == []
     as_leader = WorldNotes().state(2, term=1, role="leader").apply(1, words[0]).apply(2, words[1])
     assert found(as_leader) == [SKIPS]
+    elected_late = WorldNotes().apply(1, words[0]).state(2, term=1, role="leader")
+    assert found(elected_late.apply(2, words[1])) == []
+
+
+def test_no_snapshot_has_an_entry_that_nobody_has_applied_yet(found):
+    assert found(applying("1:a 3:c", "1:a 2:b 3:c")) == [SKIPS]
 
 
 def test_a_value_that_all_apply_twice_is_compared_with_the_log(found):

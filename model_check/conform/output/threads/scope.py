@@ -55,6 +55,8 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
             yield from (("left out", *_wordings(it)) for it in scope.faults_left_out)
     if scope.deviations:
         yield "allowed", f"deviations that runs have needed: {', '.join(sorted(scope.deviations))}"
+    if scope.repeated and not (scope.differences or outcome.causes):
+        yield "repeats", f"{count(scope.repeated, 'run')} made twice, with the same result"
     if scope.differences:
         first = scope.differences[0]
         brief = f"{len(scope.differences)} of {scope.repeated} runs that were made twice differ"

@@ -59,8 +59,10 @@ def told_cause(cause: Cause[FindingGroup], runs: int, *, is_brief: bool) -> Answ
     group, finding = cause.worst, cause.worst.finding
     harm = finding.harm or finding
     others = {rule for each in cause.findings for rule in (each.finding.rule, *each.also)}
-    needs = " and ".join(sorted(group.needs & group.run.unusual))
-    seen = f"in {runs_of(cause.findings):,} of {runs:,} runs" + (needs and f", all with a {needs}")
+    seen = (
+        f"in {runs_of(cause.findings):,} of {runs:,} runs"
+        + ", all after a loss of unsynced data" * bool(group.needs & group.run.unusual)
+    )
     if others := others - {finding.rule}:
         seen += f"; also as {', '.join(sorted(others))}"
     rows: list[AnswerRow] = [
@@ -75,8 +77,8 @@ def told_cause(cause: Cause[FindingGroup], runs: int, *, is_brief: bool) -> Answ
     return AnswerCause(
         severity=severity_of([finding.rule, harm.rule], unseen=UNSEEN_REASONS),
         title=harm.summary,
-        summary=f"{group.name}: {harm.summary}",
-        briefer=[f"{group.name}: a run {harm_words(harm)}" if finding.harm else group.name],
+        summary=f"{finding.rule}: {harm.summary}",
+        briefer=[f"a run {harm_words(finding)}", finding.rule],
         rows=rows,
         steps=story_steps(whole_story(group)),
     )

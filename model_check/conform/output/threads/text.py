@@ -92,7 +92,10 @@ def verdict_reason(outcome: ThreadedOutcome) -> str:
     if outcome.replay:
         return "the run is the same up to the saved violation, which no longer occurs"
     if outcome.result.scope:
-        return "no judge finds a violation, and each run recovers from its faults"
+        all_recover = outcome.result.reached.get("recoveries") == outcome.result.runs
+        return (
+            "no judge finds a violation" + ", and each run recovers from its faults" * all_recover
+        )
     return "no run breaks a rule, and each recovers from its faults"
 
 

@@ -5,7 +5,7 @@ in the log, since a state machine may be durable. A command may be in the log tw
 may retry it.
 
 An adapter may not report that a snapshot has replaced its state machine. So a gap or a repetition
-is a violation only if no snapshot can explain it; see `AppliedJudge._excludes_snapshot`.
+is a violation only if no snapshot can explain it; see `AppliedJudge._is_proved`.
 """
 
 from __future__ import annotations
@@ -50,6 +50,9 @@ class AppliedJudge:
         self._lives = lives
         self._hides_snapshots = may_snapshot and not any(note.restore for note in notes)
         self.segments = _segments(notes)
+        self._first_applied = {
+            value: note.t for note in reversed(notes) for value in values_in(note.value)
+        }
         self.findings: list[RunFinding] = []
         self.has_unjudged_gap = False
         """Whether only an unreported snapshot would explain what some life has applied."""
@@ -91,20 +94,26 @@ class AppliedJudge:
         ]
         return not any(at for at, _ in resumed) and any(length > 1 for _, length in resumed)
 
-    def _excludes_snapshot(self, life: LifeId, since: float = 0, until: float = 0) -> bool:
-        """Return whether ``life`` has installed no snapshot that the adapter has left unreported,
-        at least between two times. A log shows each snapshot, and a leader installs none."""
-        if not self._hides_snapshots:
-            return True
-        if (state := self._lives.get(life)) is None:
-            return False
-        if state.log and not state.is_compacted:
-            return True
-        return until > 0 and any(start <= since and until < end for start, end in state.leaderships)
+    def _excludes_snapshot(self, life: LifeId) -> bool:
+        """Return whether ``life`` has installed no snapshot that the adapter has left unreported.
+        A log shows each snapshot."""
+        state = self._lives.get(life)
+        return not self._hides_snapshots or bool(state and state.log and not state.is_compacted)
 
-    def _is_proved(self, before: AppliedNote, after: AppliedNote) -> bool:
-        """Return whether no snapshot lies between two entries of a life, or else note the doubt."""
-        is_proved = self._excludes_snapshot(after.life_id, before.t, after.t)
+    def _is_proved(self, note: AppliedNote, missed: str | None = None) -> bool:
+        """Return whether no snapshot can explain that a life applies ``note`` out of order, or
+        without the values ``missed``. Otherwise note the doubt.
+
+        A snapshot has only values that some life has applied before. A leader receives none.
+        """
+        is_proved = self._excludes_snapshot(note.life_id)
+        if values := values_in(missed):
+            state = self._lives.get(note.life_id)
+            periods = state.leaderships if state else ()
+            # Entries without an index may be polled, and so be noted long after they are applied.
+            now = float("inf") if note.index is None else note.t
+            latest = min((start for start, end in periods if start <= note.t < end), default=now)
+            is_proved |= max(self._first_applied[value] for value in values) > latest
         self.has_unjudged_gap |= not is_proved
         return is_proved
 
@@ -134,12 +143,13 @@ class AppliedJudge:
         last, index = before.index or 0, after.index or 0
         does = f"server {after.server} applies index {index} after index {last}"
         if index < last or (index == last and after.value and after.value == before.value):
-            if self._is_proved(before, after):
+            if self._is_proved(after):
                 self._report(_ORDER, "repeated", _moment(before), _moment(after, does))
         elif index > last + 1:
             # No-ops and configurations need not reach the state machine.
-            missed = (it for at, (values, it) in applied.items() if last < at < index and values)
-            if (skipped := next(missed, None)) and self._is_proved(before, after):
+            missed = (applied[at][1] for at in sorted(applied) if last < at < index)
+            proved = (it for it in missed if it.value and self._is_proved(after, it.value))
+            if skipped := next(proved, None):
                 text = f"{does}, and skips {skipped.value} at index {skipped.index}"
                 self._report(_ORDER, "skipped", _moment(skipped), _moment(after, text))
 
@@ -155,11 +165,11 @@ class AppliedJudge:
         one_skips = any(later == value for later, _ in other[at:])
         other_skips = any(later == other_value for later, _ in one[at:])
         place = f"after {one[at - 1][0]}" if at else "first"
-        suspects = [one] * (not other_skips or one_skips) + [other] * (not one_skips or other_skips)
-        is_swap = one_skips and other_skips and not {value, other_value} & self._repeated
-        if not is_swap and not all(
-            self._is_proved(it[max(at - 1, 0)][1], it[at][1]) for it in suspects
-        ):
+        # Unless both orders occur, a snapshot on either side may explain the difference.
+        gaps = [(note, other_value)] * (not other_skips) + [(other_note, value)] * (not one_skips)
+        if not gaps and {value, other_value} & self._repeated:
+            gaps = [(note, other_value), (other_note, value)]
+        if not all(self._is_proved(*gap) for gap in gaps):
             return
         if one_skips == other_skips:
             self._report_conflict(note, other_note, place)

@@ -16,7 +16,7 @@ from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, che
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
 from model_check.recorded.threaded.world.failures import failure_findings
-from model_check.recorded.threaded.world.messages import NO_MESSAGES, JudgedMessages, judge_messages
+from model_check.recorded.threaded.world.messages import JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     AppliedNote,
@@ -96,12 +96,11 @@ def judge_run(
     items = [*notes_of(ItemNote, notes)]
     messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
     states = StateJudge(notes)
-    may_hide_snapshot = messages.has_other_calls or world.undecoded
-    wire_shows_none = not (may_hide_snapshot or messages.reached.get("snapshots"))
     applied = AppliedJudge(
         [*notes_of(AppliedNote, notes)],
         states.lives,
-        may_snapshot=harness.may_snapshot and not wire_shows_none,
+        may_snapshot=harness.may_snapshot
+        and (messages.may_have_snapshots or bool(world.undecoded)),
     )
     all_applied = [pair for segment in applied.segments for pair in segment.values]
     whole: list[ValueOrder] = [segment.values for segment in applied.whole_segments]
@@ -138,17 +137,12 @@ def judge_run(
         "faults": len(_schedule(ended).faults),
         "restarts": sum(it.event == "start" and it.life > 1 for it in notes_of(LifeNote, notes)),
     }
-    obstacle = (
-        world.undecoded
-        if messages.obstacle == NO_MESSAGES and world.undecoded
-        else messages.obstacle
-    )
     is_detailed = is_detailed or bool(found)
     run = WorldRun(
         checks=frozenset(name for name, applies in checks.items() if applies),
         has=frozenset(world.has or ()),
         left_out=world.left_out or (),
-        wire_obstacle=obstacle,
+        wire_obstacle=messages.obstacle,
         deviations=messages.deviations,
         has_unjudged_gap=applied.has_unjudged_gap,
         servers=len(world.servers),

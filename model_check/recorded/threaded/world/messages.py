@@ -34,15 +34,15 @@ class JudgedMessages:
     """The verdict on the messages of a run."""
 
     obstacle: str = ""
-    """The reason why the judge does not apply; empty if it does."""
+    """The reason why the judge does not apply to the whole run; empty if it does."""
     findings: Sequence[RunFinding] = ()
     leaders: dict[int, tuple[int, str]] = field(default_factory=dict)
     """By term, the line of its leader's first request, and the name of that leader."""
     reached: dict[str, int] = field(default_factory=dict)
     deviations: frozenset[str] = frozenset()
     """The allowed deviations that the run has needed."""
-    has_other_calls: bool = True
-    """Whether some request is of no known kind, or was not decoded at all."""
+    may_have_snapshots: bool = True
+    """Whether some request is a snapshot, is of no known kind, or was not decoded at all."""
 
 
 def judge_messages(
@@ -50,11 +50,13 @@ def judge_messages(
 ) -> JudgedMessages:
     """Check the file ``wire``, with the ``allowed`` deviations and without the ``unchecked``
     rules."""
-    if b'"send"' not in wire.read_bytes():
+    if not re.search(rb'"e": ?"(?:send|gap)"', wire.read_bytes()):
         return JudgedMessages(obstacle=NO_MESSAGES)
     allowance = Allowance(allowed)
     recording, verdict = read_and_check_wire(wire, allowance=allowance)
     problems = [reason for reason in verdict.reasons if reason not in verdict.withheld]
+    if recording and recording.gap and not verdict.reading:
+        return JudgedMessages(obstacle=recording.gap[1])
     if problems or recording is None:
         # This command has no option that corrects the reading.
         problem = re.sub(r"[;:] [^;:]*--fields.*|^line \d+, ", "", problems[0])
@@ -72,12 +74,14 @@ def judge_messages(
     leaders: dict[int, tuple[int, str]] = {}
     for request in recording.leader_requests():
         leaders.setdefault(request.term, (request.line, str(request.sender)))
+    kinds = {reading.kind for reading in verdict.reading}
     return JudgedMessages(
+        obstacle=recording.gap[1] if recording.gap else "",
         findings=findings,
         leaders=leaders,
         reached=dict(verdict.reached),
         deviations=frozenset(allowance.used),
-        has_other_calls=any(reading.kind == "other" for reading in verdict.reading),
+        may_have_snapshots=bool(recording.gap or kinds & {"other", "snapshot"}),
     )
 
 
@@ -108,7 +112,8 @@ def _describe(record: QuotedRecord) -> str:
 def _timed(finding: WireFinding) -> RunFinding:
     """Return a finding with the times of its messages, and the server that is at fault."""
     moments = []
-    for record in finding.messages:
+    # The story has each restart already.
+    for record in (it for it in finding.messages if it.method or it.line == finding.line):
         actor = record.destination if record.event in ("deliver", "return") else record.source
         server = int(actor) if actor and actor.isdecimal() else None
         moments.append(Moment(record.time or 0, record.line, server, _describe(record)))
@@ -116,7 +121,7 @@ def _timed(finding: WireFinding) -> RunFinding:
     others = tuple(moment for moment in moments if moment is not marked)
     return replace(
         wire_finding(finding),
-        time=max(moment.time for moment in moments),
+        time=max(record.time or 0 for record in finding.messages),
         server=marked.server,
         moments=(*others, marked),
     )
