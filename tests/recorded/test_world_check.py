@@ -20,6 +20,7 @@ from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.world.judges import WorldRun
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.shorten import shorter_examples
+from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.target import CommandTarget
 from spec import formats
 from tests.support.answers import flat, replay_in
@@ -184,25 +185,43 @@ def test_a_rule_that_seems_broken_without_faults_is_in_doubt(world, answer):
     assert "even without faults they seem to break VOTE-ONCE" in flat(answer(0, CONFORM))
 
 
-def test_shortening_keeps_just_the_items_that_the_finding_needs():
-    kinds = ["write", "partition", "read", "kill"] * 10
-    items = tuple({"at": (at + 1) * 10**8, "kind": kind} for at, kind in enumerate(kinds))
-    needed, runs = [items[4], items[7], items[17]], []
-    finding = RunFinding(
-        signature=Signature("ElectionSafety"), judge="harness", line=0, summary="", evidence=None
-    )
+def shortest_of(first, shows, events=(), most_runs=120):
+    """The shortened schedule, and the number of runs, if ``shows`` tells which have the finding."""
+    runs, signature = [], Signature("ElectionSafety")
+    fields = {"judge": "harness", "line": 0, "summary": "", "evidence": None}
+    finding = RunFinding(signature=signature, time=2500, **fields)
 
     def play(schedule):
         runs.append(schedule)
-        shown = [replace(finding, time=2500)] * all(item in schedule.items for item in needed)
         fields = {"inconclusive_reason": "", "reached": {}, "files": {}, "unusual": frozenset()}
-        world = WorldRun(checks=frozenset(), schedule=schedule)
-        return HarnessRun(seed=0, findings=shown, world=world, **fields)
+        world = WorldRun(checks=frozenset(), schedule=schedule, events=events)
+        return HarnessRun(seed=0, findings=[finding] * shows(schedule), world=world, **fields)
 
-    first = play(RunSchedule(5 * 10**9, items))
-    group = FindingGroup(run=first, finding=first.findings[0], run_bits=1, needs=frozenset())
-    *_, shortest = shorter_examples(group, play, 120)
-    assert shortest.run.world.schedule == (items[17]["at"] + 10**6, tuple(needed))
-    runs.clear()
-    assert [*shorter_examples(group, play, 8)]
-    assert len(runs) <= 10
+    group = FindingGroup(run=play(first), finding=finding, run_bits=1, needs=frozenset())
+    *_, shortest = shorter_examples(group, play, most_runs)
+    return shortest.run.world.schedule, len(runs) - 1
+
+
+def test_shortening_drops_a_fault_that_only_decides_who_leads():
+    cut = {"at": 10**8, "kind": "partition", "servers": [1], "lasts": 10**8}
+    kill = {"at": 10**9, "kind": "kill", "servers": [2]}
+
+    def kills_the_leader(schedule):
+        leader = 2 if cut in schedule.items else 1
+        return any((it["kind"], it["servers"]) == ("kill", [leader]) for it in schedule.items)
+
+    events = [StoryEvent(time, "election", "", leader=it) for time, it in [(50, 1), (150, 2)]]
+    shortest, _ = shortest_of(RunSchedule(2 * 10**9, (cut, kill)), kills_the_leader, events)
+    assert shortest.items == ({"at": 10**8, "kind": "kill", "servers": [1]},)
+
+
+def test_shortening_keeps_just_the_items_that_the_finding_needs():
+    kinds = ["write", "partition", "read", "kill"] * 10
+    items = tuple({"at": (at + 1) * 10**8, "kind": kind} for at, kind in enumerate(kinds))
+    first, needed = RunSchedule(5 * 10**9, items), (items[4], items[7], items[17])
+
+    def has_needed(schedule):
+        return all(item in schedule.items for item in needed)
+
+    assert shortest_of(first, has_needed)[0] == (items[17]["at"] + 10**6, needed)
+    assert shortest_of(first, has_needed, most_runs=8)[1] <= 10

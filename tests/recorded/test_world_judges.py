@@ -115,6 +115,10 @@ LEGAL_STATES = {
     "a stale leader that lacks later commits": leading()
     .state(2, term=2, role="leader", log="1:v0001 2", commit=2)
     .state(1, log="1:v0001 1:v0002"),
+    "a later leader that is gone before the commit": leading(commit=0)
+    .state(2, term=2, role="leader", log="")
+    .restart(2)
+    .state(1, commit=1),
     "a follower whose term is older than its commits": leading()
     .state(2, term=2, role="leader", log="1:v0001")
     .state(3, term=3, role="candidate")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import get_args
 
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import CLIENT_ANSWERS, CONSEQUENCES
@@ -24,6 +23,14 @@ _HARM_WORDS = {
     **CONSEQUENCES,
     CLIENT_ANSWERS: "loses an acknowledged write",
     PROGRESS: "does not recover from its faults",
+}
+_WEIGHTS: dict[EventKind, int] = {
+    "command": 0,
+    "ending": 1,
+    "election": 2,
+    "fault": 2,
+    "evidence": 3,
+    "violation": 4,
 }
 
 
@@ -48,7 +55,7 @@ def story_steps(events: Sequence[StoryEvent]) -> list[KeyStep]:
             time_text(event.time),
             event.text,
             f"violates {event.violates}" if event.violates not in ("", TOTALITY) else "",
-            get_args(EventKind).index(event.kind),
+            _WEIGHTS[event.kind] + event.is_decisive,
         )
         for event in events
     ]

@@ -188,10 +188,10 @@ def _events(
         term: (_decoded(lines[line - 1].decode()).get("t", 0), line, server)
         for term, (line, server) in messages.leaders.items()
     }
-    for term, (note, *_) in states.elections.items():
+    for term, note in states.elections.items():
         leaders[term] = note.t, note.line, str(note.server)
     moments = {
-        term: Moment(time, line, None, f"server {server} becomes leader of term {term}")
+        term: Moment(time, line, int(server), f"server {server} becomes leader of term {term}")
         for term, (time, line, server) in leaders.items()
     }
     return [*events_of(notes, moments)]

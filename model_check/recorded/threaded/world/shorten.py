@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from itertools import takewhile
 from typing import Any, TypeAlias
 
 from model_check.findings.base import kind_of
@@ -27,6 +28,10 @@ def shorter_examples(group: FindingGroup, play: PlayRun, most_runs: int) -> Iter
     while shortener.schedule != before and shortener.runs < most_runs:
         before = shortener.schedule
         if any(map(shortener.attempt, _earlier_ends(shortener.group))):
+            yield shortener.group
+        limit = shortener.runs + (most_runs - shortener.runs) // 4
+        later = takewhile(lambda _: shortener.runs < limit, _later_starts(shortener.group))  # noqa: B023
+        if any(map(shortener.attempt, later)):
             yield shortener.group
         # The commands must get a part of the budget, too.
         limit = shortener.runs + (most_runs - shortener.runs) * 2 // 3
@@ -95,6 +100,35 @@ def _schedule(group: FindingGroup) -> RunSchedule:
     assert group.run.world is not None
     assert group.run.world.schedule is not None
     return group.run.world.schedule
+
+
+def _later_starts(group: FindingGroup) -> Iterator[RunSchedule]:
+    """Yield schedules without the time from the first fault to a later one, the shortest first.
+
+    Early faults often matter only since they decide who leads. So the leader at that later time
+    swaps places with the leader at the first fault.
+    """
+    schedule = _schedule(group)
+    times = sorted({fault["at"] for fault in schedule.faults})
+    events = group.run.world.events if group.run.world else ()
+    elections = sorted(
+        (it.time * _MILLISECOND, it.leader) for it in events if it.leader is not None
+    )
+
+    def leader_at(time: int) -> int | None:
+        return next((leader for since, leader in reversed(elections) if since <= time), None)
+
+    for resumed in reversed(times[1:]):
+        start, pair = times[0], (leader_at(times[0]), leader_at(resumed))
+        swapped = {} if None in pair else dict([pair, pair[::-1]])
+        items = [item for item in schedule.items if item["at"] < start]
+        for item in schedule.items[len(items) :]:
+            passed = max(resumed - item["at"], 0)
+            if not passed or item.get("lasts", 0) > passed:
+                moved = {**item, "at": item["at"] + passed - (resumed - start)}
+                moved["servers"] = [swapped.get(it, it) for it in item.get("servers", ())]
+                items.append(moved | ({"lasts": item["lasts"] - passed} if passed else {}))
+        yield RunSchedule(schedule.end - (resumed - start), tuple(items))
 
 
 def _earlier_ends(group: FindingGroup) -> Iterator[RunSchedule]:

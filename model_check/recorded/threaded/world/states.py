@@ -64,14 +64,6 @@ class _Commit(NamedTuple):
     note: StateNote
 
 
-class _Election(NamedTuple):
-    """The first sample of a leader, and its log in that sample."""
-
-    note: StateNote
-    log: dict[int, ReportedEntry] | None
-    is_compacted: bool
-
-
 def entry_text(entry: ReportedEntry | None) -> str:
     """Return an entry in words.
 
@@ -86,7 +78,8 @@ class StateJudge:
 
     def __init__(self, notes: Sequence[Note]) -> None:
         self.lives: dict[LifeId, ReportedLife] = {}
-        self.elections: dict[int, _Election] = {}
+        self.elections: dict[int, StateNote] = {}
+        """By term, the first sample of its leader."""
         self.commits: dict[int, _Commit] = {}
         self._findings: dict[str, RunFinding] = {}
         self._running: dict[int, ReportedLife] = {}
@@ -182,18 +175,17 @@ class StateJudge:
     def _elect(self, life: ReportedLife, note: StateNote) -> None:
         assert life.term is not None
         term = life.leads = life.term
-        election = _Election(note, dict(life.log) if life.has_log else None, life.is_compacted)
-        first = self.elections.setdefault(term, election)
-        if first.note.server != note.server:
+        first = self.elections.setdefault(term, note)
+        if first.server != note.server:
             self._report(
                 "ElectionSafety",
                 "two-leaders",
-                f"servers {first.note.server} and {note.server} both lead term {term}",
+                f"servers {first.server} and {note.server} both lead term {term}",
                 note,
-                _moment(first.note, f"server {first.note.server} becomes leader of term {term}"),
+                _moment(first, f"server {first.server} becomes leader of term {term}"),
             )
         for index, commit in self.commits.items():
-            self._check_completeness(term, election, index, commit, note)
+            self._check_completeness(life, index, commit, note)
 
     def _check_matching(self, life: ReportedLife, note: StateNote, added: Iterable[int]) -> None:
         """Compare each new entry, and the term before it, with the logs of the running servers."""
@@ -235,22 +227,23 @@ class StateJudge:
                     _commit_moment(index, first),
                 )
             elif first is commit:
-                for led, election in self.elections.items():
-                    self._check_completeness(led, election, index, commit, note)
+                # A later leader that is gone again loses nothing.
+                for other in self._running.values():
+                    self._check_completeness(other, index, commit, note)
         life.checked = life.commit
 
     def _check_completeness(
-        self, term: int, election: _Election, index: int, commit: _Commit, now: StateNote
+        self, life: ReportedLife, index: int, commit: _Commit, now: StateNote
     ) -> None:
-        """Check that the leader of ``term`` was elected with a committed entry."""
-        log, leader = election.log, election.note.server
-        # An entry without a term or a value is a sentinel, which another server may have dropped.
-        if term <= commit.term or log is None or (commit.entry[0] <= 0 and not commit.entry[1]):
+        """Check that ``life`` has a committed entry, if it leads a later term."""
+        term, log, leader = life.leads, life.log, life.server
+        if term is None or term <= commit.term or not life.has_log:
             return
-        if log.get(index) == commit.entry:
+        # An entry without a term or a value is a sentinel, which another server may have dropped.
+        if log.get(index) == commit.entry or (commit.entry[0] <= 0 and not commit.entry[1]):
             return
         # An empty log does not show where it ends, so it may stand for a snapshot of all entries.
-        is_compacted = election.is_compacted or (not log and self._has_compaction)
+        is_compacted = life.is_compacted or (not log and self._has_compaction)
         if is_compacted and index < next(iter(log), index + 1):
             return
         self._report(

@@ -9,8 +9,10 @@ from typing import Literal, NamedTuple, TypeAlias
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemNote, Note
 
-EventKind: TypeAlias = Literal["command", "election", "fault", "evidence", "violation"]
-"""The part that an event has in a story, from the least to the most important."""
+EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "evidence", "violation"]
+"""The part that an event has in a story. An ``ending`` is that of a fault, which has named its
+length already."""
+_ENDING = re.compile(r" ends$| pass again ")
 _VALUE = re.compile(r"\bv\d{4,}\b")
 
 
@@ -21,6 +23,9 @@ class StoryEvent(NamedTuple):
     kind: EventKind
     text: str
     violates: str = ""
+    is_decisive: bool = False
+    leader: int | None = None
+    """The winner of an election."""
 
 
 def time_text(milliseconds: float) -> str:
@@ -39,8 +44,11 @@ def events_of(notes: Iterable[Note], leaders: Mapping[int, Moment]) -> Iterator[
             yield StoryEvent(note.t, "command" if note.kind in COMMANDS else "fault", note.text)
         elif type(note) is EventNote:
             is_of_client = note.value or " reads " in note.text or " answers " in note.text
-            yield StoryEvent(note.t, "command" if is_of_client else "fault", note.text)
-    yield from (StoryEvent(it.time, "election", it.text) for it in leaders.values())
+            effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
+            yield StoryEvent(note.t, "command" if is_of_client else effect, note.text)
+    yield from (
+        StoryEvent(it.time, "election", it.text, leader=it.server) for it in leaders.values()
+    )
 
 
 def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEvent]:
@@ -54,9 +62,12 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     values = {value for text in texts for value in _VALUE.findall(text)}
     story = [
         event._replace(kind="evidence") if values & {*_VALUE.findall(event.text)} else event
-        for event in events
+        for event in sorted(events, key=lambda event: event.time)
         if event.time <= end and event.text not in texts
     ]
+    # Who leads explains nearly every finding.
+    for at in [at for at, event in enumerate(story) if event.kind == "election"][-2:]:
+        story[at] = story[at]._replace(is_decisive=True)
     for each in told:
         *earlier, last = each.moments
         story += (StoryEvent(moment.time, "evidence", moment.text) for moment in earlier)
