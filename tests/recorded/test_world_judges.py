@@ -6,6 +6,7 @@ import pytest
 
 from model_check.recorded.threaded.functions import has_snapshots
 from model_check.recorded.threaded.world.messages import doubted_rules
+from model_check.targets.errors import TargetError
 from spec.monitor.profiles import profile_named
 from tests.support.wire_scripts import Script, led
 from tests.support.world_runs import WORLD, WorldNotes, healthy
@@ -140,6 +141,11 @@ LEGAL_STATES = {
 @pytest.mark.parametrize("name", LEGAL_STATES)
 def test_odd_states_that_are_legal(name, found):
     assert found(LEGAL_STATES[name]) == []
+
+
+def test_a_first_index_that_ignores_snapshots_is_a_mistake_of_the_adapter(found):
+    with pytest.raises(TargetError, match="FirstIndex"):
+        found(leading("1:v0001 1:v0002 1:v0003").state(1, log="1:v0003"))
 
 
 def applying(*words):

@@ -30,6 +30,7 @@ from model_check.recorded.threaded.world.notes import (
     notes_of,
     values_in,
 )
+from model_check.targets.errors import TargetError
 
 
 @dataclass
@@ -150,6 +151,7 @@ class StateJudge:
         life.log, life.has_log, life.is_compacted = log, True, life.is_compacted or is_cut
         replaced = (index for index in old if index >= lowest and log.get(index) != old[index])
         if (index := next(replaced, None)) is not None:
+            _require_indexes(note.server, old, log)
             life.checked = min(life.checked, index - 1)
             # An empty log does not show where it ends, so it may have been compacted.
             if life.leads is not None and log:
@@ -270,6 +272,21 @@ class StateJudge:
             self._findings[rule] = observed_finding(rule, key, *earlier, last)
 
 
+def _require_indexes(
+    server: int, old: dict[int, ReportedEntry], new: dict[int, ReportedEntry]
+) -> None:
+    """Raise `TargetError` if a log was compacted, but its remaining entries got lower indexes."""
+    before, after = ({it: index for index, it in log.items() if it[1]} for log in (old, new))
+    shifts = {index - after[entry] for entry, index in before.items() if entry in after}
+    if len(shifts) == 1 and (shift := shifts.pop()) > 0:
+        entries = [*before]
+        if entries[0] not in after and entries[-1] in after:
+            raise TargetError(
+                f"the log of server {server} has lost its first {shift} entries, and the others "
+                "have moved to lower indexes: let State.FirstIndex follow the Raft's snapshots"
+            )
+
+
 def _moment(note: StateNote, text: str) -> Moment:
     return Moment(note.t, note.line, note.server, text)
 
@@ -292,8 +309,8 @@ def _numbering(notes: Iterable[Note]) -> tuple[int, int]:
             if commit is None and note.commit is not UNSET:
                 commit = note.commit
             if note.log and note.log.add:
-                origin = note.log.first
-                is_empty = note.log.start == origin and note.log.add[0][0] > 0
+                origin, (term, value) = note.log.first, note.log.add[0]
+                is_empty = note.log.start == origin and (term > 0 or bool(value))
                 break
     if origin is None:
         return 1, 0
