@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from model_check.findings.cause import Cause
@@ -95,7 +96,8 @@ def _rule_row(finding: RunFinding) -> AnswerRow:
     if isinstance(finding.evidence, WireFinding):
         return "rule", f"{finding.rule}: {finding.evidence.explanation}"
     statement = "" if finding.rule == TOTALITY else STATEMENTS.get(finding.rule, "")
-    return "property", statement and f"{finding.rule}: {' '.join(statement.split())}"
+    first_sentence = re.split(r"(?<=\)\.) ", " ".join(statement.split()))[0]
+    return "property", statement and f"{finding.rule}: {first_sentence}"
 
 
 def _place_rows(cause: Cause[FindingGroup], *, is_brief: bool) -> list[AnswerRow]:
