@@ -33,6 +33,7 @@ from model_check.conform.outcome import (
     CheckStatus,
     CheckVerdict,
 )
+from model_check.conform.thread_locations import can_locate, thread_locations
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
@@ -42,8 +43,6 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
 from model_check.findings.signature import Signature
-from model_check.kernel.monitor import TOTALITY
-from model_check.recorded.runner.process import printed_text
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
@@ -57,11 +56,11 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
-from model_check.recorded.threaded.sources import Crash
 from model_check.recorded.threaded.world.calm import CALM_RUNS, calibrated
 from model_check.recorded.threaded.world.replay import replay_saved
 from model_check.recorded.threaded.world.saved import Replay, SavedRun
 from model_check.targets.base import BuiltBase
+from model_check.targets.coverage.meter import hits_files
 from model_check.targets.known_bugs import KnownBug, signatures_of
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
@@ -133,9 +132,10 @@ class ThreadedCheck:
         options = self.options
         measurement = Measurement(self.target, options, base, self.session)
         harness, doubt = self._calibrated(base)
+        command = tuple(measurement.command)
         search = replace(
             self._search((WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]),
-            harness=replace(harness, command=tuple(measurement.command)),
+            harness=replace(harness, command=command, writable=hits_files(command)),
             fail_on=options.plan.fail_on,
             workers=options.plan.local_workers,
             stop_at_first=options.plan.stop_at_first,
@@ -150,7 +150,7 @@ class ThreadedCheck:
         outcome = self._outcome(self._with_baseline_updated(self._named_result(search)))
         reached_code = measurement.finish(fails=bool(outcome.causes))
         outcome = replace(outcome, reached_code=reached_code, wire_doubt=doubt)
-        return with_locations(outcome, self._crash_locations(outcome))
+        return self._located(outcome, base)
 
     def replay_seed(self) -> ThreadedOutcome:
         """Return the outcome of the one run that the seed and the settings of `options` choose."""
@@ -169,7 +169,7 @@ class ThreadedCheck:
         outcome = replace(self._outcome(result), replay=replay)
         if outcome.search_verdict == "conforms":
             outcome = replace(outcome, search_verdict="not reproduced")
-        return with_locations(outcome, self._crash_locations(outcome))
+        return self._located(outcome)
 
     def self_test(self) -> ThreadedOutcome:
         """Return the outcome of a few runs of the world without faults, each of which is made
@@ -284,22 +284,17 @@ class ThreadedCheck:
         replay = shlex.join(["raft-ref", *words])
         return structs.replace(limit, settings=settings_phrase(run.settings), replay=replay)
 
-    def _crash_locations(self, outcome: ThreadedOutcome) -> Iterator[CauseLocation]:
-        """Yield the stack in the target's source for each cause that is a crash."""
-        for cause in outcome.causes if self.target.has_sources else ():
-            if traceback := _traceback(cause.worst):
+    def _located(self, outcome: ThreadedOutcome, base: BuiltBase | None = None) -> ThreadedOutcome:
+        """Return ``outcome`` with the places in the target's source at which to look."""
+
+        def locations() -> Iterator[CauseLocation]:
+            if causes := [cause for cause in outcome.causes if can_locate(cause.worst)]:
                 build = self.target.probed(self.options.settings, self.session)
-                if build.table.sources:
-                    yield build.crash_location(cause.number, traceback)
+                with self.observer.status("locating the findings in the source"):
+                    harness, scratch = outcome.result.search.harness, self.session.scratch()
+                    yield from thread_locations(causes, harness, build, base, scratch)
 
-
-def _traceback(group: FindingGroup) -> str:
-    """Return the text with the stack of the example's crash; empty if it has none."""
-    for finding in filter(None, (group.finding, group.finding.harm)):
-        if isinstance(finding.evidence, Crash) and group.run.world:
-            return finding.evidence.traceback
-    output = group.run.files.get("harness")
-    return printed_text(output) if output and group.finding.rule == TOTALITY else ""
+        return with_locations(outcome, locations()) if self.target.has_sources else outcome
 
 
 def _named(

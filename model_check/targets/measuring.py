@@ -81,8 +81,7 @@ class ChangeRecorder:
             if coverage is None:
                 hits = session.scratch() / "hits"
                 command = build.watching_changes(old, session.scratch())
-                recording = recording_hits(command, build.table, hits)
-                self.command = tuple(recording)
+                self.command = recording_hits(command, build.table, hits)
             elif coverage.meter.hits is None:
                 raise TargetError("see the file of --coverage, whose build has no probes")
             else:

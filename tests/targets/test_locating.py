@@ -18,7 +18,7 @@ from model_check.targets.coverage.jacoco import JacocoMeter
 from model_check.targets.coverage.llvm import LlvmMeter
 from model_check.targets.loaders.library_build import library_build
 from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.locator import with_crash_first
+from model_check.targets.locating.places import with_crash_first
 from model_check.targets.locating.ranking import FunctionRanking
 from model_check.targets.locating.stacks import library_stack
 from model_check.targets.probes.braces import with_probes

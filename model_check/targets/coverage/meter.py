@@ -41,6 +41,12 @@ def recording_hits(command: Sequence[str], table: ProbeTable, hits: Path) -> tup
     return "env", f"{VARIABLE}={hits}", f"{VARIABLE}_KEPT=1", *command
 
 
+def hits_files(command: Sequence[str]) -> tuple[Path, ...]:
+    """Return the file that a ``command`` of `recording_hits` writes; nothing for any other."""
+    prefix = f"{VARIABLE}="
+    return tuple(Path(word.removeprefix(prefix)) for word in command if word.startswith(prefix))
+
+
 @dataclass(frozen=True)
 class CoverageMeter(ABC):
     """One measurement over all processes of an adapter or harness."""

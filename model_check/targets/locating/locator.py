@@ -7,13 +7,13 @@ that run in the first step on which the two builds differ.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import cached_property
 
-from model_check.findings.location import CauseLocation, CodePlace
+from model_check.findings.location import CauseLocation
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
 from model_check.raft.age import age_of
@@ -27,8 +27,8 @@ from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
-from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, step_weights
+from model_check.targets.locating.places import MOST_FUNCTIONS, SuspectPlaces
+from model_check.targets.locating.ranking import FunctionRanking, step_weights
 from model_check.targets.locating.recording import (
     PassingSpectra,
     RunSpectra,
@@ -36,30 +36,10 @@ from model_check.targets.locating.recording import (
     run_spectra,
 )
 from model_check.targets.probed import ProbedBuild
-from model_check.targets.source_code import SourceFunction
 from spec.monitor.run import RuleViolation
 
-MOST_FUNCTIONS = 5
-"""The maximum number of functions that are named for one cause."""
 MOST_PROCESSES = 2
 """The number of runs that are recorded at the same time."""
-
-
-def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
-    """Return ``places`` with the crash site, the innermost frame of ``stack``, first. The site
-    replaces the entry of its function, unless that entry is a changed line."""
-    if not stack:
-        return places
-    site = stack[0]
-    same = [place for place in places if (place.name, place.file) == (site.name, site.file)]
-    # Several functions may have the same name.
-    nearest = min(same, key=lambda place: abs(place.line - site.line), default=None)
-    if nearest and nearest.line == site.line:
-        site = nearest
-    return [
-        site,
-        *(place for place in places if place != site and (place != nearest or place.changed)),
-    ]
 
 
 class SourceLocator:
@@ -69,6 +49,7 @@ class SourceLocator:
         self, build: ProbedBuild, setup: AdapterSetup, base: BuiltBase | None = None
     ) -> None:
         self._build, self._table, self._base = build, build.table, base
+        self._places = SuspectPlaces(build, base)
         adapter = replace(setup.adapter, command=build.command)
         self._setup = replace(setup, adapter=adapter, base=None, baseline=())
 
@@ -123,30 +104,12 @@ class SourceLocator:
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
-        changed = self._changed.keys()
-        first = changed & diverging
-        suspects.sort(
-            key=lambda suspect: (suspect.function not in first, suspect.function not in changed)
-        )
-        places = [
-            place
-            for place in map(self._place_of, suspects)
-            if code(place.file, place.name) or (place.changed and self._build.has_only_the_raft)
-        ]
-        places = with_crash_first(places, stack)
-        return CauseLocation(
-            cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack, diverges_at=diverges_at
-        )
-
-    def _place_of(self, suspect: SuspectFunction) -> CodePlace:
-        """Return the suspicious line, or in a changed function the nearest change."""
-        function, changes = suspect.function, self._changed.get(suspect.function, [])
-        line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)
-        return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
+        functions = self._places.of(suspects, code, stack, diverging)
+        return CauseLocation(cause=cause, functions=functions, stack=stack, diverges_at=diverges_at)
 
     @cached_property
     def _passing(self) -> PassingSpectra:
-        all_are_named = 0 < len(self._changed) <= MOST_FUNCTIONS
+        all_are_named = 0 < len(self._places.changed) <= MOST_FUNCTIONS
         return passing_spectra(self._setup, self._table, is_brief=all_are_named)
 
     @cached_property
@@ -158,12 +121,6 @@ class SourceLocator:
         """The ranking for a safety bug. Steps that break only a harmless rule count as passing."""
         steps, harmless = self._passing
         return FunctionRanking(self._table, [*steps, *harmless]) if harmless else self._ranking
-
-    @cached_property
-    def _changed(self) -> dict[SourceFunction, list[int]]:
-        """The functions that differ from the base, with the first line of each change."""
-        base = self._build.sources_of(self._base) if self._base else None
-        return changed_lines(self._table.sources, base) if base else {}
 
     def _setup_of(self, run: AdapterReplay) -> AdapterSetup:
         """Return the setup in which the servers start as in ``run``."""
