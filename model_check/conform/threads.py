@@ -137,6 +137,7 @@ class ThreadedCheck:
             self._search((WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]),
             harness=replace(harness, command=command, writable=hits_files(command)),
             fail_on=options.plan.fail_on,
+            may_end_early=options.baseline.extend is None,
             workers=options.plan.local_workers,
             stop_at_first=options.plan.stop_at_first,
             baseline=options.baseline.entries,

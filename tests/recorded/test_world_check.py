@@ -171,6 +171,14 @@ def test_the_signs_of_one_bug_are_one_cause_and_all_enter_the_baseline(world, re
     assert len(report(0, f"{CONFORM} --baseline known.toml")["baseline"]) == 3
 
 
+def test_a_failed_check_does_not_wait_for_every_stall(world, report):
+    stalled = healthy().note("stall", key="no-commit", text="nothing commits")
+    world(*[stalled.given(t=150_000, election_timeout_ms=500)] * 3)
+    assert report(1)["runs"] == 1
+    assert report(0, f"{CONFORM} --baseline known.toml --update-baseline")["runs"] == 3
+    assert report(0, f"{CONFORM} --baseline known.toml")["runs"] == 3
+
+
 def test_fail_on_tolerates_a_rule_but_not_its_consequence(world, answer):
     world(healthy(two_votes()).given())
     assert answer(1, CONFORM).startswith("violates: a run breaks VOTE-ONCE")

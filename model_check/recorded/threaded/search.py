@@ -88,6 +88,8 @@ class ThreadedSearch:
     """The signatures of the target's known bugs, whose settings are reduced last."""
     fail_on: FailOn = "any"
     """The mildest consequence that fails the check."""
+    may_end_early: bool = False
+    """Whether to stop at a finding once stalls have made the world's runs much longer."""
     shortens: bool = True
     """Whether to look for simpler examples."""
     is_calm: bool = False
@@ -169,7 +171,8 @@ def search_runs(
                     scope.add(run.world)
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
-                    if _add_run(run, search, tally, comparison):
+                    is_slow = search.may_end_early and 2 * scope.excess_cost > search.runs
+                    if _add_run(run, search, tally, comparison, is_slow=is_slow):
                         break
                 else:
                     if comparison:
@@ -271,8 +274,11 @@ def _add_run(
     search: ThreadedSearch,
     tally: FindingTally,
     comparison: FrequencyComparison | None,
+    *,
+    is_slow: bool,
 ) -> bool:
-    """Add the findings of ``run`` to the tally and the comparison. Return whether to stop."""
+    """Add the findings of ``run`` to the tally and the comparison. Return whether to stop, as a
+    search that ``is_slow`` does once it has failed."""
 
     def is_among(entries: Baseline, found: Signature) -> bool:
         return any(accepts(entry, found, search.unusual) for entry in entries)
@@ -285,7 +291,8 @@ def _add_run(
     if search.wanted:
         wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
         run = replace(run, findings=wanted)
-    may_stop = search.stop_at_first and consequence_of(run.findings, search.fail_on).fails
+    fails = consequence_of(run.findings, search.fail_on).fails
+    may_stop = (search.stop_at_first or is_slow) and fails
     if comparison is None:
         tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
         return may_stop and tally.has_new_finding

@@ -208,6 +208,13 @@ def _caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
         yield "limits", ", ".join(filter(None, ["random runs", outcome.target.limits]))
     elif outcome.causes and outcome.result.search.stop_at_first:
         yield FIRST_ONLY
+    elif (
+        outcome.result.runs < outcome.result.search.runs and not outcome.result.inconclusive_reasons
+    ):
+        yield (
+            "limits",
+            "the runs were slow, so the check has ended early; there may be worse findings",
+        )
 
 
 def answer_cause(

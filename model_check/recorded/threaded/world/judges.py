@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from math import inf
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -35,6 +36,8 @@ from model_check.recorded.threaded.world.story import StoryEvent, events_of
 from model_check.targets.errors import TargetError
 from raft_ref.files.text import abridged
 
+_USUAL_LENGTH = 30
+"""The length of a run in election timeouts."""
 _CHECKS_BY_KEY = {
     "wrong-value": "reads",
     "machines-differ": "state machines",
@@ -60,6 +63,8 @@ class WorldRun:
     """Whether the run was made twice."""
     difference: Difference | None = None
     servers: int = 0
+    cost: int = 1
+    """The number of usual runs that are as long. The world waits long before it reports a stall."""
     schedule: RunSchedule | None = None
     events: Sequence[StoryEvent] = ()
     records: Sequence[Record] = field(default=(), repr=False)
@@ -146,6 +151,7 @@ def judge_run(
         deviations=messages.deviations,
         has_unjudged_gap=applied.has_unjudged_gap,
         servers=len(world.servers),
+        cost=max(int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH), 1),
         schedule=_schedule(ended) if is_detailed else None,
         events=_events(ended, notes, states, messages) if is_detailed else (),
         records=records_of(ended) if is_detailed else (),

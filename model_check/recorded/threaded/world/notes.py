@@ -42,6 +42,7 @@ class WorldNote(Note, kw_only=True):
     """The cluster, and the functions that the adapter ``has``."""
 
     servers: list[int] = []
+    election_timeout_ms: float = 0
     spares: list[int] | None = None
     has: list[str] | None = None
     left_out: list[LeftOut] | None = None

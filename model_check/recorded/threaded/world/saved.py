@@ -88,6 +88,7 @@ def saved_text(group: FindingGroup, harness: Harness) -> str:
     assert run.world.schedule is not None
     times = sorted({event.time for event in run.world.events if event.time < finding.time})
     times = times[:: len(times) // _MOST_CHECKPOINTS + 1]
+    times += (moment.time for moment in finding.moments if moment.time < finding.time)
     saved = SavedRun(
         format="raft-ref run 1",
         finding=SavedFinding(

@@ -33,6 +33,8 @@ class CheckScope:
     deviations: set[str] = field(default_factory=set)
     repeated: int = 0
     """The number of runs that were made twice."""
+    excess_cost: int = 0
+    """The `WorldRun.cost` of all runs beyond that of as many usual ones."""
     differences: list[Difference] = field(default_factory=list)
     _left_out: Counter[LeftOut] = field(default_factory=Counter)
     _wire_obstacles: Counter[str] = field(default_factory=Counter)
@@ -47,6 +49,7 @@ class CheckScope:
         self.has |= run.has
         self.deviations |= run.deviations
         self.repeated += run.is_repeated
+        self.excess_cost += run.cost - 1
         self.differences += filter(None, [run.difference])
         self._left_out.update({*run.left_out})
         self._wire_obstacles.update(filter(None, [run.wire_obstacle]))

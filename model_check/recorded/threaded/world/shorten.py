@@ -45,10 +45,8 @@ class _Shortener:
     def __init__(self, group: FindingGroup, play: PlayRun) -> None:
         self.group, self._play = group, play
         self._tried: list[RunSchedule] = []
-
-    @property
-    def runs(self) -> int:
-        return len(self._tried)
+        self.runs = 0
+        """The runs so far. A long one counts as several."""
 
     @property
     def schedule(self) -> RunSchedule:
@@ -60,6 +58,7 @@ class _Shortener:
             return False
         self._tried.append(schedule)
         run = self._play(schedule)
+        self.runs += run.world.cost if run.world else 1
         if (shorter := shown_by(run, self.group)) is None:
             run.discard()
             return False
