@@ -19,7 +19,7 @@ from raft_ref.aio.states import Snapshot
 from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits
 
-_LONGEST_TIMEOUT = 1000.0
+_LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
 _ROUNDS, _MOST_DELIVERIES = 3, 200
 
 
@@ -52,23 +52,28 @@ def _isolated() -> int:
 
 
 def _measure_timeouts(setup: Setup) -> None:
-    traits, times = setup.traits, []
-    for node in setup.nodes:
+    traits, times = setup.traits, dict[int, float]()
+    for node in reversed(setup.nodes):
+        # A server may wait until a peer has connected.
+        limit = min([_LONGEST_TIMEOUT, *(_WIDEST_SPREAD * max(it, 1) for it in times.values())])
         with spare_machine(setup, node) as machine:
-            times.append(machine.run(_time_to_election))
-    traits.reads_clock = False
-    with spare_machine(setup, setup.nodes[0]) as machine:
-        punctual = machine.run(_time_to_election)
-    traits.reads_clock = times[0] <= 1.25 * punctual
-    traits.election_timeout = max(min(punctual, *times), 0.01)
+            if (time := machine.run(_time_to_election, limit)) is not None:
+                times[node] = time
+    if times:
+        traits.reads_clock, node = False, min(times)
+        with spare_machine(setup, node) as machine:
+            punctual = machine.run(_time_to_election, _LONGEST_TIMEOUT)
+        punctual = traits.election_timeout if punctual is None else punctual
+        traits.reads_clock = times[node] <= 1.25 * punctual
+        traits.election_timeout = max(min(punctual, *times.values()), 0.01)
     traits.sleeps.longest = traits.election_timeout / 3
 
 
-def _time_to_election(process: Process) -> float:
+def _time_to_election(process: Process, limit: float) -> float | None:
     start, writing_ticks = process.loop.now, 0
     idle, sleeps = process.state, process.traits.sleeps
     sleeps.begun = []
-    for _ in timers.ticks(process, _LONGEST_TIMEOUT):
+    for _ in timers.ticks(process, limit):
         if process.state is idle:
             sleeps.of_timers.update(site for site, _ in sleeps.begun)
         sleeps.begun.clear()
@@ -83,7 +88,7 @@ def _time_to_election(process: Process) -> float:
             break
     if process.state.role != "follower":
         _refuse_unreadable(process, VOTE)
-    return process.traits.election_timeout
+    return None
 
 
 def _refuse_unreadable(process: Process, kind: str) -> None:

@@ -155,8 +155,6 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         self.callbacks, self.sleeps = self.callbacks + 1, self.sleeps + 1
         if self.sleeps > _MOST_CALLBACKS:
             return False
-        if job := next((each for each in self.jobs if isinstance(each, Preempted)), None):
-            self.finish_job(self.jobs.index(job))
         if handle := next(filter(self._is_of_thread, self._ready), None):
             del self._ready[[*map(id, self._ready)].index(id(handle))]
             self.task = handle._callback.__self__  # type: ignore[attr-defined]

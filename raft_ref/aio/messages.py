@@ -56,6 +56,11 @@ _MEANINGS = {
 _TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
 _IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer")
 _SNAPSHOT_FIELDS = frozenset({"snapshot", "snap", "meta", "metadata", "snapshotmeta"})
+_IS_ABOUT_SERVER = re.compile(
+    r"id$|port|sender|source|src|from|origin|candidate$|leader$|node|server|peer|^to$|dest|dst"
+    r"|target|time|addr|host"
+)
+"""Matches the names of fields that say nothing about a log or a vote."""
 _MOST_UNANSWERED = 256
 _COMPACT = json.JSONEncoder(separators=(",", ":"))
 
@@ -106,11 +111,16 @@ class _Content:
         self.body, self._states = body, states
         self.fields: Json = {}
         self.label = ""
+        self.unknown: set[type] = set()
+        """The types of the values whose meaning is not known."""
         self._ranks: dict[str, int] = {}
         self._collect(body, 6)
         for name in "last", "prev":  # such a name is an index only beside its term
             if name in self.fields and f"{name}_log_term" in self.fields:
                 self.fields.setdefault(f"{name}_log_index", self.fields[name])
+        for name in "term", "last_log_term", "prev_log_term", "last_included_term":
+            if type(self.fields.get(name)) is int:
+                self.fields[name] += states.term_offset
 
     def _collect(self, value: Any, depth: int) -> None:
         if isinstance(value, str | bytes) and value[:1] in ("{", b"{"):
@@ -149,8 +159,9 @@ class _Content:
             self.label += f" {normalized(getattr(value, 'name', value))}"
         elif not is_scalar and ("vote" in name or "append" in name):
             self.label += f" {name}"
-        if type(value) is not int:
-            self._collect(value, depth)
+        elif is_scalar and not _IS_ABOUT_SERVER.search(name):
+            self.unknown.add(type(value))
+        self._collect(value, depth)
 
     def has(self, *names: str) -> bool:
         return first(self.fields, names) is not None
@@ -276,8 +287,12 @@ class MessageReader:
         return max(0, int(index + first(self._traits.offsets, (name, *similar), 0)))
 
     def _vote_request(self, content: _Content) -> Json:
-        content.require(VOTE, "term", "last_log_index", "last_log_term")
         fields, state = content.fields, self._states.read()
+        if content.unknown.isdisjoint({int, float}):  # a simplified Raft may leave them out
+            index = state.last_index - self._traits.offsets.get("last_log_index", 0)
+            fields.setdefault("last_log_index", index)
+            fields.setdefault("last_log_term", state.term_at(state.last_index))
+        content.require(VOTE, "term", "last_log_index", "last_log_term")
         if content.has("last_log_index"):
             self._traits.learn_offset("last_log_index", state.last_index - fields["last_log_index"])
         index, term = self._index(content, "last_log_index"), fields["term"]
@@ -292,6 +307,8 @@ class MessageReader:
         raw = fields.get("entries") or []
         entries = self._states.entries([raw] if fields_of(raw) else raw)
         content.require(APPEND, "term")
+        if entries and content.unknown.isdisjoint({int, float}):
+            self._complete_append(fields, entries)
         if entries:
             content.require(APPEND, "prev_log_index", "prev_log_term", "leader_commit")
         if self._traits.is_learning:
@@ -311,6 +328,16 @@ class MessageReader:
             "entries": entries,
             "leader_commit": self._index(content, "leader_commit"),
         }
+
+    def _complete_append(self, fields: Json, entries: list[Json]) -> None:
+        """Add the fields that a simplified Raft leaves out, as when it sends its whole log."""
+        state, offsets = self._states.read(), self._traits.offsets
+        if "prev_log_term" not in fields and entries[0] in state.log:
+            index = state.snapshot_index + state.log.index(entries[0])
+            offset = first(offsets, ("prev_log_index", "last_log_index"), 0)
+            fields.setdefault("prev_log_index", index - offset)
+            fields["prev_log_term"] = state.term_at(index)
+        fields.setdefault("leader_commit", None)
 
     def _answers_snapshot(self, peer: int, content: _Content, channel: Hashable) -> bool:
         """Whether a message that looks like a snapshot only repeats the fields of one."""
@@ -347,6 +374,9 @@ class MessageReader:
         fields = content.fields
         names = ("success", "vote_granted") if family == APPEND else ("vote_granted", "success")
         is_heartbeat = family == APPEND and request is not None and not request.last_index
+        if family == VOTE and request and not content.has(*names) and not content.unknown:
+            state = self._states.read()  # a Raft that refuses by silence needs no verdict
+            fields["vote_granted"] = state[:2] == (request.fields["term"], request.peer)
         if not content.has(*names) and not is_heartbeat:
             content.require(f"{family}Reply", names[0])
         agrees = bool(first(fields, names))

@@ -15,7 +15,7 @@ from typing import Any
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.clients import Clients
-from raft_ref.aio.errors import is_mistake, note_denial, raise_refusal, refuse
+from raft_ref.aio.errors import is_mistake, note_denial, place, raise_refusal, refuse, source_line
 from raft_ref.aio.files import Files
 from raft_ref.aio.loop import VirtualLoop, current
 from raft_ref.aio.messages import REQUESTS, Message
@@ -75,6 +75,7 @@ class Process:
         """
         current.loop, Files.current = self.loop, self.files
         asyncio._set_running_loop(self.loop)
+        main = sys.modules["__main__"]
         sys.modules.update(self.loop.modules)
         self._variables.enter()
         try:
@@ -89,6 +90,7 @@ class Process:
             asyncio._set_running_loop(None)
             for name in self.loop.modules:
                 sys.modules.pop(name, None)
+            sys.modules["__main__"] = main
             self._variables.leave(is_learning=self.traits.is_learning)
             raise_refusal()
 
@@ -113,6 +115,9 @@ class Process:
             if (timer := self.loop.next_timer()) is None:
                 break
             self.loop.advance(timer.when)
+        if (first := next(iter(self.threads.threads), None)) and not main.done():
+            for frame in [*first.frames()][-1:]:
+                problem += f". start() still waits at {place(frame)}: `{source_line(frame)}`"
         refuse(f"after {type(self.server).__name__}.start(), {problem}")
 
     def _begin_steps(self, before: Snapshot) -> None:
@@ -170,6 +175,7 @@ class Process:
             else:
                 done(result, None)
 
+        self.network.has_clients = True
         self.loop.create_task(client())
 
     async def _call(self, function: Callable[..., object], /, *args: Any, **kwargs: Any) -> object:
@@ -199,6 +205,8 @@ class Process:
         self._is_on_timer, streams = on_timer, self.network.streams
         self._run_ready()
         self.threads.poll(self._run_ready)
+        while self._halfway and self.threads.preemption.end():  # the update may wait for it
+            self._run_ready()
         if streams.written:
             streams.flush()
         notes = self._uncaught.check() + self.threads.preemption.take_notes()

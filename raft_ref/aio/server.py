@@ -134,13 +134,18 @@ class Server(ABC):
         also of the project's modules that it is the first to import."""
         if name in sys.modules and name not in running().modules:
             refuse(f"{name} is imported already: import it only with import_fresh()")
-        known, package = set(sys.modules), name.partition(".")[0]
+        known = set(sys.modules)
         module = importlib.import_module(name)
+        self._keep_modules(known, name.partition(".")[0])
+        return module
+
+    def _keep_modules(self, known: set[str], package: str | None = None) -> None:
+        """Hide from the other servers the project's modules that were imported after the ``known``
+        ones, and those of ``package``."""
         for new in sys.modules.keys() - known:
             file = getattr(sys.modules[new], "__file__", None) or "<built in>"
             if new.partition(".")[0] == package or not (is_ours(file) or is_installed(file)):
                 running().modules[new] = sys.modules[new]
-        return module
 
     def _handler(self, method: str) -> Any:
         if not hasattr(getattr(self, "node", None), method):

@@ -31,6 +31,7 @@ from raft_ref.aio.sandbox import (
 )
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import Server
+from raft_ref.aio.threads import grpc as blocking_grpc
 from raft_ref.aio.threads import libraries, polling, sockets, standard
 
 _TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
@@ -69,7 +70,7 @@ def _confine() -> None:
     with using(None):
         for part in wall, processes, clock, randomness, guards, threads, http, grpc:
             part.install()
-        for part in standard, sockets, polling, libraries:
+        for part in standard, sockets, polling, libraries, blocking_grpc:
             part.install()
         patching.rebind()
 

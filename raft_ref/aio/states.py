@@ -96,6 +96,11 @@ class StateReader:
         """The translated entries, by their content. Each event reads the whole log again."""
         self._names = {str(server.node_id(each)): each for each in server.servers}
 
+    @property
+    def term_offset(self) -> int:
+        """1 if a new server has the term -1, so that the first election is that of term 0."""
+        return self._traits.offsets.get("term", 0)
+
     def read(self, *, thoroughly: bool = False) -> Snapshot:
         """The state; the same object as before if nothing has changed. Only a thorough reading
         notices an entry that was changed in place."""
@@ -104,11 +109,15 @@ class StateReader:
         if type(log) is not list and isinstance(log, Mapping):
             first_key = min(map(int, log), default=None)
             log = [log[index] for index in sorted(log, key=int)]
+        if not self._raw and self._traits.is_learning and term == -1:
+            self._traits.offsets["term"] = 1
         raw = term, vote, role, [*log], commit, included
         if raw == self._raw and not thoroughly:
             return self._last
         is_known = self._raw and raw[3] == self._raw[3] and not thoroughly
-        is_like_ours = raw[3] and type(raw[3][0]) is dict and raw[3] == self._last.log
+        is_like_ours = (
+            raw[3] and not self.term_offset and type(raw[3][0]) is dict and raw[3] == self._last.log
+        )
         if (is_known or is_like_ours) and self._raw and included == self._raw[5]:
             entries, base = self._last.log, self._last[5:]
         elif self.has_snapshots:
@@ -123,7 +132,14 @@ class StateReader:
             meant = last if is_first_commit else min(max(commit, 0), last)
             self._traits.learn_offset("commit_index", meant - commit)
         commit = 0 if commit is None else commit + self._traits.offsets.get("commit_index", 0)
-        state = Snapshot(int(term), self._vote(vote), _role(role), entries, max(commit, 0), *base)
+        state = Snapshot(
+            int(term) + self.term_offset,
+            self._vote(vote),
+            _role(role),
+            entries,
+            max(commit, 0),
+            *base,
+        )
         self._raw, self._last = raw, self._last if state == self._last else state
         return self._last
 
@@ -132,7 +148,7 @@ class StateReader:
     ) -> tuple[Log, tuple[int, int]]:
         """The entries of a log that may be compacted, and the index and term before them."""
         entries, traits = [self._entry(each) for each in raw], self._traits
-        index, term = included or (None, 0)
+        index, term = (included[0], included[1] + self.term_offset) if included else (None, 0)
         if index is not None:
             traits.learn_offset("snapshot_index", -min(index, 0))
         index = 0 if index is None else max(index + self.snapshot_offset(), 0)
@@ -200,7 +216,7 @@ class StateReader:
         if type(command) is not str or not COMMAND.fullmatch(command):
             found = _command_in(command) or self.client_command(entry)
             command = found or _other_command(command)
-        return {"term": term, "command": command}
+        return {"term": term + self.term_offset, "command": command}
 
     def name(self, field: object) -> str:
         """The usual name of a field, normalized."""

@@ -5,12 +5,14 @@ import pytest
 from tests.aio.driver import ROOT, driving
 
 THREADED = ROOT / "tests/peers/threaded_raft/adapter.py"
-TRANSPORTS = "Calls Lines OneAtATime Datagrams BusyLoop XmlRpc Http Flask LoopInThread"
+TRANSPORTS = "Stubs Lines OneAtATime BusyLoop XmlRpc Http Flask LoopInThread Uvicorn Grpc Script"
 pytestmark = pytest.mark.expensive
 
 
 @pytest.mark.parametrize("transport", TRANSPORTS.split())
 def test_a_command_is_committed_and_survives_a_restart(tmp_path, transport):
+    if transport == "Grpc":
+        pytest.importorskip("grpc")
     with driving(tmp_path, THREADED, transport) as driver:
         driver.init()
         kinds = {message["kind"] for message in driver.commit()}

@@ -32,6 +32,10 @@ class Endpoint(asyncio.DatagramTransport):
             packet = {"datagram": bytes(data).decode("latin-1"), "ports": [self._port, int(port)]}
             self._outbox.send(to, self._decoder.whole(bytes(data)), packet)
 
+    def has_heard_from(self, address: Any) -> bool:
+        """Whether a datagram has come from ``address``."""
+        return tuple(address[:2]) in self._senders
+
     def receive(self, message: Message) -> None:
         """Pass a datagram to the protocol."""
         if not self._is_closed:
@@ -47,6 +51,9 @@ class Endpoint(asyncio.DatagramTransport):
             self._outbox.loop.call_soon(self._protocol.connection_lost, None)
 
     abort = close
+
+    def get_protocol(self) -> Any:
+        return self._protocol
 
     def is_closing(self) -> bool:
         return self._is_closed

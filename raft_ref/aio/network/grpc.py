@@ -26,14 +26,12 @@ def install() -> None:
 def _patch(grpc: Any) -> None:
     for name in "insecure_channel", "secure_channel":
         wrap(grpc.aio, name, lambda _, target, *__, **___: _Channel(target))
-        wrap(grpc, name, _refuse)
     wrap(grpc.aio, "server", lambda *_, **__: _Server())
-    wrap(grpc, "server", _refuse)
 
 
 def _refuse(*_: object, **__: object) -> NoReturn:
     advice = "Nothing was sent. Replace the stub by self.stub(peer)"
-    refuse_here("uses blocking or streaming gRPC", advice)
+    refuse_here("uses streaming gRPC", advice)
 
 
 def stub_error(timeout: float | None) -> Exception:

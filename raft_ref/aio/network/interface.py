@@ -28,6 +28,7 @@ class Network:
         self._outbox, self.decoder = outbox, Decoder(outbox.server)
         self.calls, self.streams = Calls(outbox, self.decoder), Streams(outbox, self.decoder)
         self._endpoints: dict[int, Endpoint] = {}
+        self.has_clients = False
         self._destinations: dict[socket.socket, Any] = {}
 
     def deliver(self, message: Message) -> None:
@@ -44,9 +45,15 @@ class Network:
         return [*self.calls.open_calls(), *self.streams.open_calls()]
 
     def is_listening(self) -> bool:
-        """Whether the server has opened its port."""
+        """Whether the server has opened its port, and has begun to read from it."""
         port = int(self._outbox.server.address(self._outbox.server.id)[1])
-        return port in self.streams.listeners or port in self._endpoints
+        if listener := self.streams.listeners.get(port):
+            reader = getattr(listener.factory, "__self__", None)
+        elif endpoint := self._endpoints.get(port):
+            reader = endpoint.get_protocol()
+        else:
+            return False
+        return bool(getattr(reader, "is_served", True))
 
     def host(self) -> str:
         """The host at which the others reach this server."""
@@ -63,6 +70,14 @@ class Network:
         listener = self.streams.listeners.get(int(address[1]))
         is_own = self._outbox.states.number(tuple(address[:2])) in (None, self._outbox.server.id)
         return listener if is_own else None
+
+    def is_client(self, address: Any) -> bool:
+        """Whether an address is taken for that of a client, which gets its reply on a connection of
+        its own. Before the first command, an unknown address is a mistake."""
+        states = self._outbox.states
+        if states.number(tuple(address[:2])) is not None:
+            return False
+        return self.has_clients or bool(self._outbox.messages.terms and states.read().log)
 
     def connect(self, protocol: Any, address: Any) -> Connection:
         """Open a TCP connection."""

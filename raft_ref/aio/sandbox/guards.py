@@ -27,7 +27,10 @@ from raft_ref.aio.sandbox.patching import (
     wrap,
 )
 
-_SOCKET = "uses a real socket", SOCKET_ADVICE
+_SOCKET = (
+    "uses a real socket",
+    f"{SOCKET_ADVICE}. If a module opens one, import it only with self.import_fresh() in start()",
+)
 _THREAD = "starts a real thread", "Use threading.Thread, or replace that part in start()"
 _SENDING = "socket.connect", "socket.sendto", "socket.sendmsg"
 _IN_SERVERS = {

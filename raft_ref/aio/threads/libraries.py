@@ -55,6 +55,8 @@ def install() -> None:
     when_imported("flask.app", _patch_flask)
     when_imported("werkzeug.serving", _patch_werkzeug)
     when_imported("requests.sessions", _patch_requests)
+    when_imported("httpx", _patch_httpx)
+    when_imported("uvicorn", _patch_uvicorn)
     for module, refusal in _REFUSED.items():
         when_imported(module, partial(_refuse, *refusal))
     replace_methods(asyncio.BaseEventLoop, {"call_exception_handler": _on_error_of_loop})
@@ -131,3 +133,38 @@ def _patch_requests(module: Any) -> None:
         session.trust_env = False  # each request would read the user's proxies and ~/.netrc
 
     replace_methods(module.Session, {"__init__": initialize})
+
+
+def _patch_httpx(httpx: Any) -> None:
+    def initialize(real: Any, transport: Any, **options: Any) -> None:
+        real(transport, **options | {"verify": False})  # or each client would load certificates
+
+    replace_methods(httpx.HTTPTransport, {"__init__": initialize})
+
+
+def _patch_uvicorn(uvicorn: Any) -> None:
+    """In a thread, run the real server on that thread's loop, so that a handler may block."""
+
+    def run(_: Any, server: Any, sockets: object = None) -> None:
+        asyncio.run(server.serve())
+
+    async def serve(real: Any, server: Any, sockets: object = None) -> None:
+        if asyncio.get_running_loop() is running():
+            await real(server, sockets)
+            return
+        config = server.config
+        config.http, config.ws, config.date_header = "h11", "none", False
+        config.load()
+        config.loaded_app = partial(_report_errors, config.loaded_app)
+        await server._serve()
+
+    replace_methods(uvicorn.Server, {"run": run, "serve": serve})
+
+
+async def _report_errors(app: Any, *call: Any) -> None:
+    try:
+        await app(*call)
+    except Exception as error:
+        if call[0]["type"] == "http":
+            report(error)
+        raise

@@ -67,8 +67,10 @@ def _acquire(_: Any, lock: Any, blocking: bool = True, timeout: float = -1) -> b
 
 def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bool) -> bool:
     threads = scheduler()
-    if (thread := threads.loop.thread) and not is_ours(caller.f_code.co_filename):
-        if threads.preemption.is_armed and not _is_observing():
+    thread, is_users = threads.loop.thread, not is_ours(caller.f_code.co_filename)
+    if thread and is_users:
+        is_own = lock in threads.locks and threads.locks[lock].owner is thread
+        if threads.preemption.is_armed and not is_own and not _is_observing():
             threads.preemption.before_lock(thread, caller)
         thread.last_section = thread.slices
     if (held := threads.locks.get(lock)) is None:
@@ -76,7 +78,7 @@ def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bo
     elif held.owner is thread and type(lock) is _REENTRANT:
         held.count += 1
         return True
-    elif held.is_section and _is_observing():
+    elif is_users and _is_observing():
         held.lent += 1
         return True
     elif _wait_for(held, thread, timeout):

@@ -4,7 +4,7 @@ A thread normally runs until it waits. The event ``Preempt`` chooses one point o
 event: the start of a thread, or a lock that a thread takes after it has read the state. The thread
 stays there, as a job of the loop, until the event ``ThreadResumes``.
 
-No point lies in a critical section, or where the state is only partly updated.
+No point lies where the state is only partly updated, or in a critical section that has changed it.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ from __future__ import annotations
 import dis
 import re
 import sys
+import threading
 import traceback
-from collections.abc import Callable
 from functools import cache
 from types import CodeType, FrameType
+from typing import Protocol
 
 from raft_ref.aio.errors import is_installed, is_ours, place, source_line
 from raft_ref.aio.loop import Preempted, VirtualLoop
@@ -26,11 +27,21 @@ _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|state|status|log(?!g)|commi
 _LOADS = "LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_CONST"
 
 
-class Preemption:
-    """The preemption of one server's threads. ``is_whole`` tells whether its state may be shown."""
+class Observed(Protocol):
+    """The server's state, as far as its threads must know it."""
 
-    def __init__(self, loop: VirtualLoop, is_whole: Callable[[], bool]) -> None:
-        self._loop, self._is_whole = loop, is_whole
+    def has_changed(self) -> bool:
+        """Whether the state has changed since its last observation."""
+
+    def is_whole(self) -> bool:
+        """Whether the state is one that a handler may end with."""
+
+
+class Preemption:
+    """The preemption of one server's threads."""
+
+    def __init__(self, loop: VirtualLoop, state: Observed) -> None:
+        self._loop, self._state = loop, state
         self.is_armed, self._points = False, 0
         self._notes: list[str] = []
 
@@ -45,12 +56,12 @@ class Preemption:
 
     def before_lock(self, thread: Thread, frame: FrameType) -> None:
         """Perhaps stop the running thread, whose ``frame`` is about to take a lock."""
-        if thread.sections or not _is_of_raft(frame):
+        if not _is_of_raft(frame) or (thread.sections and self._state.has_changed()):
             return
         may_have_read = thread.last_section == thread.slices or any(
             _first_read(each.f_code) < each.f_lasti for each in thread.frames() if _is_of_raft(each)
         )
-        if may_have_read and self._is_whole() and self._strikes():
+        if may_have_read and self._state.is_whole() and self._strikes():
             self._hold(thread, frame, f"a thread is preempted before `{source_line(frame)}`")
             thread.suspend()
 
@@ -59,12 +70,19 @@ class Preemption:
         if not self.is_armed:
             return False
         frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
-        frame = next((each for each in frames if not is_ours(each.f_code.co_filename)), None)
-        is_timer = hasattr(thread.face, "finished")
+        frame = next((each for each in frames if not _starts_threads(each)), None)
+        is_timer = isinstance(thread.face, threading.Timer)  # a late timer is a late timeout
         if frame is None or is_timer or not _is_of_raft(frame) or not self._strikes():
             return False
         self._hold(thread, frame, f"the thread of `{source_line(frame)}` does not run yet")
         return True
+
+    def end(self) -> bool:
+        """Let a preempted thread go on. Return False if there is none."""
+        kinds = [*map(type, self._loop.jobs)]
+        if Preempted in kinds:
+            self._loop.finish_job(kinds.index(Preempted))
+        return Preempted in kinds
 
     def _strikes(self) -> bool:
         self._points -= 1
@@ -76,9 +94,15 @@ class Preemption:
         self._notes.append(f"{place(frame)}: {text}")
 
 
+def _starts_threads(frame: FrameType) -> bool:
+    return str(frame.f_globals.get("__name__")).startswith(("raft_ref.", "concurrent.futures"))
+
+
 def _is_of_raft(frame: FrameType) -> bool:
     """Whether a frame is the user's, or that of an installed Raft."""
     code = frame.f_code
+    if is_ours(code.co_filename):
+        return False
     return not is_installed(code.co_filename) or any(
         "term" in each.lower() for each in code.co_names
     )

@@ -9,13 +9,13 @@ import traceback
 from collections.abc import Callable
 from functools import partial
 from itertools import count
-from typing import Any, Protocol
+from typing import Any
 
 from raft_ref.aio.errors import is_ours
 from raft_ref.aio.loop import VirtualLoop
 from raft_ref.aio.server import Server
 from raft_ref.aio.threads.busy_loops import BusyLoops
-from raft_ref.aio.threads.preemption import Preemption
+from raft_ref.aio.threads.preemption import Observed, Preemption
 from raft_ref.aio.threads.scheduler import Scheduler, Thread, notify
 from raft_ref.aio.traits import Traits
 
@@ -24,23 +24,13 @@ _FIRST_DESCRIPTOR = 100_000
 _POLLS_PER_TIMEOUT, _LONGEST_POLL, _MOST_ROUNDS = 20, 0.05, 16
 
 
-class Observed(Protocol):
-    """The server's state, as far as its threads must know it."""
-
-    def has_changed(self) -> bool:
-        """Whether the running thread has changed the state since it began to run."""
-
-    def is_whole(self) -> bool:
-        """Whether the state is one that a handler may end with."""
-
-
 class Threads(Scheduler):
     """The threads of ``server``."""
 
     def __init__(self, loop: VirtualLoop, server: Server, traits: Traits, state: Observed) -> None:
         super().__init__(loop)
         self._traits, self._state = traits, state
-        self.preemption = Preemption(loop, state.is_whole)
+        self.preemption = Preemption(loop, state)
         methods = (getattr(server, name, None) for name in _OBSERVERS)
         self.observers = {getattr(each, "__code__", None) for each in methods}
         """The code of the methods that the kit calls while threads may hold locks."""
@@ -69,7 +59,7 @@ class Threads(Scheduler):
     ) -> Thread:
         thread = self.create(function, face)
         code = getattr(getattr(entry, "func", entry), "__code__", None)
-        name = code and (code.co_filename, code.co_firstlineno)
+        name = (code.co_filename, code.co_firstlineno) if code else isinstance(entry, str) and entry
         thread.busy_loops = BusyLoops(thread, name, self.give_way)
         return thread
 
@@ -131,6 +121,12 @@ class Threads(Scheduler):
             frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
             sleeper = next((each for each in frames if not is_ours(each.f_code.co_filename)), None)
             thread.wait(self.loop.now + seconds, sleeper)
+
+    def step_aside(self) -> None:
+        """Let the threads that are ready run before the running one, unless that holds a lock."""
+        if (thread := self.loop.thread) and not thread.sections:
+            self.loop.call_soon(thread.resume)
+            thread.suspend()
 
     def give_way(self, thread: Thread) -> None:
         """Let the running thread wait until anything else has happened."""

@@ -25,6 +25,7 @@ from raft_ref.aio.errors import (
 )
 from raft_ref.aio.loop import Activity, VirtualLoop, running
 
+_BLOCKING = "Make this call in a thread. For a Raft without asyncio, subclass ThreadedServer"
 _GENTLE_KILLS, _MOST_KILLS = 3, 8
 _asyncio_tasks: Any = asyncio.tasks
 _immortal: list[Thread] = []
@@ -266,14 +267,14 @@ class Scheduler:
             _asyncio_tasks._leave_task(loop, outer)
         try:
             until = None if timeout is None else loop.now + timeout
-            while not is_ready() and loop.run_a_thread(until):
+            while not is_ready() and (loop.threads.preemption.end() or loop.run_a_thread(until)):
                 pass
         finally:
             loop.task = task
             if outer:
                 _asyncio_tasks._enter_task(loop, outer)
         if not is_ready() and (timeout is None or loop.network.open_calls()):
-            refuse_here("blocks the event loop", "Make this call in a thread, or await it")
+            refuse_here("blocks the event loop", _BLOCKING)
         return bool(is_ready())
 
     def check_for_deadlock(self, first: Thread) -> None:

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import os
+import sys
+import threading
 from abc import abstractmethod
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
+from pathlib import Path
+from types import CodeType, ModuleType
 from typing import Any
 
-from raft_ref.aio.errors import CallFailed
+from raft_ref.aio.errors import refuse
 from raft_ref.aio.loop import running
 from raft_ref.aio.server import Server
 from raft_ref.aio.threads.scheduler import scheduler
@@ -32,10 +37,39 @@ class ThreadedServer(Server):
         """
         return scheduler().result(running().network.calls.call(to, method, args, kwargs))
 
+    def run_script(self, path: str, *arguments: object) -> ModuleType:
+        """Run a file as ``python path arguments`` would, and return its module once it waits or
+        ends. This server gets its own copy, as from `import_fresh`."""
+        threads, known = scheduler(), set(sys.modules)
+        module = sys.modules["__main__"] = running().modules["__main__"] = ModuleType("__main__")
+        module.__file__ = _script_path(path)
+        sys.argv[:] = path, *map(str, arguments)
+        script = partial(exec, _compiled(module.__file__), vars(module))
+        threads.start(script, module.__file__, threading.main_thread())
+        threads.step_aside()
+        self._keep_modules(known)
+        return module
+
     def stub(self, to: Any) -> Any:
         """An object on which every method is a `call` of that server. As with gRPC's stubs, an
         argument ``timeout`` limits the wait, and does not reach the handler."""
         return _Stub(to)
+
+
+@cache
+def _script_path(path: str) -> str:
+    """The absolute path of a script, whose folder is then searched for imports."""
+    folders = os.getcwd(), *sys.path
+    found = next(filter(os.path.isfile, (os.path.join(each, path) for each in folders)), None)
+    if found is None:
+        refuse(f"run_script() finds no file {path} in {os.getcwd()} or on the import path")
+    sys.path.insert(0, os.path.dirname(found := os.path.abspath(found)))
+    return found
+
+
+@cache
+def _compiled(path: str) -> CodeType:
+    return compile(Path(path).read_bytes(), path, "exec", dont_inherit=True)
 
 
 class _Stub:
@@ -51,7 +85,7 @@ class _Stub:
         network = running().network
         try:
             return scheduler().result(network.calls.call(self._to, method, args, kwargs), timeout)
-        except (CallFailed, TimeoutError):
+        except TimeoutError:
             raise network.stub_error(timeout) from None
 
     def __enter__(self) -> _Stub:

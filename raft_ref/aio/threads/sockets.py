@@ -74,6 +74,8 @@ class End:
         """Whether nothing more will arrive."""
         self.error: OSError | None = None
         self.accepted: list[End] = []
+        self.is_served = False
+        """Whether a thread has ever looked for input."""
         self.readers = 0
         """The number of threads that wait in a read."""
         self.writer: object = None
@@ -81,6 +83,7 @@ class End:
 
     def is_readable(self) -> bool:
         """Whether a read would return at once."""
+        self.is_served = True
         return bool(self.received or self.has_ended)
 
     def connection_made(self, transport: Any) -> None:
@@ -234,6 +237,10 @@ class Socket(socket.socket):
             end.own = network.host(), network.free_port()
             (other := own.factory()).own = address
             _link(end, other)
+        elif network.is_client(address):
+            (client := End()).own = address
+            _link(end, client)
+            end.eof_received()
         else:
             network.connect(end, address)
 
@@ -318,7 +325,9 @@ class Socket(socket.socket):
         end, data = self._open_end(), bytes(memoryview(data))
         if end.transport is None:
             running().network.open_endpoint(end, None, end.peer)
-        end.transport.sendto(data, flags_and_address[-1])
+        address = flags_and_address[-1]
+        if end.transport.has_heard_from(address) or not running().network.is_client(address):
+            end.transport.sendto(data, address)
         return len(data)
 
     # --- closing ---------------------------------------------------------------------------------

@@ -112,7 +112,11 @@ def _replace_if_started(name: str, virtual: Callable[..., Any]) -> None:
     def method(face: threading.Thread, *args: Any, **kwargs: Any) -> Any:
         if thread := vars(face).get(_THREAD):
             return virtual(thread, *args, **kwargs)
-        return real(face, *args, **kwargs)
+        loop, current.loop = current.loop, None  # a real thread has a real lock
+        try:
+            return real(face, *args, **kwargs)
+        finally:
+            current.loop = loop
 
     setattr(threading.Thread, name, method)
 
@@ -155,17 +159,9 @@ def _exit(status: int) -> NoReturn:
     raise Crash
 
 
-def _before_get() -> None:
-    """Let the others run, so that a loop that takes its work from a queue has a step for each."""
-    threads = scheduler()
-    if (thread := threads.loop.thread) and not thread.sections:
-        threads.loop.call_soon(thread.resume)
-        thread.suspend()
-
-
 def _get(real: Any, source: Any, block: bool = True, timeout: float | None = None) -> Any:
     if source._qsize():
-        _before_get()
+        scheduler().step_aside()  # so a loop over a queue has a step for each item
     item = real(source, block, timeout)
     scheduler().progress += 1
     return item
@@ -174,7 +170,7 @@ def _get(real: Any, source: Any, block: bool = True, timeout: float | None = Non
 def _get_simply(real: Any, source: Any, block: bool = True, timeout: float | None = None) -> Any:
     threads = scheduler()
     if source.qsize():
-        _before_get()
+        threads.step_aside()
     threads.wait_until(source.qsize, threads.readers, timeout if block else 0)
     item = real(source, False)
     threads.progress += 1

@@ -1,0 +1,177 @@
+"""Threads act as real ones, may be preempted, and their failures are reported."""
+
+import subprocess
+import sys
+from textwrap import dedent
+
+import pytest
+
+from tests.aio.driver import ROOT, AdapterError, driving, driving_source
+
+THREADED = ROOT / "tests/peers/threaded_raft"
+pytestmark = pytest.mark.expensive
+
+
+def driving_threads(directory, source):
+    """Drive the class ``Mine`` in ``source``, which sees the names of the example's adapter."""
+    head = f"import os, sys, time; sys.path.insert(0, {str(THREADED)!r})\nfrom adapter import *"
+    (directory / "mine.py").write_text(f"{head}\n{dedent(source)}\nserve(Mine)\n")
+    return driving(directory, "mine.py")
+
+
+def test_programs_have_the_same_results_as_on_real_threads(tmp_path):
+    command = sys.executable, ROOT / "tests/support/thread_programs.py"
+    real = subprocess.run(command, capture_output=True, text=True, check=True).stdout  # noqa: S603
+    source = """
+    from tests.support.thread_programs import results
+    class Mine(Calls):
+        def propose(self, command):
+            if command == "v9":
+                print(results(), flush=True)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init(output="printed")
+        driver.event("propose", 1, command="v9")
+        for _ in range(9):
+            driver.event("election_timeout", 1)
+    assert (tmp_path / "printed").read_text().endswith(real)
+
+
+FAILURES = {
+    "spawn(lambda: {}[0])": "13: KeyError",
+    "ThreadPoolExecutor().submit(lambda: {}[0])": "13: KeyError",
+    "spawn(lambda: os._exit(3))": "the server exits with 3",
+    "with A, A: pass": "a lock that it holds itself",
+    "spawn(forget).join(); forget()": "did not release before it ended",
+    "spawn(lambda: nest(A, B)); nest(B, A)": "2 threads wait for each other",
+    "with A: spawn(lambda: nest(A, B)).join()": "2 threads wait for each other",
+    "multiprocessing.Process(target=print).start()": r"10: mine.py:\d+ .* threading.Thread instead",
+    "socket.create_connection(('127.0.0.1', 1))": r"10: mine.py:\d+ .* no server's address",
+}
+HARMLESS = [
+    "spawn(sys.exit)",
+    "spawn(lambda: (_ for _ in ()).throw(ConnectionResetError))",
+    "ThreadPoolExecutor().submit(lambda: {}[0]).exception()",
+    "A.acquire(); threading.Timer(0.01, getattr(A, 're' + 'lease')).start(); A.acquire()",
+    "spawn(catch_everything); spawn(exit_at_the_end); spawn(input)",
+]
+
+
+def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
+    source = """
+    import multiprocessing
+    from concurrent.futures import ThreadPoolExecutor
+    A, B = threading.Lock(), threading.Lock()
+    def spawn(function):
+        (thread := threading.Thread(target=function)).start()
+        return thread
+    def nest(outer, inner):
+        with outer:
+            time.sleep(0.01)
+            with inner:
+                pass
+    def forget(releases=False):
+        A.acquire()
+        if releases:
+            A.release()
+    def catch_everything():
+        while True:
+            try:
+                time.sleep(1)
+            except:
+                pass
+    def exit_at_the_end():
+        try:
+            threading.Event().wait()
+        finally:
+            os._exit(1)
+    class Mine(Calls):
+        def start(self):
+            super().start()
+    """
+    lines = [*FAILURES, *HARMLESS]
+    source = dedent(source) + "".join(
+        f"        if self.options['do'] == '{number}':\n            spawn(do_{number})\n"
+        for number in range(len(lines))
+    )
+    source += "".join(f"def do_{number}():\n    {line}\n" for number, line in enumerate(lines))
+    with driving_threads(tmp_path, source) as driver:
+        for number, expected in enumerate(FAILURES.values()):
+            with pytest.raises(AdapterError, match=expected):  # noqa: PT012 - it may take time
+                driver.init(do=str(number))
+                driver.commit()
+        for number in range(len(FAILURES), len(lines)):
+            driver.init(do=str(number))
+            driver.commit()
+            assert driver.event("restart", 1)["state"]["current_term"] == 1
+
+
+def test_a_thread_that_an_import_starts_is_refused(tmp_path):
+    source = """
+    def tick():
+        time.sleep(60)
+    threading.Thread(target=tick, daemon=True).start()
+    Mine = Calls
+    """
+    refusal = pytest.raises(AdapterError, match=r"10: .* a thread for tick.*import_fresh")
+    with driving_threads(tmp_path, source) as driver, refusal:
+        driver.init()
+
+
+def test_a_preempted_handler_is_overtaken(tmp_path):
+    with driving(tmp_path, THREADED / "adapter.py", "Calls") as driver:
+        for bug, grants in ("", [True, False]), ("vote-across-unlock", [True, True]):
+            driver.init(**{"bug": bug} if bug else {})
+            driver.event("election_timeout", 1), driver.event("election_timeout", 3)
+            driver.custom(2, "Preempt", 0)
+            reply = driver.deliver(1, 2)
+            if bug:
+                assert reply["state"]["due"] == [{"name": "ThreadResumes", "argument": 0}]
+                assert "request_vote: a thread is preempted before `with self.lock:`" in str(reply)
+            driver.deliver(3, 2), driver.finish(2)
+            votes = [each["fields"] for each in driver.in_flight if each["from"] == 2]
+            assert [each["vote_granted"] for each in votes] == grants
+
+
+@pytest.mark.parametrize(
+    "between",
+    ["with self.other: pass", "time.sleep(0.001)", "self.in_a_thread(lambda: None)"],
+    ids=["lock", "sleep", "join"],
+)
+def test_a_state_within_a_critical_section_is_never_shown(tmp_path, between):
+    source = f"""
+    def see(self, term):
+        if term > self.term:
+            self.vote, self.role = self.name, "leader"
+            {between}
+            self.term, self.vote, self.role = term, None, "follower"
+    def in_a_thread(self, function):
+        (thread := threading.Thread(target=function)).start(), thread.join()
+    Node.see, Node.in_a_thread, Node.other, Mine = see, in_a_thread, threading.Lock(), Calls
+    """
+    with driving_threads(tmp_path, source) as driver:
+        for point in range(3):
+            driver.init()
+            driver.event("election_timeout", 1)
+            driver.custom(2, "Preempt", point)
+            states = [each["state"] for each in (driver.deliver(1, 2), *driver.finish(2))]
+            assert {each["role"] for each in states} == {"follower"}
+            assert states[-1]["voted_for"] == 1
+
+
+def test_an_asyncio_raft_may_use_threads(tmp_path):
+    source = """
+    import threading
+    from concurrent.futures import ThreadPoolExecutor
+    class Mine(Calls):
+        async def propose(self, command):
+            loop, pool = asyncio.get_running_loop(), ThreadPoolExecutor()
+            command = pool.submit(str, command).result()
+            def submit():
+                asyncio.run_coroutine_threadsafe(Calls.propose(self, command), loop).result()
+            threading.Thread(target=submit).start()
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+        assert driver.states[3]["commit_index"] == len(driver.states[1]["log"]) > 0

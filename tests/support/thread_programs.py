@@ -1,0 +1,193 @@
+"""Programs with threads, whose results must be the same in the kit and on real threads."""
+
+import asyncio
+import errno
+import os
+import queue
+import sched
+import select
+import selectors
+import socket
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from threading import Thread, local
+from time import sleep
+
+LOCK, CONDITION, EVENT, QUEUE = (
+    threading.Lock(),
+    threading.Condition(),
+    threading.Event(),
+    queue.Queue(),
+)
+LOCAL, SCHEDULER, SIMPLE = local(), sched.scheduler(), queue.SimpleQueue()
+
+
+class Counter(local):
+    def __init__(self, first):
+        self.value = first
+
+
+def run(*functions):
+    threads = [Thread(target=each) for each in functions]
+    for each in threads:
+        each.start()
+    for each in threads:
+        each.join()
+
+
+def outcome(function, *args):
+    try:
+        return function(*args)
+    except Exception as error:
+        return [type(error).__name__, errno.errorcode.get(getattr(error, "errno", 0))]
+
+
+def locks():
+    seen, reentrant = [], threading.RLock()
+    with LOCK, reentrant, reentrant:
+        run(lambda: seen.extend([LOCK.acquire(False), LOCK.acquire(timeout=0.01), LOCK.locked()]))
+        run(lambda: seen.extend([reentrant.acquire(False), outcome(reentrant.release)]))
+    return seen, LOCK.locked(), outcome(LOCK.release), outcome(LOCK.acquire, False, 1)
+
+
+def tools_of_an_import():
+    seen = [EVENT.is_set(), QUEUE.qsize()]
+
+    def consume():
+        with CONDITION, CONDITION:
+            seen.append(CONDITION.wait_for(EVENT.is_set))
+        seen.extend([QUEUE.get(), SIMPLE.get(), outcome(SIMPLE.get, True, 0.01)])
+
+    def produce():
+        with CONDITION:
+            EVENT.set()
+            CONDITION.notify_all()
+        for each in QUEUE, SIMPLE, QUEUE:
+            each.put(1)
+
+    run(consume, produce)
+    SCHEDULER.enter(0.02, 1, seen.append, ["late"])
+    SCHEDULER.enter(0.01, 1, seen.append, ["early"])
+    SCHEDULER.run()
+    return seen
+
+
+def barriers_and_semaphores():
+    barrier, semaphore, places = threading.Barrier(3), threading.BoundedSemaphore(1), []
+    run(*[lambda: places.append(barrier.wait())] * 3)
+    taken = semaphore.acquire(), semaphore.acquire(timeout=0.01)
+    return sorted(places), taken, outcome(barrier.wait, 0.01)
+
+
+def lives_of_threads():
+    seen, go_on = [], threading.Event()
+
+    class Mine(Thread):
+        def run(self):
+            seen.extend([threading.current_thread() is self, threading.get_ident() == self.ident])
+            seen.extend([threading.main_thread().is_alive(), outcome(self.join)])
+            go_on.wait()
+            raise SystemExit
+
+    thread, timer = Mine(daemon=True), threading.Timer(60, seen.append, ["cancelled"])
+    before = thread.is_alive(), outcome(thread.join)
+    thread.start(), timer.start(), timer.cancel(), timer.join(), thread.join(0.01)
+    during = thread.is_alive(), thread in threading.enumerate(), outcome(thread.start)
+    go_on.set(), thread.join()
+    return before, during, thread.is_alive(), seen
+
+
+def local_data():
+    seen, counter = [], Counter(5)
+    LOCAL.name = "main"
+
+    def work():
+        LOCAL.other = counter.value = counter.value + 1
+        sleep(0.01)
+        seen.append([hasattr(LOCAL, "name"), LOCAL.other, counter.value])
+
+    run(work, work)
+    return seen, LOCAL.name, counter.value
+
+
+def pools():
+    with ThreadPoolExecutor(2) as pool:
+        slow, failing = pool.submit(EVENT.wait, 0.01), pool.submit(lambda: {}[0])
+        squares = [*pool.map(lambda each: each**2, range(4))]
+        return squares, len([*as_completed([slow, failing])]), outcome(failing.result)
+
+
+def busy_loops():
+    flags, end = [], time.monotonic() + 0.05
+
+    def spin():
+        while not flags:
+            pass
+
+    def wait():
+        while time.monotonic() < end:
+            continue
+        flags.append(True)
+
+    run(spin, wait)
+    return flags
+
+
+def sockets():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        client = socket.create_connection(listener.getsockname(), timeout=0.01)
+        accepted, address = listener.accept()
+    with client, accepted:
+        seen = [address == client.getsockname(), outcome(client.recv, 1)]
+        accepted.setblocking(False)
+        seen += [outcome(accepted.recv, 1), client.send(b"ab\ncd"), accepted.setblocking(True)]
+        client.shutdown(socket.SHUT_WR)
+        seen += [accepted.recv(1, socket.MSG_PEEK), outcome(client.send, b"x")]
+        with accepted.makefile() as lines:
+            seen += [*lines, accepted.recv(1)]
+    with socket.socket() as new:
+        return seen, outcome(client.recv, 1), outcome(new.recv, 1), client.fileno()
+
+
+def wake_ups():
+    (first, second), (reading, writing), seen = socket.socketpair(), os.pipe(), []
+    for kind in selectors.DefaultSelector, selectors.PollSelector, selectors.SelectSelector:
+        with kind() as selector:
+            selector.register(first, selectors.EVENT_READ, "socket")
+            selector.register(reading, selectors.EVENT_READ, "pipe")
+            seen.append(selector.select(0.01))
+            for wake in lambda: second.send(b"s"), lambda: os.write(writing, b"p"):
+                threading.Timer(0.01, wake).start()
+                ((key, _),) = selector.select()
+                seen += [key.data, first.recv(9) if key.data == "socket" else os.read(reading, 9)]
+    with first, second:
+        return seen, [*map(len, select.select([first], [second], [], 0))]
+
+
+def loop_in_a_thread():
+    loop = asyncio.new_event_loop()
+    (thread := Thread(target=loop.run_forever)).start()
+
+    async def work():
+        await asyncio.sleep(0.01)
+        sleep(0.01)
+        return await asyncio.to_thread(lambda: threading.current_thread() is thread)
+
+    result = asyncio.run_coroutine_threadsafe(work(), loop).result()
+    loop.call_soon_threadsafe(loop.stop), thread.join(), loop.close()
+    return result, asyncio.run(work())
+
+
+PROGRAMS = [
+    *(locks, tools_of_an_import, barriers_and_semaphores, lives_of_threads, local_data, pools),
+    *(busy_loops, sockets, wake_ups, loop_in_a_thread),
+]
+
+
+def results():
+    return "\n".join(f"{each.__name__}: {each()!r}" for each in PROGRAMS)
+
+
+if __name__ == "__main__":
+    print(results())
