@@ -10,7 +10,7 @@ from model_check.recorded.wire.checks import REASONS
 from spec import formats
 from spec.properties import FIGURE_3
 from spec.rules import RULES_BY_ID
-from tests.support.wire_scripts import Script, led
+from tests.support.wire_scripts import Script, led, outcome
 
 BREACHES = {
     "ElectionSafety": lambda s: s.offer(2, 1, 1),
@@ -284,3 +284,12 @@ def test_unchecked_heartbeats_and_refusals_are_only_hints():
     script.append(0, 1, 1, (2, 1), success=False)
     script.stand(2, 1, 2)
     assert hints_of(script) == ["unchecked-heartbeat", "refuses-acknowledged"]
+
+
+@pytest.mark.parametrize(("previous", "expected"), [(1, "conforms"), (2, "FOLLOWER-PREV-MATCH")])
+def test_all_logs_may_begin_with_an_entry_of_the_first_leaders_term(previous, expected):
+    script = Script()
+    script.vote(0, 2, 1, (1, 1))
+    script.offer(0, 2, 1, (0, 0), [1, 1, 1])
+    script.append(0, 1, 1, (previous, 1), [1])
+    assert outcome(script) == expected

@@ -21,6 +21,7 @@ the term. A line number of 0 means that there is no such line in the recording.
 from __future__ import annotations
 
 from collections import defaultdict, deque
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -159,11 +160,12 @@ class AcknowledgementChecks:
         late_start: LateStart | None,
         findings: WireFindings,
         *,
+        campaigns: Mapping[tuple[ServerLabel, int], TappedRequest],
         is_one_way: bool,
     ) -> None:
         self._origins, self._tree, self._knowledge = origins, tree, knowledge
         self._late_start, self._findings, self._is_one_way = late_start, findings, is_one_way
-        self._snapshots = snapshots
+        self._snapshots, self._campaigns = snapshots, campaigns
         self.servers: dict[ServerLabel, ServerActivity] = defaultdict(ServerActivity)
         self._checks_heartbeats = False
         """Whether a follower has rejected a heartbeat, and so compares heartbeats with its log."""
@@ -374,6 +376,11 @@ class AcknowledgementChecks:
         if index <= state.covered:  # the request may have brought a snapshot along
             return True
         if author is None or author.first.sender == server:
+            return True
+        # The leader of the entry's term had it before its election. Some Rafts begin each log with
+        # a configuration of term 1, and then elect a leader for term 1.
+        asked = self._campaigns.get((author.first.sender, term))
+        if asked and asked.index_term == term and index <= asked.index + self._origins.last.most:
             return True
         # The server may know that its own entry at this index is committed.
         if index <= self._knowledge.known[server].confirmed:

@@ -58,7 +58,14 @@ class AllChecks:
         self._pre_votes = PreVoteChecks(wire.messages, members, late_start, findings)
         self._snapshots = snapshots = SnapshotReplies(wire, tree)
         self._acks = AcknowledgementChecks(
-            origins, tree, knowledge, snapshots, late_start, findings, is_one_way=one_way
+            origins,
+            tree,
+            knowledge,
+            snapshots,
+            late_start,
+            findings,
+            campaigns=wire.messages.campaigns,
+            is_one_way=one_way,
         )
         self._losses = LossChecks(origins, tree, self._acks, findings)
         self._last_terms: dict[tuple[ServerLabel, ServerLabel], int] = {}
