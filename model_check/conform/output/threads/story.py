@@ -104,9 +104,12 @@ def _place_rows(cause: Cause[FindingGroup], *, is_brief: bool) -> list[AnswerRow
     """Return the places in the source. A stack that was not located is shown as Go printed it."""
     rows = dict(location_rows(cause.location, is_brief=is_brief))
     for finding in (cause.worst.finding, cause.worst.finding.harm):
-        if finding and isinstance(finding.evidence, Crash) and not rows.get("stack"):
-            frames = (f"{frame.function} ({frame.place})" for frame in finding.evidence.stack)
-            rows["stack"] = " < ".join(frames)
+        if finding and isinstance(finding.evidence, Crash):
+            frames = [f"{frame.function} ({frame.place})" for frame in finding.evidence.stack]
+            if finding.rule == PROGRESS:
+                rows |= {"stack": "", "blocked in": ", ".join(frames)}
+            elif not rows.get("stack"):
+                rows["stack"] = " < ".join(frames)
     return [*rows.items()]
 
 

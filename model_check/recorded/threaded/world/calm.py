@@ -35,9 +35,10 @@ def calibrated(harness: Harness, options: Mapping[str, str]) -> tuple[Harness, s
             spec = RunSpec(seed=seed, is_calm=True)
             ended = start_run(harness, spec, Path(name), options, settings={"OUTPUT": 0})
             found = judge_run(ended, harness, Path(name, "history")).found
-            if all(finding.judge == "wire" for finding in found):
-                for finding in found:
-                    seen.setdefault(finding.rule, []).append(finding)
+            if any(finding.judge != "wire" for finding in found):
+                return harness, ""  # the Raft does fail without faults
+            for finding in found:
+                seen.setdefault(finding.rule, []).append(finding)
     common = [findings[0] for findings in seen.values() if 2 * len(findings) >= CALM_RUNS]
     if not common:
         return harness, ""

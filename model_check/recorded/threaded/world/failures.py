@@ -32,6 +32,8 @@ _FOREIGN = re.compile(
 them."""
 _BLOCKED = re.compile(r"goroutine \d+ [^\[\n]*\[(?:sync\.(?:RW)?Mutex|semacquire|chan send)")
 """Matches the head of a goroutine that waits for something which should soon be free."""
+LIMITS = "spin", "memory"
+"""The kinds of failures at which the kit stops a server."""
 _WORDS = {
     "panic": "panics",
     "exit": "keeps exiting",
@@ -81,26 +83,27 @@ def _failure(note: FailureNote) -> RunFinding:
     frames, key = own_frames(note.stack), str(note.kind)
     summary = f"server {note.server} {_WORDS[note.kind]}"
     # A limit interrupts a loop anywhere, so its message and its stack identify nothing.
-    if note.kind not in ("spin", "memory"):
+    if note.kind not in LIMITS:
         message = abridged(note.message.partition("\n")[0].removeprefix("panic: "), 200)
         summary += f": {message}" if message else ""
         place = f" in {frames[0].function}" if frames else ""
         key = f"{key}: {without_numbers(message)}{place}"
     finding = observed_finding(TOTALITY, key, Moment(note.t, note.line, note.server, summary))
-    return _with_stack(finding, frames, note.stack)
+    functions = tuple(frame.function for frame in frames)
+    return replace(finding, evidence=Crash(frames, note.stack), stack=functions)
 
 
 def _stall(note: StallNote) -> RunFinding:
-    server, stack = next(iter(note.servers or ()), None), ""
+    """Return a stall. Its frames are no stack, but the places at which the goroutines of one server
+    wait for a lock or a receiver. One of them may hold what the others wait for."""
+    server, blocked = next(iter(note.servers or ()), None), dict[tuple[str, str], str]()
     for name, dump in (note.stacks or {}).items():
-        blocked = (it for it in dump.split("\n\n") if _BLOCKED.match(it.strip()) and own_frames(it))
-        if stack := next(blocked, ""):
+        for stack in filter(_BLOCKED.match, map(str.strip, dump.split("\n\n"))):
+            for frame in own_frames(stack)[:1]:
+                blocked.setdefault((frame.function, frame.place), stack)
+        if blocked:
             server = int(name)
             break
     finding = observed_finding(PROGRESS, note.key, Moment(note.t, note.line, server, note.text))
-    return _with_stack(finding, own_frames(stack), stack)
-
-
-def _with_stack(finding: RunFinding, frames: list[StackFrame], traceback: str) -> RunFinding:
-    functions = tuple(frame.function for frame in frames)
-    return replace(finding, evidence=Crash(frames, traceback), stack=functions)
+    places = [StackFrame(*place) for place in blocked]
+    return replace(finding, evidence=Crash(places, "\n\n".join(blocked.values())))

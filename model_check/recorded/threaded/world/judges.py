@@ -16,11 +16,12 @@ from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
-from model_check.recorded.threaded.world.failures import failure_findings
+from model_check.recorded.threaded.world.failures import LIMITS, failure_findings
 from model_check.recorded.threaded.world.messages import JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     AppliedNote,
+    FailureNote,
     ItemNote,
     LeftOut,
     LifeNote,
@@ -38,6 +39,8 @@ from raft_ref.files.text import abridged
 
 _USUAL_LENGTH = 30
 """The length of a run in election timeouts."""
+_COST_OF_LIMIT = 60
+"""The number of usual runs that take as long as a goroutine needs to reach a limit."""
 _CHECKS_BY_KEY = {
     "wrong-value": "reads",
     "machines-differ": "state machines",
@@ -151,7 +154,7 @@ def judge_run(
         deviations=messages.deviations,
         has_unjudged_gap=applied.has_unjudged_gap,
         servers=len(world.servers),
-        cost=max(int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH), 1),
+        cost=_cost(world, notes),
         schedule=_schedule(ended) if is_detailed else None,
         events=_events(ended, notes, states, messages) if is_detailed else (),
         records=records_of(ended) if is_detailed else (),
@@ -167,6 +170,12 @@ def check_of(finding: RunFinding) -> str:
     if finding.judge == "wire":
         return "messages"
     return _CHECKS_BY_KEY.get(finding.signature.key, finding.rule)
+
+
+def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
+    if any(note.kind in LIMITS for note in notes_of(FailureNote, notes)):
+        return _COST_OF_LIMIT
+    return max(int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH), 1)
 
 
 def _decoded(text: str) -> Any:

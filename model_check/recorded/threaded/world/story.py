@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemNote, Note
 
@@ -13,6 +14,9 @@ EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "eviden
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
 _ENDING = re.compile(r" ends$| pass again ")
+_PROBE = re.compile(r"\bz\b")
+"""Matches the key of the commands that test the recovery."""
+_MOST_PROBES = 3
 _VALUE = re.compile(r"\bv\d{4,}\b")
 
 
@@ -65,6 +69,9 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         for event in sorted(events, key=lambda event: event.time)
         if event.time <= end and event.text not in texts
     ]
+    if told[-1].rule == PROGRESS:  # the world has kept asking until it gave up
+        probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
+        story = [event for event in story if event not in probes[_MOST_PROBES:]]
     # Who leads explains nearly every finding.
     for at in [at for at, event in enumerate(story) if event.kind == "election"][-2:]:
         story[at] = story[at]._replace(is_decisive=True)
