@@ -21,9 +21,17 @@ from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.aged import OldClusterSearch
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import OldClusterRuns, PlannedSearch, RandomRuns, RivalRuns, strata_of
+from model_check.plan.search import (
+    ClientRuns,
+    OldClusterRuns,
+    PlannedSearch,
+    RandomRuns,
+    RivalRuns,
+    strata_of,
+)
 from model_check.plan.subject import Subject
 from model_check.runs.failures import TOO_MANY, is_known
+from model_check.runs.guided.clients import ClientSearch
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.rivals import RivalSearch
 from model_check.runs.guided.search import GuidedSearch, SearchCoverage
@@ -77,7 +85,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         if isinstance(self._search, OldClusterRuns):
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
         if isinstance(self._search, RivalRuns):
-            return self.result_of(RivalSearch(*given), goes_on=goes_on)
+            scripted = ClientSearch if isinstance(self._search, ClientRuns) else RivalSearch
+            return self.result_of(scripted(*given), goes_on=goes_on)
         # Accepted and old violations must not end the search.
         if goes_on or self._subject.baseline or self._subject.base:
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)

@@ -26,6 +26,7 @@ from model_check.plan.large import large
 from model_check.plan.membership import OF_MEMBERSHIP
 from model_check.plan.runs import (
     AGED,
+    CLIENTS,
     LASTING,
     PLAYS,
     RIVALS,
@@ -225,6 +226,14 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
         for search in searches
         if search.bounds.servers == servers or can_resize(search)
     )
+
+
+def with_client_runs(
+    searches: Sequence[PlannedSearch], depth: Depth, fixed_servers: int | None
+) -> tuple[PlannedSearch, ...]:
+    """Return the plan for a key-value store. Its own searches precede the other random runs."""
+    added = [search for search in CLIENTS if DEPTHS.index(search.depth) <= DEPTHS.index(depth)]
+    return _ordered(*(with_servers(added, fixed_servers) if fixed_servers else added), *searches)
 
 
 def likeliest_first(searches: Sequence[PlannedSearch]) -> tuple[PlannedSearch, ...]:

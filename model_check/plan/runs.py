@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle
 
 from model_check.plan.search import (
+    ClientRuns,
     Depth,
     GuidedRuns,
     LastingFaultRuns,
@@ -100,6 +101,19 @@ RIVALS = RivalRuns(
     depth="quick",
 )
 """The scripted part of the guided searches, on five voters."""
+
+_CLIENTS: Sequence[tuple[str, Depth, int, int]] = (
+    ("clients", "quick", 3, 4_000),
+    ("clients-of-five", "standard", 5, 10_000),
+    ("more-clients", "deep", 3, 100_000),
+)
+CLIENTS = tuple(
+    ClientRuns(
+        name, "wrong answers and state machines", Bounds(servers=servers), steps=steps, depth=depth
+    )
+    for name, depth, servers, steps in _CLIENTS
+)
+"""The searches that only an adapter with the feature ``key_value`` gets."""
 
 _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults", "quick", 3, 5_000),

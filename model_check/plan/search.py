@@ -104,6 +104,11 @@ class RivalRuns(RandomRuns):
 
 
 @dataclass(frozen=True, kw_only=True)
+class ClientRuns(RivalRuns):
+    """Scripted runs that put the clients of a key-value store at risk."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class LastingFaultRuns(RandomRuns):
     """Runs that check progress while links stay cut, or a disk or a clock is faulty."""
 

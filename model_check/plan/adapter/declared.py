@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
+from model_check.plan.plan import with_client_runs
 from model_check.plan.search import Depth, PlannedSearch
 from model_check.plan.shares import shortened, trimmed
 from model_check.plan.subject import Subject
@@ -22,6 +23,7 @@ from model_check.stepped.simulation.search import can_simulate
 from model_check.targets.target import target_of
 from raft_ref import ContactLost
 from spec.milestones import RaftMilestone, reachable_milestones
+from spec.observation.key_value import KEY_VALUE
 
 
 @dataclass
@@ -55,6 +57,8 @@ class DeclaredSubject(Subject[Finding]):
     def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
         """Return the searches of its check at ``depth``; shorter, if a share is declared."""
         searches, target = super().plan(depth), target_of(self.given.adapter)
+        if KEY_VALUE in self.init.features and searches:
+            searches = with_client_runs(searches, depth, self.fixed_servers)
         if target.quick_share and not target.has_own_adapter and self.simulates:
             return trimmed(searches, depth, target.quick_share)
         return shortened(searches, self.share_at(depth))

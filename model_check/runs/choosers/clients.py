@@ -1,0 +1,215 @@
+"""Scenes in which the clients of a key-value store are most likely to get a wrong answer.
+
+A wrong mechanism shows in a value only if several things coincide. For a stale read, a leader must
+be replaced, its successor must acknowledge a write, and old replies must arrive during the read.
+Each scene arranges one such situation, and draws its details. A run has a few scenes in a row.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeAlias
+
+from model_check.runs.chooser import ChosenMoves
+from model_check.runs.choosers.actions import Do, ScriptPart
+from model_check.runs.choosers.scripted import ScriptedEnvironment
+from model_check.runs.run import SentMessage, delivery_of
+from model_check.runs.servers import MessageT
+from raft_ref import NodeId, ReadRequest, RequestTimeout
+from spec.observation.events import term_received
+
+SCENES_IN_A_RUN = 3
+
+Scene: TypeAlias = Callable[["ClientEnvironment[MessageT]", NodeId], ChosenMoves[MessageT]]
+"""Yields the moves of a scene that begins with this leader."""
+
+
+class ClientEnvironment(ScriptedEnvironment[MessageT]):
+    """An environment for a new cluster of at least three voters."""
+
+    def play(self, scenes: list[Scene[MessageT]]) -> ChosenMoves[MessageT]:
+        """Yield the moves of ``scenes``. After each, the cluster recovers."""
+        self.requests_time_out = False
+        yield from self._do(Do.ELECT, self.parts.first)
+        for scene in scenes:
+            yield from self._write(self._current_leader(), self._chance.randint(0, 2))
+            yield from scene(self, self._current_leader())
+            yield from self._recover()
+
+    # --- scenes ----------------------------------------------------------------------------------
+
+    def deposed_leader(self, old: NodeId) -> ChosenMoves[MessageT]:
+        """A leader is cut off, takes writes and reads, and is replaced. Then it gets replies from
+        before the partition, and hears of its successor by a refusal or by new entries."""
+        self._cut = frozenset((node, old) for node in self._others(old))
+        yield from self._do(self._chance.choice((Do.HEARTBEAT, Do.READ)), old)
+        self._split([old])
+        yield from self._write(old, self._chance.choice((0, 1, 2)))
+        yield from self._do(Do.ELECT, new := self._successor(old))
+        yield from self._write(new, self._chance.randint(1, 3))
+        yield from self._do(Do.COMMIT, new)
+        yield from self._read(old)
+        if self._happens(0.7):
+            yield from map(delivery_of, [it for it in self.run.delayed if self._is_old(it, old)])
+            yield from self._read(old)
+        self._cut = frozenset()
+        if self._happens(0.5):
+            yield from self._read(old)
+        if self._happens(0.3):
+            yield from self._do(Do.COMPACT, new)
+
+    def new_leader(self, old: NodeId) -> ChosenMoves[MessageT]:
+        """A leader acknowledges a write, and is cut off before the others learn of the commit. Its
+        successor gets reads at once, while its state machine or a follower may lag."""
+        states, others = self.run.states, self._others(old)
+        if self._happens(0.6):
+            self._split(others[len(self.run.nodes) // 2 :])
+            yield from self._write(old, self._chance.randint(0, 1))
+        for _ in range(self._chance.choice((1, 2, 2))):
+            yield from self._moves_of(Do.PROPOSE, old)
+        yield from self._moves_of(Do.COMMIT, old)
+        self._split([old])
+        yield from self._do(Do.HEARTBEAT, old)  # it may answer only when time passes
+        yield from self._moves_of(Do.ELECT, new := self._successor(old))
+        self._paused_server = new if self._happens(0.5) else None
+        if self._happens(0.5):
+            yield from self._delay([it for it in self.run.deliverable() if it.link[0] == new])
+        yield from self._read(new)
+        if states[new - 1].commit_index < states[new - 1].log.last_index:
+            yield from self._do(Do.HEARTBEAT, new)
+        yield from self._read(new)
+        yield from self._read(self._chance.choice([it for it in others if it != new]))
+
+    def lagging_follower(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """A follower misses writes, is asked for a read, and catches up, perhaps by a snapshot.
+        Later it gets the same messages again, restarts, or leads."""
+        self._split([follower := self._others(leader)[0]])
+        yield from self._write(leader, self._chance.randint(2, 4))
+        yield from self._do(Do.COMMIT, leader)
+        yield from self._do(Do.COMPACT, leader)
+        yield from self._write(leader, self._chance.randint(0, 1))
+        self._cut, known = frozenset(), len(self.run.delivered)
+        self._paused_server = follower if self._happens(0.3) else None
+        yield from self._read(follower)
+        yield from self._do(Do.SYNC, leader)
+        self._paused_server = None
+        received = [*self.run.delivered[known:], *self.run.delayed]
+        if self._happens(0.4):
+            yield from self._do(Do.RESTART, follower)
+        yield from self._write(leader, self._chance.choice((1, 1, 2)))
+        yield from self._do(Do.SYNC, leader)
+        yield from (delivery_of(it) for it in received[:12] if it.link[1] == follower)
+        if self._happens(0.3):
+            yield from self._do(Do.ELECT, follower)
+            yield from self._read(follower)
+
+    def late_snapshot(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """A follower stores entries, but its replies are lost. So the leader, which commits and
+        compacts only some of them, sends it a snapshot that ends within its log."""
+        follower, *others = self._others(leader)
+        muted = frozenset({(follower, leader)})
+        self._cut = muted.union((leader, node) for node in others)
+        known = {*self.run.delayed}
+        yield from self._write(leader, 2, in_turn=True)
+        yield from self._do(Do.HEARTBEAT, leader)
+        first = [it for it in self.run.delayed if it not in known and it.link[1] in others]
+        yield from self._write(leader, self._chance.randint(1, 2), in_turn=True)
+        yield from self._do(Do.HEARTBEAT, leader)
+        cut, self._cut = self._cut, self._cut | {(leader, follower)}
+        yield from map(delivery_of, first)
+        yield from self.exchange()
+        yield from self._do(Do.COMPACT, leader)
+        self._cut = cut - muted
+        for _ in range(2):
+            yield from self._do(Do.HEARTBEAT, leader)
+
+    def forwarded_write(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """A follower gets a write. If it asks the leader, the reply is lost, or that leader is cut
+        off from the others, or has been replaced."""
+        follower, *others = self._others(leader)
+        if self._happens(0.5):
+            self._cut = frozenset({(leader, follower)})
+            yield from self._do(Do.PROPOSE, follower)
+            yield from self._do(Do.COMMIT, leader)
+        else:
+            yield from self._moves_of(Do.PROPOSE, follower)
+            self._cut = frozenset((leader, node) for node in (follower, *others))
+            if self._happens(0.5):
+                yield from self._do(Do.RESTART, leader)
+            yield from self.exchange()
+            yield from self._do(Do.ELECT, others[0])
+            self._cut = frozenset()
+            yield from self._write(others[0], 1)
+            yield from self._do(Do.SYNC, others[0])
+        yield from self.run.moves_for(follower, RequestTimeout())
+
+    def restarts(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """Some servers restart after they have applied entries, and one of them leads."""
+        yield from self._write(leader, self._chance.randint(1, 3))
+        yield from self._do(Do.SYNC, leader)
+        restarted = self._chance.sample(self.run.nodes, self._chance.randint(1, 3))
+        for node in restarted:
+            if self._happens(0.5):
+                yield from self._do(Do.COMPACT, node)
+            yield from self._do(Do.RESTART, node)
+        yield from self._moves_of(Do.ELECT, restarted[0])
+        yield from self._read(restarted[0])
+        yield from self._write(restarted[0], 1)
+
+    # --- their parts -----------------------------------------------------------------------------
+
+    def _recover(self) -> ChosenMoves[MessageT]:
+        self._cut, self._paused_server = frozenset(), None
+        self.run.links.discard([*self.run.delayed])
+        self.requests_time_out = True
+        yield from self.exchange()
+        if self._leader() is None:
+            yield from self._do(Do.ELECT, self._successor(None))
+        yield from self._do(Do.SYNC, self._current_leader())
+        self.requests_time_out = False
+
+    def _do(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:
+        yield from self._moves_of(kind, node)
+        yield from self.exchange()
+
+    def _write(self, node: NodeId, count: int, *, in_turn: bool = False) -> ChosenMoves[MessageT]:
+        """Yield ``count`` writes. Unless they come ``in_turn``, some are committed together."""
+        for _ in range(count):
+            yield from self._moves_of(Do.PROPOSE, node)
+            if in_turn or self._happens(0.5):
+                yield from self.exchange()
+            elif self._happens(0.5):
+                yield from self._delay([it for it in self.run.deliverable() if it.link[0] == node])
+        yield from self.exchange()
+
+    def _read(self, node: NodeId) -> ChosenMoves[MessageT]:
+        """Yield a read, or an event of the adapter's own that is like one."""
+        kinds = [it for it in self.run.servers.custom_events.values() if it.like == "read"]
+        kinds = [it for it in kinds if not it.argument and not it.listed_only]
+        read = ReadRequest(0)
+        is_custom = kinds and node in self._leaders() and self._happens(0.5)
+        yield from self.run.moves_for(
+            node, self._chance.choice(kinds).event(None, read) if is_custom else read
+        )
+        yield from self.exchange()
+
+    def _is_old(self, sent: SentMessage[MessageT], leader: NodeId) -> bool:
+        """Whether ``sent`` goes to a deposed ``leader``, and tells it of no later term."""
+        term = term_received(sent.arrival) or 0
+        return sent.link[1] == leader and term <= self.run.states[leader - 1].current_term
+
+    def _current_leader(self) -> NodeId:
+        return self._server(ScriptPart.LEADER)
+
+    def _others(self, node: NodeId | None) -> list[NodeId]:
+        """All servers but ``node``, in a random order."""
+        others = [other for other in self.run.nodes if other != node]
+        return self._chance.sample(others, len(others))
+
+    def _successor(self, old: NodeId | None) -> NodeId:
+        """A server other than ``old`` whose log lets it win an election."""
+        logs = {node: self.run.states[node - 1].log for node in self._others(old)}
+        return max(logs, key=lambda node: (logs[node].last_term, logs[node].last_index))
+
+    def _happens(self, probability: float) -> bool:
+        return self._chance.random() < probability

@@ -1,0 +1,37 @@
+"""A search that takes only the scenes of `model_check.runs.choosers.clients`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import islice
+
+from model_check.runs.choosers.clients import SCENES_IN_A_RUN, ClientEnvironment, Scene
+from model_check.runs.choosers.rates import draw_rates
+from model_check.runs.choosers.scripted import ServerParts
+from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.runs.guided.search import NextRun
+from model_check.runs.servers import MessageT
+
+
+class ClientSearch(ContinuingSearch[MessageT]):
+    """Plays all scenes about equally often, in a random order. All servers must vote."""
+
+    def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
+        chance, scenes, taken = self._chance, self._scenes(), -1
+        while taken < self.coverage.steps < steps:  # an adapter may lack the scenes' events
+            taken = self.coverage.steps
+            run = self._begin(self._servers.drawn(chance)).resume()
+            environment = ClientEnvironment(run, draw_rates(chance), chance, self._frequency)
+            order = chance.sample(run.nodes, len(run.nodes))
+            environment.parts = ServerParts.in_order(order, len(order))
+            environment.follow(environment.play([*islice(scenes, SCENES_IN_A_RUN)]), random_moves=1)
+            yield NextRun(environment, 0, steps)
+
+    def _scenes(self) -> Iterator[Scene[MessageT]]:
+        kind = ClientEnvironment[MessageT]
+        scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
+        scenes += kind.forwarded_write, kind.restarts, kind.lagging_follower
+        if "snapshots" in self._servers.checks.checker.features:
+            scenes += kind.lagging_follower, kind.late_snapshot
+        while True:
+            yield from self._chance.sample(scenes, len(scenes))
