@@ -99,15 +99,11 @@ class _Trial:
 
     def _try_reads(self) -> None:
         leader, clients = self._leader, self._leader.process.clients
-        leader.run(client_events.read, 1)
-        is_local = bool(clients.values and self._followers)
-        self._exchange(self._cluster, leader)
-        for _ in range(_HEARTBEATS * bool(clients.reading)):
-            self._event(leader, timers.heartbeat_timeout)
+        is_local = any([self._read(1), self._read(2)])  # the first read may earn a lease
         if not clients.values and not clients.reading:
             self._refuse(f"client_read() raises {clients.last_error!r} at a leader")
         for machine in leader, *self._followers[:1]:
-            self._event(machine, client_events.read, 2)
+            self._event(machine, client_events.read, 3)
             values = [each["value"] for each in machine.process.clients.values]
             if values and not any(values):
                 self._refuse(
@@ -116,8 +112,20 @@ class _Trial:
                 )
         if is_local:  # without a lease, that is a bug for the check to find
             clients.values.clear()
-            leader.run(client_events.late_read, 3, _LONGEST_LEASE)
+            leader.run(client_events.late_read, 4, _LONGEST_LEASE)
+            leader.run(Process.finish_jobs)
             self._traits.has_lease = not clients.values
+
+    def _read(self, number: int) -> bool:
+        """Return whether the leader answers a read without hearing from its followers."""
+        leader, clients = self._leader, self._leader.process.clients
+        leader.run(client_events.read, number)
+        leader.run(Process.finish_jobs)
+        is_local = any(each["read"] == number for each in clients.values)
+        self._exchange(self._cluster, leader)
+        for _ in range(_HEARTBEATS * bool(clients.reading)):
+            self._event(leader, timers.heartbeat_timeout)
+        return is_local and bool(self._followers)
 
     def _refuse(self, problem: str) -> NoReturn:
         raise Unsupported(f"{type(self._server).__name__}.{problem}")
