@@ -103,7 +103,7 @@ RIVALS = RivalRuns(
 """The scripted part of the guided searches, on five voters."""
 
 _CLIENTS: Sequence[tuple[str, Depth, int, int]] = (
-    ("clients", "quick", 3, 4_000),
+    ("clients", "quick", 3, 5_000),
     ("clients-of-five", "standard", 5, 10_000),
     ("more-clients", "deep", 3, 100_000),
 )

@@ -57,7 +57,8 @@ def kinds_read_by(rule_id: str) -> tuple[str, ...]:
 def rules_without_messages(space: Setup, sent: Iterable[str]) -> tuple[str, ...]:
     """Return the ids of the rules of ``space`` that read only kinds that were never ``sent``."""
     seen = core_kinds(sent)
-    ids = [rule.id for rule in reported_rules(space.bounds.features)] if space.rules else []
+    rules = reported_rules(space.bounds.features, key_value=space.key_value)
+    ids = [rule.id for rule in rules] if space.rules else []
     return tuple(
         rule_id for rule_id in ids if (kinds := kinds_read_by(rule_id)) and seen.isdisjoint(kinds)
     )

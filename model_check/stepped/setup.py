@@ -137,11 +137,15 @@ def adapter_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> R
     return RuleChecker(profile, hidden | {DISCARDED}, ignored=ignored, features=features)
 
 
-def reported_rules(features: frozenset[str]) -> list[Rule]:
+def reported_rules(features: frozenset[str], *, key_value: bool = False) -> list[Rule]:
     """Return the rules that a report counts, and names if they are unobservable or not exercised.
-    The rules on snapshots are omitted if the Raft takes no snapshots."""
+    The rules on snapshots are omitted if the Raft takes no snapshots. For a ``key_value`` store,
+    properties replace the rules on reading and applying."""
     return [
-        each for each in rules_of(features) if each.group != "snapshot" or "snapshots" in features
+        each
+        for each in rules_of(features)
+        if each.group != "snapshot" or "snapshots" in features
+        if not (key_value and (each.group == "read" or "applied" in each.observes))
     ]
 
 
@@ -190,10 +194,8 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
     """The properties and rules that cannot be checked, each with the ``hidden`` fields it needs."""
     _, properties = judgeable(space.run_properties, hidden)
-    rules = reported_rules(space.bounds.features) if space.rules else ()
+    rules = reported_rules(space.bounds.features, key_value=space.key_value) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
-    if space.key_value:  # its reads have values, and no indexes
-        lacking |= {rule.id: ("read_ready",) for rule in rules if rule.group == "read"}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}
 
 
@@ -208,7 +210,7 @@ def judged_vacuously(
     if space.rules:
         # Without a disk, the state that an adapter reports counts as durable. Losing any of it
         # breaks a rule on restarts.
-        binding = reported_rules(space.bounds.features)
+        binding = reported_rules(space.bounds.features, key_value=space.key_value)
         rules = (each for each in binding if each.group != "disk" or "disk" not in hidden)
         items |= {rule.id: (rule.exercised_by,) for rule in rules if rule.exercised_by}
     lacking = unexercised(items, reached)

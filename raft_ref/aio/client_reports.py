@@ -82,9 +82,8 @@ class ClientReports:
             with self._process.entered():
                 self._server.activate()
                 contents = clients.contents()
-            if contents != self._contents:
-                # A state machine that is empty after a start may load its snapshot later.
-                is_current = not self._traits.applies_late and (contents or self._contents)
-                report |= {"contents": contents, "covers_snapshot": bool(is_current)}
+            # A state machine that is empty since its start may load its snapshot later.
+            if contents != self._contents and (contents or self._contents):
+                report |= {"contents": contents, "covers_snapshot": not self._traits.applies_late}
                 self._contents = contents
         return report

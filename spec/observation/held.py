@@ -14,6 +14,7 @@ from raft_ref.events import Receive, Restart, Send
 from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Entry, Index, NodeState
 from spec.extensions.disk.evidence import last_common_index
+from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import taken_part
 from spec.observation.variables import log_contains
@@ -43,7 +44,8 @@ def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Recei
     request = _current_request(step) if held else None
     if request is None or step.before.current_term != request.term:
         return None
-    log = step.after.log
+    log = step.after.log  # with the entries that the step has added and compacted at once
+    log = before_compaction(step.before.log, step.event, log, step.outputs) or log
     kept = last_common_index(step.before.log, log)
     adds_entries = kept < log.last_index
     adds_others = adds_entries and (kept < request.prev_log_index or _end(request) < log.last_index)

@@ -10,7 +10,7 @@ run.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple, assert_never
+from typing import NamedTuple, assert_never, cast
 
 from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Occur
@@ -65,7 +65,7 @@ from spec.extensions.pulling.messages import (
     LastEntryReply,
     PullMessage,
 )
-from spec.observation.answers import answers_in
+from spec.observation.answers import ClientAnswer, answers_in
 from spec.observation.key_value import AppliedCommands, Contents, ReadValue
 
 NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
@@ -139,10 +139,16 @@ def write_answer_clauses(moment: AnyMoment) -> Iterator[StepClause]:
     assert moment.outcome is not None
     event = moment.action.event if isinstance(moment.action, Occur) else None
     answers = answers_in(event, moment.outcome.state, moment.outcome.outputs)
+    answers = [answer for answer in answers if not _is_acknowledgement(answer)]
     for answer in [*dict.fromkeys(answers)][-MOST_LISTED:]:
         yield StepClause(
             f"answers that {answer}", MAJOR if answer.outcome == "accepted" else 2 * MAJOR
         )
+
+
+def _is_acknowledgement(output: object) -> bool:
+    """Whether a key-value store confirms a write. Every story shows that, since it binds reads."""
+    return isinstance(output, ClientAnswer) and output.outcome == "committed" and not output.index
 
 
 def send_clause(message: AnyMessage) -> StepClause:
@@ -262,6 +268,8 @@ def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
     for output in outcome.outputs:
         if isinstance(output, AppliedCommands | Contents):
             yield StepClause(str(output), MINOR)
+        elif _is_acknowledgement(output):
+            yield StepClause(f"acknowledges {cast(ClientAnswer, output).command}", MAJOR)
     answers = [
         describe_output(it) for it in outcome.outputs if isinstance(it, ReadReady | ReadValue)
     ]

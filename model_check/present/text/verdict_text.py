@@ -179,7 +179,8 @@ def describe_rules(
     report is ``provided``."""
     if not setup.space.rules:
         return ""
-    rules = [*reported_rules(setup.features), *timer_rules(provided)]
+    rules = reported_rules(setup.features, key_value=setup.space.key_value)
+    rules += timer_rules(provided)
     unsent = () if sent is None else rules_without_messages(setup.space, sent)
     judged = sum(rule.id not in unjudged and rule.id not in unsent for rule in rules)
     which = f"all {judged}" if judged == len(rules) else f"{judged} of {len(rules)}"

@@ -45,7 +45,8 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         yield from self._do(self._chance.choice((Do.HEARTBEAT, Do.READ)), old)
         self._split([old])
         yield from self._write(old, self._chance.choice((0, 1, 2)))
-        yield from self._do(Do.ELECT, new := self._successor(old))
+        yield from self._replace_by(new := self._successor(old))
+        yield from self.exchange()
         yield from self._write(new, self._chance.randint(1, 3))
         yield from self._do(Do.COMMIT, new)
         yield from self._read(old)
@@ -70,10 +71,10 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         yield from self._moves_of(Do.COMMIT, old)
         self._split([old])
         yield from self._do(Do.HEARTBEAT, old)  # it may answer only when time passes
-        yield from self._moves_of(Do.ELECT, new := self._successor(old))
+        yield from self._replace_by(new := self._successor(old))
         self._paused_server = new if self._happens(0.5) else None
         if self._happens(0.5):
-            yield from self._delay([it for it in self.run.deliverable() if it.link[0] == new])
+            yield from self._hold_back_from(new)
         yield from self._read(new)
         if states[new - 1].commit_index < states[new - 1].log.last_index:
             yield from self._do(Do.HEARTBEAT, new)
@@ -105,7 +106,8 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
 
     def late_snapshot(self, leader: NodeId) -> ChosenMoves[MessageT]:
         """A follower stores entries, but its replies are lost. So the leader, which commits and
-        compacts only some of them, sends it a snapshot that ends within its log."""
+        compacts only some of them, sends it a snapshot that ends within its log. That may arrive
+        only when the follower has applied more."""
         follower, *others = self._others(leader)
         muted = frozenset({(follower, leader)})
         self._cut = muted.union((leader, node) for node in others)
@@ -119,25 +121,35 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         yield from map(delivery_of, first)
         yield from self.exchange()
         yield from self._do(Do.COMPACT, leader)
-        self._cut = cut - muted
-        for _ in range(2):
-            yield from self._do(Do.HEARTBEAT, leader)
+        if self._happens(0.5):
+            self._cut = cut - muted
+            for _ in range(2):
+                yield from self._do(Do.HEARTBEAT, leader)
+            return
+        known = {*self.run.delayed}
+        yield from self._do(Do.HEARTBEAT, leader)
+        late = [it for it in self.run.delayed if it not in known and it.link[1] == follower]
+        self._cut = frozenset()
+        yield from self._do(Do.RELEASE_ALL, follower)
+        yield from self._do(Do.SYNC, leader)
+        yield from map(delivery_of, late)
 
     def forwarded_write(self, leader: NodeId) -> ChosenMoves[MessageT]:
-        """A follower gets a write. If it asks the leader, the reply is lost, or that leader is cut
-        off from the others, or has been replaced."""
+        """A follower gets a write. If it asks the leader, the reply is lost, or that leader has
+        restarted, or is cut off and replaced."""
         follower, *others = self._others(leader)
-        if self._happens(0.5):
+        yield from self._do(Do.HEARTBEAT, leader)  # so that the follower knows it
+        if self._happens(0.35):
             self._cut = frozenset({(leader, follower)})
             yield from self._do(Do.PROPOSE, follower)
             yield from self._do(Do.COMMIT, leader)
         else:
-            yield from self._moves_of(Do.PROPOSE, follower)
-            self._cut = frozenset((leader, node) for node in (follower, *others))
             if self._happens(0.5):
                 yield from self._do(Do.RESTART, leader)
-            yield from self.exchange()
-            yield from self._do(Do.ELECT, others[0])
+                yield from self._do(Do.PROPOSE, follower)
+            self._cut = frozenset((leader, node) for node in (follower, *others))
+            yield from self._do(Do.PROPOSE, follower)
+            yield from self._replace_by(others[0])
             self._cut = frozenset()
             yield from self._write(others[0], 1)
             yield from self._do(Do.SYNC, others[0])
@@ -164,9 +176,21 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         self.requests_time_out = True
         yield from self.exchange()
         if self._leader() is None:
-            yield from self._do(Do.ELECT, self._successor(None))
+            yield from self._replace_by(self._successor(None))
         yield from self._do(Do.SYNC, self._current_leader())
         self.requests_time_out = False
+
+    def _replace_by(self, node: NodeId) -> ChosenMoves[MessageT]:
+        """Yield an election of ``node``. Voters that stay loyal to a leader time out first."""
+        yield from self._moves_of(Do.ELECT, node)
+        if node not in self._leaders():
+            for voter in (other for other in self._reached_by(node) if other != node):
+                yield from self._moves_of(Do.TIME_OUT, voter)
+                yield from self._hold_back_from(voter)
+            yield from self._moves_of(Do.ELECT, node)
+
+    def _hold_back_from(self, node: NodeId) -> ChosenMoves[MessageT]:
+        return self._delay([sent for sent in self.run.deliverable() if sent.link[0] == node])
 
     def _do(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:
         yield from self._moves_of(kind, node)
@@ -179,7 +203,7 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
             if in_turn or self._happens(0.5):
                 yield from self.exchange()
             elif self._happens(0.5):
-                yield from self._delay([it for it in self.run.deliverable() if it.link[0] == node])
+                yield from self._hold_back_from(node)
         yield from self.exchange()
 
     def _read(self, node: NodeId) -> ChosenMoves[MessageT]:
