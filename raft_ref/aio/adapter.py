@@ -12,12 +12,13 @@ from typing import Any
 from raft_ref.adapter import AdapterServer, Json, event, sent
 from raft_ref.aio import client_events, election_timer, timers
 from raft_ref.aio.client_reports import ClientReports
-from raft_ref.aio.clients import defines, shows_clients
+from raft_ref.aio.clients import shows_clients
 from raft_ref.aio.leases import Lease
 from raft_ref.aio.loop import Preempted
 from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
+from raft_ref.aio.server import defines
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import Step
 from raft_ref.aio.threads.preemption import LAST_POINT

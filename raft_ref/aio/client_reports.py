@@ -7,8 +7,8 @@ checker has seen the commit before the answer.
 from __future__ import annotations
 
 from raft_ref.adapter import Json
-from raft_ref.aio.clients import defines
 from raft_ref.aio.process import Process
+from raft_ref.aio.server import defines
 
 
 class ClientReports:

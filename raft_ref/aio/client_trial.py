@@ -12,9 +12,10 @@ from typing import NoReturn, TypeAlias
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import client_events, timers
-from raft_ref.aio.clients import SHARED_KEY, defines
+from raft_ref.aio.clients import SHARED_KEY
 from raft_ref.aio.machine import Machine, Setup, spare_machine
 from raft_ref.aio.process import Process
+from raft_ref.aio.server import defines
 
 Exchange: TypeAlias = Callable[[dict[int, Machine], Machine], None]
 """Delivers the messages of one machine, and all that follow from them."""

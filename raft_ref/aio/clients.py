@@ -9,40 +9,31 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn, Protocol
 
 from raft_ref.adapter import Json
 from raft_ref.aio.errors import WriteRefused, is_mistake, refuse
-from raft_ref.aio.server import Server
+from raft_ref.aio.server import Server, defines
+from raft_ref.aio.states import Snapshot, StateReader
+from raft_ref.aio.traits import ClientTraits, Traits
 from raft_ref.aio.values import COMMAND, commands_in
-
-if TYPE_CHECKING:
-    from raft_ref.aio.process import Process
 
 SHARED_KEY = "x"
 _KEY = re.compile(rf"{SHARED_KEY}|k\d+")
 
 
-@dataclass
-class ClientTraits:
-    """What `client_trial` has found out about a Raft."""
+class _Process(Protocol):
+    state: Snapshot
 
-    acknowledges: bool = False
-    reports_applied: bool = False
-    lists_commands: bool = False
-    """Whether the state machine keeps all commands in order, and not the last one of each key."""
-    applies_late: bool = False
-    """Whether the state machine follows a commit only once time has passed."""
-    answers_late: bool = False
-    """Likewise, for the answers to clients."""
-    has_lease: bool = False
+    def spawn_client(
+        self,
+        function: Callable[..., object],
+        *args: object,
+        done: Callable[[Any, Exception | None], None],
+    ) -> None: ...
 
-
-def defines(server: Server | type[Server], method: str) -> bool:
-    """Whether the user's class has this optional method."""
-    return callable(getattr(server if isinstance(server, type) else type(server), method, None))
+    def forget_command(self, command: str) -> None: ...
 
 
 def shows_clients(server: Server | type[Server], traits: ClientTraits) -> bool:
@@ -54,8 +45,11 @@ def shows_clients(server: Server | type[Server], traits: ClientTraits) -> bool:
 class Clients:
     """Collects the answers and applied commands of one start of a server."""
 
-    def __init__(self, process: Process) -> None:
-        self._process, self._server, self._traits = process, process.server, process.traits.clients
+    def __init__(
+        self, process: _Process, server: Server, states: StateReader, traits: Traits
+    ) -> None:
+        self._process, self._server, self._states = process, server, states
+        self._all_traits, self._traits = traits, traits.clients
         self._server._note_applied = self._note_applied
         self.answers: list[Json] = []
         self.values: list[Json] = []
@@ -135,9 +129,9 @@ class Clients:
 
     def _note_applied(self, command: object) -> None:
         """Note a command that the state machine gets. Only the checker's commands count."""
-        if found := self._process.outbox.states.client_command(command):
+        if found := self._states.client_command(command):
             self.applied.append(found)
-            self._traits.reports_applied |= self._process.traits.is_learning
+            self._traits.reports_applied |= self._all_traits.is_learning
 
     def contents(self) -> dict[str, str] | list[str] | None:
         """The state machine, in the form of the protocol; None if the class does not show it."""
@@ -150,14 +144,14 @@ class Clients:
         if not isinstance(state, Mapping):
             if isinstance(state, str | bytes | set) or not isinstance(state, Iterable):
                 self._refuse("applied_state", state, "return a dict, or a list of commands")
-            return [*filter(None, map(self._process.outbox.states.client_command, state))]
+            return [*filter(None, map(self._states.client_command, state))]
         if not defines(self._server, "client_write"):
             self._refuse("applied_state", state, "for a dict, define client_write(key, value), too")
         named = (
             (key.decode("latin-1") if type(key) is bytes else key, state[key]) for key in state
         )
         found = {key: commands_in(it) for key, it in named if _KEY.fullmatch(str(key))}
-        if self._process.traits.is_learning and len({*found.get(SHARED_KEY, ())}) > 1:
+        if self._all_traits.is_learning and len({*found.get(SHARED_KEY, ())}) > 1:
             self._traits.lists_commands = True  # a write appends to its key
         if self._traits.lists_commands:
             return found.get(SHARED_KEY, [])

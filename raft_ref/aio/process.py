@@ -60,7 +60,7 @@ class Process:
         self.asked: set[tuple[int, int]] = set()
         """The terms and receivers of the requests for votes so far."""
         self._uncaught, self._variables = Uncaught(self.loop), Variables()
-        self.clients = Clients(self)
+        self.clients = Clients(self, server, self.outbox.states, traits)
         self._proposed: list[str] = []
         """The commands of a sole leader that its log has not shown yet."""
         self._unobserved: list[Message] = []

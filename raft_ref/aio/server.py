@@ -153,6 +153,11 @@ class Server(ABC):
         return getattr(self.node, method)
 
 
+def defines(server: Server | type[Server], method: str) -> bool:
+    """Whether the user's class has this optional method."""
+    return callable(getattr(server if isinstance(server, type) else type(server), method, None))
+
+
 class AsyncioServer(Server):
     """A server whose Raft runs on asyncio."""
 

@@ -9,9 +9,8 @@ from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
 from raft_ref.adapter import Json
-from raft_ref.aio.clients import defines
 from raft_ref.aio.errors import refuse
-from raft_ref.aio.server import Server
+from raft_ref.aio.server import Server, defines
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.values import (
     COMMAND,

@@ -4,8 +4,22 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from raft_ref.aio.clients import ClientTraits
 from raft_ref.aio.sleeps import Sleeps
+
+
+@dataclass
+class ClientTraits:
+    """What `client_trial` has found out about a Raft."""
+
+    acknowledges: bool = False
+    reports_applied: bool = False
+    lists_commands: bool = False
+    """Whether the state machine keeps all commands in order, and not the last one of each key."""
+    applies_late: bool = False
+    """Whether the state machine follows a commit only once time has passed."""
+    answers_late: bool = False
+    """Likewise, for the answers to clients."""
+    has_lease: bool = False
 
 
 @dataclass

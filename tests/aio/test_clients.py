@@ -1,0 +1,89 @@
+"""What the kit reports of writes, reads, state machines and snapshots."""
+
+import subprocess
+import sys
+from textwrap import dedent
+
+import pytest
+
+from tests.aio.driver import ROOT, AdapterError, driving, driving_source
+
+pytestmark = pytest.mark.expensive
+STORE = ROOT / "tests/peers/asyncio_kv"
+
+
+def driving_store(directory, source):
+    start = f"import sys\nsys.path.insert(0, {str(STORE)!r})\nfrom check import *\n"
+    (directory / "mine.py").write_text(f"{start}{dedent(source)}\nserve(Mine)\n")
+    return driving(directory, "mine.py")
+
+
+def test_a_pass_names_what_is_left_out(tmp_path):
+    with driving_source(tmp_path, "Mine = Calls") as driver:
+        init = driver.init()
+    assert "features" not in init
+    assert init["left_out"][:5] == [
+        "replies to writes (add client_write)",
+        "reads (add client_read)",
+        "applying (add applied_state)",
+        "snapshots (add last_included)",
+        "membership changes (write an adapter)",
+    ]
+
+
+@pytest.mark.parametrize("view", ["KeyValue", "Sentinel", "Indexed"])
+def test_a_follower_catches_up_by_a_snapshot_in_chunks(tmp_path, view):
+    with driving(tmp_path, STORE / "check.py", view, "chunk=10") as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        driver.settle()
+        assert driver.event("propose", 2, command="v9")["answers"][0]["outcome"] == "refused"
+        driver.event("propose", 1, command="v1")
+        driver.deliver(1, 2)
+        reply = driver.deliver(2, 1)
+        assert reply["answers"] == [{"command": "v1", "outcome": "committed"}]
+        assert (reply["state"]["snapshot_index"], reply["state"]["log"]) == (2, [])
+        driver.in_flight.clear()
+        assert driver.event("read", 1, read=1)["state"]["reads"]["pending"] == [1]
+        chunk = driver.deliver(1, 3)
+        assert chunk["messages"][0]["fields"] == {"term": 1, "success": True, "match_index": 0}
+        driver.deliver(3, 1)
+        last = driver.deliver(1, 3)
+        assert last["messages"][0]["fields"]["match_index"] == 2
+        assert last["key_value"]["contents"] == {"x": "v1"}
+        assert driver.deliver(3, 1)["key_value"]["reads"][0]["value"] == "v1"
+
+
+@pytest.mark.parametrize(
+    ("method", "advice"),
+    [
+        ("async def client_write(self, key, value): return {'ok': False}", "return True if"),
+        ("async def client_read(self, key): return None", "raise an exception if"),
+        ("async def client_read(self, key): return False, None", "return the value alone"),
+        ("def applied_state(self): return {'data': self.node.data}", "shows nothing"),
+        ("def entry(self, entry): return entry['term'], None", "no entry shows"),
+    ],
+)
+def test_a_class_that_misreads_its_raft_is_stopped(tmp_path, method, advice):
+    with (
+        driving_store(tmp_path, f"class Mine(KeyValue):\n    {method}") as driver,
+        pytest.raises(AdapterError, match=f"10: Mine.*{advice}"),
+    ):
+        driver.init()
+
+
+def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
+    (schedule := tmp_path / "stale.txt").write_text(
+        "timeout 1\nsettle\ntimeout 3\ntimeout 2\ntimeout 2\nsettle 2 3\nrequest 2 v1\n"
+        "settle 2 3\nread 1\ncustom 1 LateRead as read\n"
+    )
+
+    def replay(*settings):
+        command = [sys.executable, "-m", "model_check", "conform", "replay", schedule]
+        command += ["--", sys.executable, STORE / "check.py", *settings]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)  # noqa: S603
+
+    stale = replay("reads=lease", "bug=lease-too-long")
+    assert stale.stdout.startswith("violates: LinearizableReads"), stale.stderr
+    assert "LateRead" in stale.stdout
+    assert replay("reads=lease").returncode == 0

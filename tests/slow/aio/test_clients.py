@@ -1,0 +1,60 @@
+"""Whole checks of a key-value store: planted bugs are found, and correct styles conform."""
+
+import pytest
+
+from tests.aio.test_clients import STORE
+from tests.slow.aio.test_checks import check
+
+BUGS = [
+    "bug=ok-at-append",
+    "bug=ok-if-overwritten",
+    "bug=ok-at-step-down",
+    "bug=refuses-at-step-down",
+    "bug=refuses-lost-forward forwards=yes",
+    "bug=ok-for-any-forward forwards=yes",
+    "bug=read-unconfirmed",
+    "bug=read-before-first-commit",
+    "bug=read-before-apply apply=thread",
+    "bug=read-counts-old-acks",
+    "bug=read-counts-refusals",
+    "bug=follower-read-before-apply reads=follower",
+    "bug=lease-too-long reads=lease",
+    "bug=lease-from-reply reads=lease",
+    "bug=applies-twice",
+    "bug=applies-batch-reversed",
+    "bug=applies-last-of-batch",
+    "bug=applies-uncommitted",
+    "bug=durable-reapplies durable=yes machine=list",
+    "bug=restart-skips-applied",
+    "bug=restart-ignores-snapshot",
+    "bug=snapshot-lacks-last",
+    "bug=snapshot-at-commit apply=task",
+    "bug=snapshot-has-current-term",
+    "bug=sends-live-state",
+    "Manual compact=0 bug=installs-old-snapshot",
+    "bug=install-drops-suffix",
+    "bug=install-not-stored",
+    "bug=install-skips-restore",
+    "bug=install-merges",
+    "bug=install-skips-next",
+]
+STYLES = [
+    "Plain",
+    "Sentinel reads=log apply=task machine=list compact=1",
+    "Indexed reads=lease",
+    "Manual compact=0 reads=follower apply=poll forwards=yes",
+    "SlowLines apply=thread durable=yes chunk=12 compact=3",
+]
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_planted_bug_is_found(tmp_path, bug):
+    result = check(tmp_path, f"../{STORE.name}/check.py {bug}")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert "SAFETY BUG" in result.stdout or "SNAPSHOT-" in result.stdout or "CRASH" in result.stdout
+
+
+@pytest.mark.parametrize("style", STYLES)
+def test_a_correct_style_conforms(tmp_path, style):
+    result = check(tmp_path, f"../{STORE.name}/check.py {style}")
+    assert result.returncode == 0, result.stdout + result.stderr
