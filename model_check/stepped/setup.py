@@ -132,7 +132,7 @@ class AdapterSetup:
 def adapter_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
     """See `AdapterSetup.checker`."""
     features = space.bounds.features
-    unreported = {*rules_of(features)} - {*reported_rules(features)}
+    unreported = {*rules_of(features)} - {*reported_rules(features, key_value=space.key_value)}
     ignored = space.ignored.union(each.id for each in unreported if each.observes & hidden)
     return RuleChecker(profile, hidden | {DISCARDED}, ignored=ignored, features=features)
 
