@@ -18,7 +18,7 @@ _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|(next|match|commit)_?index"
 def race_note(task: Activity, now: Snapshot) -> str | None:
     """A sentence on a task or thread that resumes, if other code has changed the state since."""
     then: Snapshot | None = task.last_seen
-    if then is None or then is now or (then[:4], then[5:]) == (now[:4], now[5:]):
+    if then is None or then is now or then[:4] == now[:4]:
         return None
     # The stale values are in the code of the Raft, not in that of its transport or storage.
     frames = [each for each in task.frames() if _uses_state(each.f_code)]
@@ -35,6 +35,8 @@ def race_note(task: Activity, now: Snapshot) -> str | None:
         changes.append("the log lost entries")
     elif then.last_index != now.last_index:
         changes.append(f"the log changed from {then.last_index} to {now.last_index} entries")
+    if not changes:  # a compaction alone is routine for every client that waits
+        return None
     if then.snapshot_index != now.snapshot_index:
         changes.append(f"the log was compacted up to entry {now.snapshot_index}")
     deciding = [each for each in frames if _decides(each.f_code)] or frames

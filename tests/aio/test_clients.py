@@ -74,7 +74,8 @@ def test_a_class_that_misreads_its_raft_is_stopped(tmp_path, method, advice):
 
 def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
     (schedule := tmp_path / "stale.txt").write_text(
-        "timeout 1\nsettle\ntimeout 3\ntimeout 2\ntimeout 2\nsettle 2 3\nrequest 2 v1\n"
+        "timeout 3\ntimeout 1\ntimeout 1\nsettle\nexpect leader 1\n"
+        "timeout 3\ntimeout 2\ntimeout 2\nsettle 2 3\nrequest 2 v1\n"
         "settle 2 3\nread 1\ncustom 1 LateRead as read\n"
     )
 

@@ -30,7 +30,8 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
     def play(self, scenes: list[Scene[MessageT]]) -> ChosenMoves[MessageT]:
         """Yield the moves of ``scenes``. After each, the cluster recovers."""
         self.requests_time_out = False
-        yield from self._do(Do.ELECT, self.parts.first)
+        yield from self._replace_by(self.parts.first)
+        yield from self.exchange()
         for scene in scenes:
             yield from self._write(self._current_leader(), self._chance.randint(0, 2))
             yield from scene(self, self._current_leader())
