@@ -236,4 +236,4 @@ def _take_messages(machine: Machine) -> list[tuple[int, Message]]:
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:
     for machine in cluster.values():
         traits.stores |= machine.files.has_stored or bool(machine.process.server.disk)
-        traits.writes_files |= bool(machine.files.durable)
+        traits.writes_files |= bool(machine.files.durability.synced)

@@ -13,10 +13,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
 from itertools import count
-from pathlib import Path
 from typing import Any, ClassVar
 from weakref import WeakSet
 
+from raft_ref.aio.durability import Durability
 from raft_ref.files.landlock import SHARED_MEMORY
 from raft_ref.files.scratch import claim_directory
 
@@ -64,29 +64,36 @@ class Files:
         self.handles = WeakSet[Any]()
         self.descriptors: set[int] = set()
         self.databases: list[Any] = []
-        self.durable: dict[str, bytes | None] = {}
-        """For each file that needs ``fsync``, what a power loss leaves of it."""
-        self.writers: dict[str, str] = {}
-        """For each of them, the place in the source that has last opened it."""
+        self.durability = Durability()
+        self.changed: dict[int, int] = {}
+        """For the inode of each written file, the virtual time of its last change in nanoseconds."""
+        self.last_change = 0
+        self.has_links = False
+        self.cwd = ""
+        """The working directory, if the server has changed it."""
         self._written: set[str] = set()
+        self._removed: tuple[str, ...] = ()
+        """The real directories that the server has removed or renamed, each with a last slash."""
         self._is_used = False
         if self.initial and self.initial._is_used:
-            self._is_used = True
-            shutil.copytree(self.initial.root, self.root)
+            self._is_used, self.has_links, self.cwd = True, self.initial.has_links, self.initial.cwd
+            shutil.copytree(self.initial.root, self.root, symlinks=True)
 
-    def locate(self, path: str, *, writes: bool) -> str:
-        """The path to use in place of ``path``."""
-        real = os.path.abspath(path).removeprefix(self.root)
+    def locate(self, path: str, *, writes: bool, follows: bool = True) -> str:
+        """The path to use in place of ``path``. If it ``follows``, a last link is resolved."""
+        real = self.own_path(path, follows=follows)
         is_special = real.startswith(("/dev/", "/proc/")) and not real.startswith(SHARED_MEMORY)
-        if is_special or real in self.shared:
+        if is_special or real in self.shared or not path:
             return path
         if self.is_down:
             raise OSError(errno.EIO, "the server has crashed", path)
+        slash = "/" if path.endswith("/") else ""
         private = self.root + real
-        if real in self._written:
-            return private
+        if real in self._written or real.startswith(self._removed):
+            return private + slash
         if not writes:
-            return private if real in self.hidden or os.path.lexists(private) else real
+            is_own = real in self.hidden or os.path.lexists(private) or not os.path.lexists(real)
+            return (private if is_own else real) + slash
         self._written.add(real)
         self._is_used = True
         if os.path.isfile(real) and self is not self.initial:
@@ -95,52 +102,43 @@ class Files:
         while not os.path.isdir(directory):
             directory = os.path.dirname(directory)
         os.makedirs(self.root + directory, exist_ok=True)
-        return private
+        return private + slash
 
-    def sync(self, descriptor: int | None) -> None:
-        """Make the present content of an open file durable; with None, that of all files."""
-        status = None if descriptor is None else os.fstat(descriptor)
-        for path in self.durable:
-            with suppress(FileNotFoundError):
-                if status is None or os.path.samestat(status, os.stat(path)):
-                    self.durable[path] = Path(path).read_bytes()
+    def own_path(self, path: str, *, follows: bool = True) -> str:
+        """The absolute path as the server sees it. Its own links are resolved here, since they may
+        lead to real files."""
+        path = os.path.join(self.cwd or os.getcwd(), path).removeprefix(self.root) or "/"
+        if self.has_links:
+            folder, name = (path, "") if follows else os.path.split(path.rstrip("/"))
+            resolved = os.path.realpath(self.root + folder).removeprefix(self.root)
+            path = os.path.join(resolved or "/", name)
+        return os.path.normpath(path)
 
-    def renamed(self, source: str, target: str) -> None:
-        """Record a rename. It is durable at once if the file was synced."""
-        if source not in self.durable:
-            self.durable.pop(target, None)
-            return
-        self.writers[target] = self.writers.pop(source)
-        if (content := self.durable.pop(source)) is None:
-            self.durable.setdefault(target, None)
-        else:
-            self.durable[target] = content
+    def note_removal(self, private: str) -> None:
+        """Hide the real files below a directory that is gone."""
+        if os.path.isdir(real := private.removeprefix(self.root)):
+            self._removed += (os.path.join(real, ""),)
 
     def crash(self) -> None:
         """Close everything, and lose Python's buffers and open transactions."""
+        import fcntl
+
         for handle in [*self.handles]:
             with suppress(OSError, ValueError), open(os.devnull, "r+b") as nowhere:
+                fcntl.flock(handle, fcntl.LOCK_UN)  # a mapping or a duplicate would keep the lock
                 os.dup2(nowhere.fileno(), handle.fileno())
                 handle.close()
         while self.descriptors:
             with suppress(OSError):
-                os.close(self.descriptors.pop())
+                fcntl.flock(descriptor := self.descriptors.pop(), fcntl.LOCK_UN)
+                os.close(descriptor)
         while self.databases:
             self.databases.pop().close()
+        self.cwd = self.initial.cwd if self.initial else ""
 
     def lose_power(self) -> list[str]:
-        """Reset each file to its last ``fsync``, and return the `writers` that lose something."""
-        losers = []
-        for path, content in self.durable.items():
-            if not (file := Path(path)).exists():
-                continue
-            if file.read_bytes() != (content or b""):
-                losers.append(self.writers[path])
-            if content is None:
-                file.unlink()
-            else:
-                file.write_bytes(content)
-        return losers
+        """Reset each file to its last ``fsync``, and return the places that lose a write."""
+        return self.durability.lose_power(self.root)
 
     def remove(self) -> None:
         """Delete all files."""

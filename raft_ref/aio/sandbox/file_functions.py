@@ -4,25 +4,30 @@ from __future__ import annotations
 
 import builtins
 import io
+import mmap
 import os
 import shutil
+import stat
 import sys
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from importlib import import_module
 from types import FrameType
 from typing import Any
 
+from raft_ref.aio.durability import regular_files
 from raft_ref.aio.errors import calling_place, is_installed, is_ours
 from raft_ref.aio.files import WRITING, Files, absolute, using
-from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox import databases
+from raft_ref.aio.sandbox.file_status import Listing, note_change, with_virtual_times
 from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
 
 _NOT_STORAGE = "logging", "loguru"
 _OWN_DURABILITY = "dbm"
 _importer: FrameType | None = None
+_given: list[str | bytes] = []
+"""The paths of the running call, as its caller has written them."""
 
 
 def limit_to(frame: FrameType | None) -> None:
@@ -33,15 +38,27 @@ def limit_to(frame: FrameType | None) -> None:
 
 def install() -> None:
     """Replace the functions."""
-    for name in "stat", "lstat", "access", "readlink", "listxattr", "getxattr":
-        _redirect(os, name, partial(_on_path, False))
-    metadata = "chmod", "chown", "lchown", "utime", "setxattr", "removexattr", "chflags"
-    for name in "mkdir", "mkfifo", "mknod", "rmdir", "truncate", *metadata:
-        _redirect(os, name, partial(_on_path, True))
+    for name in "access", "listxattr", "getxattr", "statvfs", "pathconf":
+        _redirect(os, name, partial(_on_path, False, True))
+    for name in "truncate", "chmod", "chown", "setxattr", "removexattr", "chflags":
+        _redirect(os, name, partial(_on_path, True, True))
+    for name in "mkdir", "mkfifo", "mknod", "lchown":
+        _redirect(os, name, partial(_on_path, True, False))
     for names, function in (
+        (("stat",), partial(_status, True)),
+        (("lstat",), partial(_status, False)),
+        (("fstat",), lambda files, real, fd: with_virtual_times(files, real(fd))),
+        (("utime",), _set_times),
         (("remove", "unlink"), _remove),
-        (("rename", "replace", "link", "symlink"), _rename),
-        (("listdir", "scandir"), _list),
+        (("rmdir",), _remove_directory),
+        (("rename", "replace"), _rename),
+        (("link",), _link),
+        (("symlink",), _symlink),
+        (("readlink",), _read_link),
+        (("listdir",), _list),
+        (("scandir",), _scan),
+        (("chdir", "fchdir"), _change_directory),
+        (("getcwd",), lambda files, real: files.cwd or real()),
         (("fsync", "fdatasync"), _sync),
         (("sync",), _sync_all),
         (("open",), _open_descriptor),
@@ -49,7 +66,7 @@ def install() -> None:
     ):
         for name in names:
             _redirect(os, name, function)
-    _redirect(shutil, "rmtree", partial(_on_path, True))
+    _redirect(shutil, "rmtree", _remove_directory)
     _redirect(builtins, "open", _open)
     io.open = builtins.open
     when_imported("sqlite3.dbapi2", lambda module: _redirect(module, "connect", databases.connect))
@@ -62,8 +79,14 @@ def _redirect(module: object, name: str, function: Callable[..., Any]) -> None:
         if (files := Files.current) is None or (_importer and not _is_running(_importer)):
             return real(*args, **kwargs)
         Files.current = None
+        _given.clear()
         try:
             return function(files, real, *args, **kwargs)
+        except OSError as error:  # a private path differs from run to run
+            for attribute, given in zip(("filename", "filename2"), _given, strict=False):
+                if getattr(error, attribute) is not None:
+                    setattr(error, attribute, given)
+            raise
         finally:
             Files.current = files
 
@@ -74,68 +97,160 @@ def _is_running(frame: FrameType) -> bool:
     return any(each is frame for each, _ in traceback.walk_stack(sys._getframe()))
 
 
-def _locate(files: Files, path: Any, writes: bool, directory: int | None = None) -> Any:
+def _locate(
+    files: Files, path: Any, writes: bool, directory: int | None = None, follows: bool = True
+) -> Any:
     if isinstance(path, int):
         return path
+    _given.append(os.fspath(path))
     path = os.fsdecode(path) if directory is None else absolute(path, directory)
-    return files.locate(path, writes=writes)
+    return files.locate(path, writes=writes, follows=follows)
 
 
-def _on_path(writes: bool, files: Files, real: Any, path: Any, *args: Any, **named: Any) -> Any:
-    return real(_locate(files, path, writes, named.get("dir_fd")), *args, **named)
+def _on_path(
+    writes: bool, follows: bool, files: Files, real: Any, path: Any, *args: Any, **named: Any
+) -> Any:
+    follows = named.get("follow_symlinks", follows)
+    return real(_locate(files, path, writes, named.get("dir_fd"), follows), *args, **named)
+
+
+def _status(follows: bool, files: Files, real: Any, path: Any, **named: Any) -> os.stat_result:
+    return with_virtual_times(files, _on_path(False, follows, files, real, path, **named))
+
+
+def _set_times(files: Files, real: Any, path: Any, times: Any = None, **named: Any) -> None:
+    follows = named.get("follow_symlinks", True)
+    real(private := _locate(files, path, True, named.get("dir_fd"), follows), times, **named)
+    status = os.stat(private, follow_symlinks=follows)
+    if times is None and "ns" not in named:
+        note_change(files, status.st_ino)
+    else:
+        files.changed[status.st_ino] = status.st_mtime_ns
 
 
 def _remove(files: Files, real: Any, path: Any, *, dir_fd: int | None = None) -> None:
-    private = _locate(files, path, True, dir_fd)
-    files.durable.pop(private, None)
-    if os.path.lexists(private) or not os.path.isfile(path):
+    was_visible = os.path.lexists(_locate(files, path, False, dir_fd, follows=False))
+    private = _locate(files, path, True, dir_fd, follows=False)
+    if os.path.lexists(private) or not was_visible:  # otherwise the real file is now hidden
+        status = os.lstat(private)
         real(private, dir_fd=dir_fd)
+        files.durability.removed(status)
 
 
-def _rename(files: Files, real: Any, src: Any, dst: Any, *args: Any, **named: Any) -> None:
-    source = _locate(files, src, True, named.get("src_dir_fd"))
-    target = _locate(files, dst, True, named.get("dst_dir_fd"))
-    real(source, target, *args, **named)
-    files.renamed(source, target)
+def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: Any) -> None:
+    private = _locate(files, path, True, named.get("dir_fd"), follows=False)
+    below = {name: os.lstat(name) for name, _ in regular_files(private)}
+    try:
+        real(private, *args, **named)
+    finally:
+        for status in (below[name] for name in below if not os.path.lexists(name)):
+            files.durability.removed(status)
+    files.note_removal(private)
 
 
-def _list(files: Files, real: Any, path: Any = ".") -> Any:
+def _both_paths(files: Files, src: Any, dst: Any, named: Mapping[str, Any]) -> tuple[str, str]:
+    source = _locate(files, src, True, named.get("src_dir_fd"), follows=False)
+    return source, _locate(files, dst, True, named.get("dst_dir_fd"), follows=False)
+
+
+def _rename(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
+    source, target = _both_paths(files, src, dst, named)
+    replaced = files.durability.content(target)
+    status = os.lstat(target) if os.path.lexists(target) else None
+    real(source, target, **named)
+    if not os.path.lexists(source):  # it stays if both are names of one file
+        if status:
+            files.durability.removed(status)
+        files.durability.renamed(target, replaced)
+        files.note_removal(source)
+
+
+def _link(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
+    real(*_both_paths(files, src, dst, named), **named)
+
+
+def _symlink(files: Files, real: Any, src: Any, dst: Any, *args: Any, **named: Any) -> None:
+    """A relative link keeps its text, so that it moves with its directory."""
+    _given.append(os.fspath(src))
+    text = os.fsdecode(src)
+    text = files.root + text if os.path.isabs(text) else text
+    real(text, _locate(files, dst, True, named.get("dir_fd"), follows=False), *args, **named)
+    files.has_links = True
+
+
+def _read_link(files: Files, real: Any, path: Any, **named: Any) -> str | bytes:
+    text: str = _on_path(False, False, files, real, path, **named).removeprefix(files.root)
+    return os.fsencode(text) if isinstance(os.fspath(path), bytes) else text
+
+
+def _listed_directory(files: Files, path: Any) -> Any:
     """List only a server's own files, so that it finds no segments of the user's log."""
     is_code = files is Files.initial or is_installed(str(path)) or is_ours(str(path))
-    if is_code and os.path.isdir(path):
-        return real(path)
-    return real(_locate(files, path, True))
+    if isinstance(path, int) or (is_code and os.path.isdir(path)):
+        return path
+    private = _locate(files, path, True)
+    return os.fsencode(private) if isinstance(os.fspath(path), bytes) else private
+
+
+def _list(files: Files, real: Any, path: Any = None) -> Any:
+    return real(_listed_directory(files, "." if path is None else path))
+
+
+def _scan(files: Files, real: Any, path: Any = None) -> Any:
+    path = "." if path is None else path
+    directory = _listed_directory(files, path)
+    return real(path) if directory is path else Listing(os.fspath(path), real(directory))
+
+
+def _change_directory(files: Files, real: Any, path: Any) -> None:
+    """Give the server a working directory of its own, since all servers share the process."""
+    located = absolute(path) if isinstance(path, int) else _locate(files, path, False)
+    os.stat(os.path.join(located, "."))
+    files.cwd = files.own_path(located)
+    if files is Files.initial and os.path.isdir(files.cwd):  # for imports, which are not redirected
+        real(path if isinstance(path, int) else files.cwd)
 
 
 def _sync(files: Files, _: Any, fd: Any) -> None:
     if not files.is_down:
-        files.sync(fd if isinstance(fd, int) else fd.fileno())
+        status = os.fstat(descriptor := fd if isinstance(fd, int) else fd.fileno())
+        path = absolute(descriptor)
+        if not os.path.lexists(path):  # it was opened by a name that is gone, but may have another
+            others = (name for name, inode in regular_files(files.root) if inode == status.st_ino)
+            path = next(others, "")
+        files.durability.sync(path)
+        if status.st_ino in files.changed:
+            note_change(files, status.st_ino)
 
 
 def _sync_all(files: Files, _: Any) -> None:
-    if not files.is_down:
-        files.sync(None)
+    for path, _ in () if files.is_down else regular_files(files.root):
+        files.durability.sync(path)
 
 
 def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **named: Any) -> Any:
     callers = _calling_packages()
-    writes = not set(mode).isdisjoint("wax+")
     if isinstance(file, int):
         if file not in files.descriptors or not named.get("closefd", True):
             return real(file, mode, *args, **named)
         files.descriptors.remove(file)
-        handle = real(file, mode, *args, **named)
-    elif opener := named.pop("opener", None):  # it calls os.open, which redirects
+        files.handles.add(handle := real(file, mode, *args, **named))
+        return handle
+    if opener := named.pop("opener", None):  # it calls os.open, which redirects
         private = using(files)(lambda _, flags: opener(os.fspath(file), flags))
-        handle = real(files.root, mode, *args, opener=private, **named)  # the name is audited
-        buffer = getattr(handle, "buffer", handle)
-        getattr(buffer, "raw", buffer).name = file
+        handle = real(path := files.root, mode, *args, opener=private, **named)  # path is audited
         files.descriptors.discard(handle.fileno())
     else:
-        handle = real(path := _locate(files, file, writes), mode, *args, **named)
-        if writes and callers.isdisjoint(_NOT_STORAGE):
-            _stores(files, path, needs_sync=_OWN_DURABILITY not in callers)
-    if writes:
+        writes = not set(mode).isdisjoint("wax+")
+        path = _locate(files, file, writes, follows="x" not in mode)
+        stores = writes and callers.isdisjoint(_NOT_STORAGE) and path.startswith(files.root)
+        before = files.durability.content(path) if stores else None
+        handle = real(path, mode, *args, **named)
+        if stores:
+            _stores(files, handle.fileno(), before, needs_sync=_OWN_DURABILITY not in callers)
+    buffer = getattr(handle, "buffer", handle)
+    getattr(buffer, "raw", buffer).name = os.fspath(file)
+    if path.startswith(files.root):
         files.handles.add(handle)
     return handle
 
@@ -146,22 +261,30 @@ def _calling_packages() -> set[str]:
     return {each.f_globals.get("__name__", "").partition(".")[0] for each in frames}
 
 
-def _stores(files: Files, path: str, *, needs_sync: bool) -> None:
-    if path.startswith(files.root):
+def _stores(files: Files, descriptor: int, before: bytes | None, *, needs_sync: bool) -> None:
+    """Note that a private file is open for writing. ``before`` is its durable content."""
+    if stat.S_ISREG((status := os.fstat(descriptor)).st_mode) and status.st_nlink:
         files.has_stored = True
+        note_change(files, status.st_ino)
         if needs_sync:
-            files.durable.setdefault(path, None)
-            files.writers[path] = calling_place()
+            files.durability.opened(status.st_ino, before, calling_place())
+        else:
+            files.durability.keep_always(status.st_ino)
 
 
 def _open_descriptor(
     files: Files, real: Any, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None
 ) -> int:
-    path = _locate(files, path, bool(flags & WRITING) or os.path.isdir(path), dir_fd)
-    descriptor: int = real(path, flags, mode, dir_fd=dir_fd)
+    follows = not flags & (os.O_NOFOLLOW | os.O_EXCL)
+    private = _locate(files, path, bool(flags & WRITING), dir_fd, follows)
+    if os.path.isdir(private) and not os.path.islink(private):  # to list it, or to sync it
+        private = _locate(files, private, True)
+    stores = flags & WRITING and private.startswith(files.root)
+    before = files.durability.content(private) if stores else None
+    descriptor: int = real(private, flags, mode, dir_fd=dir_fd)
     files.descriptors.add(descriptor)
-    if flags & WRITING and os.path.isfile(path):
-        _stores(files, os.fsdecode(path), needs_sync=not flags & (os.O_SYNC | os.O_DSYNC))
+    if stores:
+        _stores(files, descriptor, before, needs_sync=not flags & (os.O_SYNC | os.O_DSYNC))
     return descriptor
 
 
@@ -176,7 +299,11 @@ def _patch_dbm(dbm: Any) -> None:
     dbm.open = import_module("dbm.dumb").open
 
 
-def _on_mapping(*_: object) -> None:
-    """Take all files to be durable, since the flush of a mapped file cannot be seen."""
-    if Files.current and current.loop:
-        Files.current.durable.clear()
+def _on_mapping(_: str, arguments: tuple[Any, ...]) -> None:
+    """Take a file to be durable if a mapping can change it, since its flush cannot be seen."""
+    descriptor, _, access, _ = arguments
+    if Files.current and descriptor >= 0 and access not in (mmap.ACCESS_READ, mmap.ACCESS_COPY):
+        import fcntl
+
+        if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_RDWR:
+            Files.current.durability.keep_always(os.fstat(descriptor).st_ino)
