@@ -25,6 +25,7 @@ from model_check.kernel.user_cache import user_cache
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.layout import command_lines, fitted_answer
 from model_check.present.text.paragraph import INDENT, WIDTH
+from raft_ref.entry import FINDINGS_DIRECTORY
 from raft_ref.files.text import printable, shortened
 
 KEPT_ANSWERS, KEPT_BYTES = 100, 100 << 20
@@ -79,8 +80,11 @@ def _coloured(line: str) -> str:
 def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
     """Save the runs and the ``verbose`` text, and return the answer's lines with their paths."""
     try:
-        directory = saved_in_cache({DETAILS: verbose, **answer.runs, **answer.limit_runs})
-        replay, details = _replay_lines(answer, directory), [_shell_path(directory / DETAILS)]
+        kept = os.environ.get(FINDINGS_DIRECTORY) if answer.runs else None
+        files = {DETAILS: verbose, **answer.runs, **answer.limit_runs}
+        directory = _saved_in(Path(kept), files) if kept else saved_in_cache(files)
+        replay = _replay_lines(answer, directory, needs_script=bool(kept))
+        details = [_shell_path(directory / DETAILS)]
         if len(names := [*answer.runs]) > 1:
             details.append(f"to replay another cause, use its number: {names[0]} to {names[-1]}")
     except OSError as error:
@@ -91,11 +95,11 @@ def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
     return fitted_answer(answer, [*map(printable, replay)], [*map(printable, details)]).lines
 
 
-def _replay_lines(answer: ShortAnswer, directory: Path) -> list[str]:
+def _replay_lines(answer: ShortAnswer, directory: Path, *, needs_script: bool) -> list[str]:
     words = [*map(shlex.quote, answer.replay)]
     if (name := next(iter(answer.runs), None)) and name in words:
         words[words.index(name)] = _shell_path(directory / name)
-    if _fits(lines := command_lines(words)):
+    if _fits(lines := command_lines(words)) and not needs_script:
         return lines
     (directory / SCRIPT).write_bytes(os.fsencode(" ".join(words) + "\n"))
     return [f"sh {_shell_path(directory / SCRIPT)}"]
@@ -120,7 +124,11 @@ def saved_in_cache(files: Mapping[str, str]) -> Path:
     root.mkdir(parents=True, exist_ok=True)
     with suppress(OSError):  # another process is removing the same directories
         _remove_oldest(root)
-    directory = Path(mkdtemp(prefix="", dir=root))
+    return _saved_in(Path(mkdtemp(prefix="", dir=root)), files)
+
+
+def _saved_in(directory: Path, files: Mapping[str, str]) -> Path:
+    directory.mkdir(parents=True, exist_ok=True)
     for name, text in files.items():
         (directory / name).write_text(text, "utf-8", errors="backslashreplace")
     return directory

@@ -25,6 +25,8 @@ _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 _KIT = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _DENIED = re.compile(r"Permission denied|os error 13\b|^(CantOpen|ReadOnly)Error")
 """Matches the text that libraries in C and Rust, and APSW, give to ``EACCES``."""
+_STAND_INS = tuple(f"raft_ref.aio.{name}" for name in ("loop", "network", "sandbox", "threads"))
+"""The modules whose classes take the place of those of asyncio and other libraries."""
 _refusals: list[str] = []
 _origins: list[str] = []
 _is_exiting = False
@@ -63,9 +65,14 @@ def _report_at_exit() -> None:
 
 
 def note_denial(error: BaseException | None) -> None:
-    """Record a refusal if ``error`` stems from a call that the kernel has denied."""
+    """Record a refusal if ``error`` stems from a call that the kernel has denied, or from a part of
+    a library that the kit does not model. Neither is the Raft's fault."""
     while error is not None and not isinstance(error, Refused):
         lines = [*traceback.walk_tb(error.__traceback__)][::-1]
+        if lines and (missing := _missing_part(error, lines[0][0])):
+            advice = "Replace that part of the Raft in start()"
+            _refusals.append(f"{_users_line(lines)} needs {missing}, which the kit lacks. {advice}")
+            return
         is_denied = isinstance(error, OSError) and error.errno == errno.EACCES
         if lines and (is_denied or _DENIED.search(repr(error))) and not _is_deliberate(*lines[0]):
             lines += traceback.walk_stack(lines[-1][0])  # the callers, if it is still running
@@ -73,6 +80,19 @@ def note_denial(error: BaseException | None) -> None:
             _refusals.append(f"{_users_line(lines)} is stopped with {error!r}. {advice}")
             return
         error = error.__cause__ or error.__context__
+
+
+def _missing_part(error: BaseException, frame: FrameType) -> str:
+    """The attribute of one of the kit's stand-ins for whose lack ``frame`` has raised ``error``;
+    empty if it has another cause."""
+    if isinstance(error, AttributeError):
+        owner, name = error.obj, error.name
+    elif isinstance(error, NotImplementedError):  # an abstract method of asyncio
+        owner, name = frame.f_locals.get("self"), frame.f_code.co_name
+    else:
+        return ""
+    is_stand_in = type(owner).__module__.startswith(_STAND_INS)
+    return f"{type(owner).__name__.strip('_')}.{name}" if is_stand_in and name else ""
 
 
 def _is_deliberate(frame: FrameType, line: int) -> bool:
@@ -88,6 +108,8 @@ def trace_denials(frame: FrameType, event: str, argument: Any) -> Any:
         frame.f_trace_lines = False
         return None if is_ours(frame.f_code.co_filename) else trace_denials
     if event == "exception" and argument[2] and not argument[2].tb_next:
+        if isinstance(argument[1], AttributeError) and is_installed(frame.f_code.co_filename):
+            return trace_denials  # libraries test for features in this way
         note_denial(argument[1].with_traceback(argument[2]))
     return trace_denials
 

@@ -24,6 +24,8 @@ FIRST_ENVIRONMENT = dict(os.environ)
 """The environment before any test has changed it: pytest loads its plugins first."""
 CLASS_ADAPTER = "raft_ref.entry.class_adapter"
 """The module that runs a user's class as an adapter."""
+FINDINGS_DIRECTORY = "RAFT_REF_FINDINGS"
+"""The variable by which a test has the run of a finding saved outside the user's cache."""
 
 OURS = ("raft_ref", "spec", "model_check")
 """The packages that must be imported from the same directory as this one."""

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from raft_ref.entry import HOME, find_ours_first
@@ -15,6 +16,15 @@ from raft_ref.entry import HOME, find_ours_first
 INTERNAL_ERROR = "internal-error"
 SESSION_OPTIONS: dict[str, object] = {}
 """The options of pytest, without ``--raft-``, that are defaults for `raft_ref.testing`."""
+_PROGRESS = re.compile(r"\[\d[^]]*\] ")
+
+
+class Session:
+    """What `raft_ref.testing` needs of the test runner. The pytest plugin replaces these values."""
+
+    root: str | None = None
+    """The directory in which the runner was started."""
+    show_progress: Callable[[str], object] = staticmethod(lambda line: print(line, file=sys.stderr))
 
 
 def command(entry: str = "judge") -> Sequence[str]:
@@ -24,16 +34,37 @@ def command(entry: str = "judge") -> Sequence[str]:
     return sys.executable, "-P", "-c", f"{start}; main()"
 
 
-def run_command(*arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run ``raft-ref`` in a separate process, and capture its output."""
-    return subprocess.run(  # noqa: S603 - this very interpreter
-        [*command("cli"), *arguments],
-        env=os.environ | {"PYTHONIOENCODING": "utf-8"},
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        encoding="utf-8",
-        errors="replace",
-    )
+def run_command(
+    *arguments: str, environment: Mapping[str, str] | None = None
+) -> subprocess.CompletedProcess[str]:
+    """Run ``raft-ref`` in a separate process, with further variables, and capture its output. Its
+    lines of progress go to `Session.show_progress` as they come."""
+    remarks = []
+    with (
+        tempfile.TemporaryFile() as answer,
+        subprocess.Popen(  # noqa: S603 - this very interpreter
+            [*command("cli"), *arguments],
+            env={**os.environ, **(environment or {}), "PYTHONIOENCODING": "utf-8"},
+            stdin=subprocess.DEVNULL,
+            stdout=answer,
+            stderr=subprocess.PIPE,
+            encoding="utf-8",
+            errors="replace",
+        ) as process,
+    ):
+        try:
+            for line in process.stderr or ():
+                if _PROGRESS.match(line):
+                    Session.show_progress(line.rstrip())
+                else:
+                    remarks.append(line)
+        except BaseException:  # such as a test's time limit
+            process.terminate()
+            raise
+        code = process.wait()
+        answer.seek(0)
+        text = answer.read().decode(errors="replace")
+    return subprocess.CompletedProcess(process.args, code, text, "".join(remarks))
 
 
 class JudgeProcess:

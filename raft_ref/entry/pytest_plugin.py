@@ -23,6 +23,8 @@ import shlex
 import sys
 import tempfile
 from collections.abc import Generator
+from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +32,7 @@ import pytest
 
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
 from raft_ref.entry.installation import damage
-from raft_ref.entry.judge import INTERNAL_ERROR, SESSION_OPTIONS, JudgeProcess
+from raft_ref.entry.judge import INTERNAL_ERROR, SESSION_OPTIONS, JudgeProcess, Session
 from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
@@ -123,6 +125,7 @@ def _has_adapter(config: pytest.Config) -> bool:
 def pytest_configure(config: pytest.Config) -> None:
     """If there is an adapter, register the hooks that set the exit code and print the summary."""
     SESSION_OPTIONS.clear()
+    Session.root, Session.show_progress = os.getcwd(), partial(_show_progress, config)
     for name in ("seed", "profile", "baseline"):
         if value := config.getoption(f"raft_{name}"):
             SESSION_OPTIONS[name] = value
@@ -132,6 +135,17 @@ def pytest_configure(config: pytest.Config) -> None:
         except UnsupportedSystem as error:
             raise pytest.UsageError(f"--raft-adapter: {error}") from None
         config.pluginmanager.register(_PluginSession(config), _SESSION)
+
+
+def _show_progress(config: pytest.Config, line: str) -> None:
+    """Print a line past pytest's capture. Standard error also reaches the terminal from a worker of
+    pytest-xdist."""
+    if config.getoption("verbose", 0) < -1:
+        return
+    test = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition("::")[2].removesuffix(" (call)")
+    capture = config.pluginmanager.getplugin("capturemanager")
+    with capture.global_and_fixture_disabled() if capture else nullcontext():
+        print(f"\n{test} {line} ", end="", file=sys.stderr, flush=True)
 
 
 def _session(config: pytest.Config) -> _PluginSession:

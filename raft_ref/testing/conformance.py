@@ -10,15 +10,18 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Literal
 
+from raft_ref.entry import FINDINGS_DIRECTORY
 from raft_ref.entry.cli import EXIT_UNKNOWN, EXIT_USAGE
 from raft_ref.entry.judge import SESSION_OPTIONS, run_command
 from raft_ref.entry.systems import require
 from raft_ref.testing.classes import class_command, is_adapter_process
+from raft_ref.testing.findings import findings_directory
 
 __tracebackhide__ = True  # for pytest: a failure is about the Raft, not about this code
 
 _ERRORS = {1: AssertionError, EXIT_UNKNOWN: AssertionError, EXIT_USAGE: ValueError}
 """By exit code. The others say nothing about the Raft, so a test must not take them for a bug."""
+_ERROR_REPLY = re.compile(r"(?m)^adapter-failed: .*?\berror \d+\b[^:\n]*: ")
 
 
 def assert_conforms(
@@ -41,7 +44,7 @@ def assert_conforms(
     ``server`` is a subclass of `raft_ref.aio.AsyncioServer` or `raft_ref.adapter.AdapterServer`.
     Other processes import it anew, so fixtures and patches do not reach it; ``options`` and
     environment variables do. The other arguments are the command's options of the same names.
-    A pass prints what was checked.
+    A pass prints what was checked. A bug's run is saved below ``raft-ref-findings``.
 
     Raises:
         AssertionError: with a short run to a bug; or if the check is inconclusive.
@@ -71,16 +74,24 @@ def assert_conforms(
     words += ["--", *class_command(server)]
     with TemporaryDirectory(prefix="raft-ref-") as folder:
         schedule = Path(folder, "run.json")
-        done = run_command("conform", f"--save-schedule={schedule}", *words)
+        with findings_directory(server) as findings:
+            variables = {FINDINGS_DIRECTORY: findings}
+            done = run_command("conform", f"--save-schedule={schedule}", *words, environment=variables)
         failure = _traceback_in(schedule)
     # pytest puts an "E" before each line, so only a command of one line can be copied.
     answer = re.sub(r" \\\n +", " ", done.stdout)
-    remarks = re.sub(r"(?m)^\[\d[^]]*\] .*\n", "", done.stderr)  # without the lines of progress
-    text = "\n\n".join(filter(None, map(str.rstrip, (answer, failure, remarks))))
+    text = "\n\n".join(filter(None, map(str.rstrip, (answer, failure, done.stderr))))
+    text = _in_terms_of(server, text)
     if done.returncode:
         error = _ERRORS.get(done.returncode, RuntimeError)
         raise error(text or f"raft-ref ended with exit code {done.returncode}")
     print(text)
+
+
+def _in_terms_of(server: type, text: str) -> str:
+    """Return the text of a failed adapter without the protocol, which the user has never seen."""
+    text, count = _ERROR_REPLY.subn(f"{server.__name__} cannot be checked: ", text)
+    return re.sub(r"(?m)^  (?:request|reply|adapter) .*\n?", "", text).rstrip() if count else text
 
 
 def option_pairs(options: object) -> tuple[tuple[str, str], ...]:

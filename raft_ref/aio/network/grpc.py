@@ -1,20 +1,21 @@
-"""Replaces the channels and servers of ``grpc.aio``, whose sockets no guard would see.
+"""Replaces the channels of ``grpc.aio``, whose sockets no guard would see.
 
-Generated stubs and servicers run unchanged. Only unary calls are carried.
+Generated stubs run unchanged, with metadata, interceptors and status codes. Only unary calls are
+carried. `grpc_server` has the other end.
 """
 
 from __future__ import annotations
 
 import asyncio
-import inspect
 import sys
-from collections.abc import Callable
-from functools import cache
-from types import SimpleNamespace
+from collections.abc import Callable, Generator, Sequence
+from contextlib import suppress
+from functools import cache, partial
 from typing import Any, NoReturn, Self
 
-from raft_ref.aio.errors import CallFailed, refuse, refuse_here
+from raft_ref.aio.errors import CallFailed, refuse_here
 from raft_ref.aio.loop import running
+from raft_ref.aio.network.grpc_server import Server, Status, nothing
 from raft_ref.aio.sandbox.patching import when_imported, wrap
 
 
@@ -25,8 +26,12 @@ def install() -> None:
 
 def _patch(grpc: Any) -> None:
     for name in "insecure_channel", "secure_channel":
-        wrap(grpc.aio, name, lambda _, target, *__, **___: _Channel(target))
-    wrap(grpc.aio, "server", lambda *_, **__: _Server())
+        wrap(grpc.aio, name, _channel)
+    wrap(grpc.aio, "server", lambda _, *args, **named: Server(*args, **named))
+
+
+def _channel(_: object, target: str, *__: object, interceptors: Any = None, **___: object) -> Any:
+    return _Channel(target, [it for it in interceptors or () if hasattr(it, "intercept_unary_unary")])
 
 
 def _refuse(*_: object, **__: object) -> NoReturn:
@@ -38,7 +43,7 @@ def stub_error(timeout: float | None) -> Exception:
     """The `CallFailed` of a stub. If the Raft uses gRPC, its ``except RpcError`` catches it too."""
     if (aio := sys.modules.get("grpc.aio")) is None:
         return CallFailed()
-    return _no_reply(_also_call_failed(aio.AioRpcError), timeout)
+    return _error(_also_call_failed(aio.AioRpcError), _no_reply(timeout))
 
 
 @cache
@@ -46,30 +51,50 @@ def _also_call_failed(kind: type) -> type:
     return type(kind.__name__, (kind, CallFailed), {})
 
 
-def _no_reply(kind: Callable[..., Exception], timeout: float | None) -> Exception:
+def _no_reply(timeout: float | None) -> Status:
+    return Status("UNAVAILABLE" if timeout is None else "DEADLINE_EXCEEDED", "no reply")
+
+
+def _error(kind: Callable[..., Exception], status: Status) -> Exception:
     grpc = sys.modules["grpc"]
-    codes, empty = grpc.StatusCode, grpc.aio.Metadata()
-    code = codes.UNAVAILABLE if timeout is None else codes.DEADLINE_EXCEEDED
-    return kind(code, empty, empty, "no reply")
-
-
-async def _nothing(*_: object, **__: object) -> None:
-    pass
+    code, metadata = getattr(grpc.StatusCode, status.code), grpc.aio.Metadata
+    return kind(code, metadata(), metadata(*status.metadata), status.details)
 
 
 class _Channel:
-    def __init__(self, target: str) -> None:
-        self._target = target
+    def __init__(self, target: str, interceptors: Sequence[Any]) -> None:
+        self._target, self._interceptors = target, interceptors
 
-    def unary_unary(self, method: str, *_: object, **__: object) -> Any:
-        async def call(request: object, *, timeout: float | None = None, **_: object) -> Any:
-            try:
-                async with asyncio.timeout(timeout):
-                    return await running().network.calls.call(self._target, method, (request,), {})
-            except TimeoutError as error:
-                raise _no_reply(sys.modules["grpc"].aio.AioRpcError, timeout) from error
+    def unary_unary(self, method: str, *_: object, **__: object) -> Callable[..., _Call]:
+        def call(request: object, *, timeout: Any = None, metadata: Any = None, **_: Any) -> _Call:
+            if not self._interceptors:
+                return self._send(method, request, timeout, metadata)
+            aio = sys.modules["grpc"].aio
+            details = aio.ClientCallDetails(method.encode(), timeout, metadata, None, None)
+            return _Call(asyncio.ensure_future(self._intercepted(details, request)), timeout)
 
         return call
+
+    def _send(self, method: str, request: object, timeout: float | None, metadata: Any) -> _Call:
+        """Begin a call at once, as gRPC does even if nobody awaits it."""
+        # As one text, the metadata are not taken for fields of the message.
+        named = {"metadata": repr([*map(tuple, metadata)])} if metadata else {}
+        reply = running().network.calls.call(self._target, method, (request,), named)
+        if timeout is not None:
+            timer = running().call_later(timeout, _fail, reply)
+            reply.add_done_callback(lambda _: timer.cancel())
+        return _Call(reply, timeout)
+
+    async def _intercepted(self, details: Any, request: object) -> Any:
+        result = await self._intercept(self._interceptors, details, request)
+        return await result if isinstance(result, _Call) else result
+
+    async def _intercept(self, remaining: Sequence[Any], details: Any, request: object) -> Any:
+        if remaining:
+            proceed = partial(self._intercept, remaining[1:])
+            return await remaining[0].intercept_unary_unary(proceed, details, request)
+        method = details.method if isinstance(details.method, str) else details.method.decode()
+        return self._send(method, request, details.timeout, details.metadata)
 
     def unary_stream(self, *_: object, **__: object) -> Any:
         return _refuse
@@ -77,60 +102,61 @@ class _Channel:
     def get_state(self, try_to_connect: bool = False) -> Any:
         return sys.modules["grpc"].ChannelConnectivity.READY
 
+    async def wait_for_state_change(self, last_observed_state: object) -> None:
+        if last_observed_state == self.get_state():
+            await asyncio.Event().wait()
+
     async def __aenter__(self) -> Self:
         return self
 
     stream_unary = stream_stream = unary_stream
-    __aexit__ = close = channel_ready = _nothing
+    __aexit__ = close = channel_ready = nothing
 
 
-class _Context:
-    async def abort(self, *_: object, **__: object) -> NoReturn:
-        raise CallFailed
-
-    def set_code(self, code: Any) -> None:
-        if code.name != "OK":
-            raise CallFailed
-
-    def set_details(self, details: str) -> None:
-        pass
-
-    def peer(self) -> str:
-        return "ipv4:127.0.0.1:0"
-
-    def invocation_metadata(self) -> tuple[()]:
-        return ()
+def _fail(reply: asyncio.Future[Any]) -> None:
+    if not reply.done():
+        reply.set_exception(CallFailed())
 
 
-class _Server:
-    def __init__(self) -> None:
-        calls = running().network.calls
-        # A Raft may have a second server, for its clients.
-        earlier = getattr(calls.handle, "__self__", None)
-        self._services: list[Any] = earlier._services if isinstance(earlier, _Server) else []
-        self._handle_other, calls.handle = calls.handle, self._handle
+class _Call:
+    """A ``grpc.aio.UnaryUnaryCall``, whose ``reply`` is a response or an encoded `Status`."""
 
-    def add_generic_rpc_handlers(self, handlers: Any) -> None:
-        self._services += handlers
+    def __init__(self, reply: asyncio.Future[Any], timeout: float | None) -> None:
+        self._reply, self._timeout, self._began = reply, timeout, running().now
+        self.cancel, self.cancelled, self.done = reply.cancel, reply.cancelled, reply.done
 
-    def add_registered_method_handlers(self, *_: object) -> None:
-        """Do nothing: generated code also adds them as generic handlers."""
+    def __await__(self) -> Generator[Any, None, Any]:
+        try:
+            response = yield from self._reply.__await__()
+            status = Status.decode(response)
+        except TimeoutError:
+            response, status = None, _no_reply(self._timeout)
+        if status:
+            raise _error(sys.modules["grpc"].aio.AioRpcError, status) from CallFailed()
+        return response
 
-    def add_insecure_port(self, address: str, *_: object) -> int:
-        return int(address.rpartition(":")[2])
+    def add_done_callback(self, callback: Callable[[Self], object]) -> None:
+        self._reply.add_done_callback(lambda _: callback(self))
 
-    async def wait_for_termination(self, timeout: float | None = None) -> bool:
-        await (asyncio.Event().wait() if timeout is None else asyncio.sleep(timeout))
-        return True
+    def time_remaining(self) -> float | None:
+        return self._timeout and max(0, self._began + self._timeout - running().now)
 
-    async def _handle(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
-        if not method.startswith("/"):  # a call of `AsyncioServer.stub`
-            return await self._handle_other(method, *args, **kwargs)
-        for service in self._services:
-            if handler := service.service(SimpleNamespace(method=method)):
-                result = handler.unary_unary(*args, _Context())
-                return await result if inspect.isawaitable(result) else result
-        return refuse(f"no gRPC service has the method {method}: add its servicer in start()")
+    async def _failure(self) -> Any:
+        await asyncio.wait([self._reply])
+        with suppress(asyncio.CancelledError):
+            try:
+                await self
+            except sys.modules["grpc"].aio.AioRpcError as error:
+                return error
+            return None
+        return _error(sys.modules["grpc"].aio.AioRpcError, Status("CANCELLED", "cancelled"))
 
-    add_secure_port = add_insecure_port
-    start = stop = _nothing
+    async def code(self) -> Any:
+        failure = await self._failure()
+        return failure.code() if failure else sys.modules["grpc"].StatusCode.OK
+
+    async def details(self) -> Any:
+        failure = await self._failure()
+        return failure.details() if failure else ""
+
+    wait_for_connection = nothing
