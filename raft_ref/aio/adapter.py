@@ -164,7 +164,10 @@ class AsyncioAdapter(AdapterServer):
             return self._show(is_next=False)
         if name in (_EXECUTOR_DONE["name"], _THREAD_RESUMES["name"]):
             self._stored = self._promised = None
-            return self._run(finish_job, argument)
+            jobs = [] if self._process.steps.finished else self._process.loop.jobs[argument:][:1]
+            messages = self._run(finish_job, argument)
+            self._step.notes = [*(f"{name}: {job}" for job in jobs), *self._step.notes]
+            return messages
         if name == _SHORT_WAIT["name"]:
             if self._due() or not self._clients.awaits_time():
                 return self._show(is_next=False)

@@ -66,7 +66,7 @@ class Files:
         self.databases: list[Any] = []
         self.durability = Durability()
         self.changed: dict[int, int] = {}
-        """For the inode of each written file, the virtual time of its last change in nanoseconds."""
+        """By inode, the virtual time in nanoseconds at which a written file last changed."""
         self.last_change = 0
         self.has_links = False
         self.cwd = ""

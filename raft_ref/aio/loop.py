@@ -7,6 +7,7 @@ import heapq
 import sys
 from collections import deque
 from collections.abc import Callable, Iterator
+from contextvars import Context
 from functools import partial
 from itertools import count
 from types import FrameType, ModuleType, SimpleNamespace
@@ -49,7 +50,11 @@ class Task(asyncio.Task[Any], Activity):
 
     def __init__(self, coroutine: Any, loop: VirtualLoop, **options: Any) -> None:
         Activity.__init__(self, loop, next(loop.numbers))
-        super().__init__(coroutine, loop=loop, **options)
+        parent, loop.task = loop.task, self  # an eager task takes its first step at once
+        try:
+            super().__init__(coroutine, loop=loop, **options)
+        finally:
+            loop.task = parent
 
     def __hash__(self) -> int:
         return self.number
@@ -85,6 +90,14 @@ class _Job(NamedTuple):
     future: asyncio.Future[Any]
     caller: str
 
+    def __str__(self) -> str:
+        function: Any = self.function
+        while isinstance(function, partial):  # `asyncio.to_thread` calls it in a context
+            is_in_context = isinstance(getattr(function.func, "__self__", None), Context)
+            function = function.args[0] if is_in_context else function.func
+        name = getattr(function, "__qualname__", type(function).__name__).rpartition("<locals>.")[2]
+        return f"{name}() in a thread, for {self.caller}"
+
 
 class _Sleep(NamedTuple):
     """A job that ends with its timer. One clock serves all of them, so they end in order."""
@@ -93,6 +106,9 @@ class _Sleep(NamedTuple):
     caller: str
     executor: object = SimpleNamespace(_max_workers=1)
 
+    def __str__(self) -> str:
+        return f"the code after the sleep at {self.caller}"
+
 
 class Preempted(NamedTuple):
     """A job that lets a preempted thread go on."""
@@ -100,6 +116,9 @@ class Preempted(NamedTuple):
     resume: Callable[[], None]
     caller: str
     executor: object
+
+    def __str__(self) -> str:
+        return f"the thread that was preempted at {self.caller}"
 
 
 def _of_network(name: str) -> Any:
@@ -130,6 +149,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         """The calls of `time.sleep` in this callback."""
         self._ready = deque[asyncio.Handle]()
         self._executor: object = None
+        self._task_factory: object = None
+        self._exception_handler: Callable[[Any, dict[str, Any]], object] | None = None
         self._finished_jobs: list[asyncio.Future[Any]] = []
 
     def run_ready(self, run: Callable[[asyncio.Handle], None]) -> None:
@@ -267,9 +288,19 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         future.number = next(self.numbers)
         return future
 
-    def create_task(self, coro: Any, *, name: Any = None, context: Any = None, **_: Any) -> Task:
-        self.tasks.append(task := Task(coro, self, name=name, context=context))
+    def create_task(self, coro: Any, *, eager_start: bool | None = None, **options: Any) -> Task:
+        if self._task_factory if eager_start is None else eager_start:
+            options["eager_start"] = True
+        self.tasks.append(task := Task(coro, self, **options))
         return task
+
+    def set_task_factory(self, factory: object) -> None:
+        if factory not in (None, getattr(asyncio, "eager_task_factory", None)):
+            refuse_here("sets a task factory of its own", "Replace that part in start()")
+        self._task_factory = factory
+
+    def get_task_factory(self) -> object:
+        return self._task_factory
 
     def run_in_executor(self, executor: object, func: Any, *args: Any) -> asyncio.Future[Any]:
         future = self.create_future()
@@ -283,7 +314,24 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         # The other reports come whenever garbage is collected.
         if "exception" in context and ("handle" in context or "transport" in context):
-            self.errors.append(context["exception"])
+            (self._exception_handler or type(self).default_exception_handler)(self, context)
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        """Take the exception to be uncaught."""
+        self.errors += filter(None, [context.get("exception")])
+
+    def set_exception_handler(self, handler: Any) -> None:
+        self._exception_handler = handler
+
+    def get_exception_handler(self) -> object:
+        return self._exception_handler
+
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        if futures := [job.future for job in self.jobs if isinstance(job, _Job)]:
+            await asyncio.wait(futures, timeout=timeout)
+
+    async def shutdown_asyncgens(self) -> None:
+        pass
 
     def is_running(self) -> bool:
         return True
@@ -309,9 +357,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def _refuse_running(self, *_: object) -> NoReturn:
         refuse_here("runs or stops the event loop", "Await the Raft's coroutine in start() instead")
 
-    set_debug = get_task_factory = _ignore
-    set_exception_handler = get_exception_handler = default_exception_handler = _ignore
-    add_signal_handler = remove_signal_handler = _ignore
+    slow_callback_duration = 0.1
+    set_debug = add_signal_handler = remove_signal_handler = _ignore
     add_reader = add_writer = connect_read_pipe = connect_write_pipe = _refuse_socket
     sock_accept = sock_recv = sock_recv_into = sock_recvfrom = _refuse_socket
     sock_sendall = sock_sendto = create_unix_connection = _refuse_socket

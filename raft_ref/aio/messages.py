@@ -170,8 +170,9 @@ class _Content:
         if missing := [name for name in names if name not in self.fields]:
             refuse(
                 f"{self.body!r:.300} looks like {kind}, but has no {' or '.join(missing)}: "
-                f'name each field, as in field_names = {{"yours": "{missing[0]}"}}, or return it '
-                "from decode()"
+                f'name each field, as in field_names = {{"yours": "{missing[0]}"}}, or add it: '
+                "to bytes in decode(), and to other messages where you call or answer self.call() "
+                "or self.send()"
             )
 
     def is_snapshot(self) -> bool:

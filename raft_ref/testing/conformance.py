@@ -76,7 +76,9 @@ def assert_conforms(
         schedule = Path(folder, "run.json")
         with findings_directory(server) as findings:
             variables = {FINDINGS_DIRECTORY: findings}
-            done = run_command("conform", f"--save-schedule={schedule}", *words, environment=variables)
+            done = run_command(
+                "conform", f"--save-schedule={schedule}", *words, environment=variables
+            )
         failure = _traceback_in(schedule)
     # pytest puts an "E" before each line, so only a command of one line can be copied.
     answer = re.sub(r" \\\n +", " ", done.stdout)

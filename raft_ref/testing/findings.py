@@ -1,4 +1,4 @@
-"""Keeps the run of a test's bug in the project, where CI can upload it and a colleague replay it."""
+"""Keeps the run of a test's bug in the project, where CI can upload it for a replay."""
 
 from __future__ import annotations
 

@@ -91,3 +91,45 @@ def test_no_listener_hides_the_exception_of_a_handler(tmp_path, transport):
         driver.event("election_timeout", 1)
         with pytest.raises(AdapterError, match="13: KeyError: 'misspelt'"):
             driver.deliver(1, 2)
+
+
+STORES = {
+    "put('a', sync=True); os.symlink('a', 'data')": True,
+    "put('a', sync=True); os.link('a', 'data'); os.remove('a')": True,
+    "put('data'); mmap.mmap(os.open('data', os.O_RDWR), 0, access=mmap.ACCESS_READ)": False,
+    "put('data'); view = mmap.mmap(os.open('data', os.O_RDWR), 0)": True,
+    "open('data', 'w').close(); os.write(os.open('data', os.O_WRONLY | os.O_SYNC), b'x')": True,
+    "os.mkdir('a'); put('a/b', sync=True); os.rename('a', 'c'); os.symlink('c/b', 'data')": True,
+    "os.mkdir('a'); put('a/b'); os.rename('a', 'c'); os.symlink('c/b', 'data')": False,
+    "put('a'); os.link('a', 'data')": False,
+    "os.mkdir('a'); os.chdir('a'); put('../data', sync=True)": True,
+    "put('data', sync=True); put('a', 'y'); os.replace('a', 'data')": True,
+    "put('data', sync=True); fcntl.flock(lock := os.open('data', 0), 2); os.dup(lock)": True,
+}
+
+
+@pytest.mark.expensive
+def test_a_file_is_durable_whatever_its_name_and_only_by_a_sync(tmp_path):
+    source = f"""
+    import fcntl, mmap, os
+    def put(path, text="x", sync=False):
+        with open(path, "w") as file:
+            file.write(text); file.flush()
+            if sync: os.fsync(file)
+    class Mine(Calls):
+        async def start(self):
+            open("log", "a").close()
+            if os.path.exists("data"):
+                fcntl.flock(file := open("data"), fcntl.LOCK_EX | fcntl.LOCK_NB)
+                print(file.read())
+            await super().start()
+        async def propose(self, command):
+            if command.isdigit():
+                exec({[*STORES]!r}[int(command)])
+    """
+    with driving_source(tmp_path, source) as driver:
+        for number, (store, survives) in enumerate(STORES.items()):
+            driver.init(output=str(output := tmp_path / f"output-{number}"))
+            driver.event("propose", 1, command=str(number))
+            driver.custom(1, "PowerLoss")
+            assert output.read_text() == ("x\n" if survives else ""), store

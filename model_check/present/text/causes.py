@@ -34,6 +34,7 @@ from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.present.text.answer import AnswerCause, AnswerRow
+from model_check.present.text.clauses import event_note
 from model_check.present.text.crashes import brief_crash_line, crash_line, crash_rows
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.stalls import narrower_statement, stall_rows
@@ -258,9 +259,11 @@ class ExplainedRun:
         """Return the adapter's last notes on the blamed server, up to the blamed step."""
         moments: Sequence[AnyMoment] = self.run.moments
         moments = moments[: self.breach.action if self.breach else None]
+        node = moments[-1].node if moments else None
         for number, moment in reversed([*enumerate(moments, start=1)]):
-            if moment.node == moments[-1].node and moment.outcome and moment.outcome.notes:
-                return [(f"in step {number}", note) for note in moment.outcome.notes]
+            notes = moment.outcome.notes if moment.outcome and moment.node == node else ()
+            if rows := [(f"in step {number}", it) for it in notes if it != event_note(moment)]:
+                return rows
         return []
 
     def _describe_conditions(self) -> str:

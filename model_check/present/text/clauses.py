@@ -24,6 +24,7 @@ from model_check.stepped.describe import (
     server_name,
     with_own_name,
 )
+from model_check.stepped.protocol.observed import ObservedState
 from raft_ref import (
     NOOP,
     AppendEntries,
@@ -125,7 +126,25 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         event = moment.action.event
         is_implied = isinstance(event, requests) and not as_custom(event)
+        if note := event_note(moment):
+            trigger = trigger._replace(text=f"runs {note.partition(': ')[2]}")
+        if _is_next_work(event, moment):  # it explains nothing, unless it overtakes other work
+            trigger, is_implied = trigger._replace(weight=NOISE), True
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
+
+
+def event_note(moment: AnyMoment) -> str:
+    """Return the adapter's note ``NAME: TEXT`` that says what its event of that name has run."""
+    custom = as_custom(moment.action.event) if isinstance(moment.action, Occur) else None
+    notes = moment.outcome.notes if moment.outcome else ()
+    return next((note for note in notes if custom and note.startswith(f"{custom.name}: ")), "")
+
+
+def _is_next_work(event: AnyEvent, moment: AnyMoment) -> bool:
+    """Return whether ``event`` is the adapter's own, and the first that its server lists as due."""
+    custom, before = as_custom(event), moment.before
+    is_first = isinstance(before, ObservedState) and before.due[:1] == (event,)
+    return is_first and custom is not None and custom.like is None
 
 
 def _sends_entries(moment: AnyMoment) -> bool:

@@ -31,7 +31,9 @@ def _patch(grpc: Any) -> None:
 
 
 def _channel(_: object, target: str, *__: object, interceptors: Any = None, **___: object) -> Any:
-    return _Channel(target, [it for it in interceptors or () if hasattr(it, "intercept_unary_unary")])
+    return _Channel(
+        target, [it for it in interceptors or () if hasattr(it, "intercept_unary_unary")]
+    )
 
 
 def _refuse(*_: object, **__: object) -> NoReturn:

@@ -107,7 +107,7 @@ class Server:
         **__: object,
     ) -> None:
         calls = running().network.calls
-        self._services, self._interceptors = [*handlers or ()], [*interceptors or ()]
+        self._services, self._interceptors = list(handlers or ()), list(interceptors or ())
         # A Raft may have a second server, for its clients.
         self._handle_other, calls.handle = calls.handle, self._handle
 

@@ -47,12 +47,14 @@ def _patch_httpx(httpx: Any) -> None:
         writer.write(http_bytes(start, request.headers.raw, body))
         try:
             async with asyncio.timeout(request.extensions.get("timeout", {}).get("read")):
-                if (reply := parse_http(await reader.read(sys.maxsize))) is None:
-                    raise CallFailed
+                reply = parse_http(await reader.read(sys.maxsize))
         except TimeoutError as error:
             raise httpx.ReadTimeout("no reply", request=request) from error
         finally:
             writer.close()
+        if reply is None:
+            text = "Server disconnected without sending a response."
+            raise httpx.RemoteProtocolError(text, request=request) from CallFailed()
         stream = httpx.ByteStream(reply.body)
         return httpx.Response(int(reply.start[1]), headers=reply.headers, stream=stream)
 

@@ -38,12 +38,18 @@ class SocketStandIn:
     def setsockopt(self, *_: object) -> None:
         pass
 
+    def fileno(self) -> int:
+        """A number that is no open descriptor."""
+        return 1 << 30
+
 
 class Listener(asyncio.AbstractServer):
     """The result of ``create_server``."""
 
     def __init__(self, factory: Callable[[], Any], address: tuple[str, int]) -> None:
         self.factory, self.sockets = factory, (SocketStandIn(address),)
+        self.clients: dict[Connection, None] = {}
+        """The open connections that it has accepted."""
         self._closed = asyncio.Event()
 
     def close(self) -> None:
@@ -61,7 +67,18 @@ class Listener(asyncio.AbstractServer):
     async def wait_closed(self) -> None:
         await self._closed.wait()
 
-    serve_forever = wait_closed
+    async def serve_forever(self) -> None:
+        try:
+            await self._closed.wait()
+        finally:
+            self.close()
+        raise asyncio.CancelledError
+
+    def close_clients(self) -> None:
+        for connection in [*self.clients]:
+            connection.close()
+
+    abort_clients = close_clients
 
 
 class Connection(asyncio.Transport):
@@ -74,6 +91,7 @@ class Connection(asyncio.Transport):
         super().__init__({"sockname": own, "peername": other, "socket": SocketStandIn(own)})
         self.peer, self._port = peer, port
         self.token: str | None = None
+        self.listener: Listener | None = None
         self.unanswered = 0
         self.is_awaited = False
         """Whether a thread has written, and now waits in a read."""
@@ -84,7 +102,7 @@ class Connection(asyncio.Transport):
         """A first frame that is not Raft's. Later frames repeat it, so it is never lost."""
         self._last: Message | None = None
         """The last frame of this step, to which a trailer or the end of the stream is added."""
-        self._is_closed = self._has_ended = self._has_gap = False
+        self._is_closed = self._has_ended = self._has_gap = self._owes_response = False
         protocol.connection_made(self)
 
     def write(self, data: Any) -> None:
@@ -112,7 +130,7 @@ class Connection(asyncio.Transport):
         if self.token is None:
             self.token = self._outbox.token(message)
             self._streams.connections[self.token, True] = self
-        packet["connection"] = self.token
+        packet["connection"], self._owes_response = self.token, False
         is_first = self._port and self._sent == 1 and message.kind == OTHER
         if is_first and not _NO_GREETING.search(data):
             self._greeting.append(data)
@@ -152,8 +170,9 @@ class Connection(asyncio.Transport):
             self.unanswered -= 1
         self._outbox.messages.receive(message, self)
         frame, traits = packet["data"], self._outbox.traits
+        self._owes_response = not self._port and " HTTP/1." in frame
         if traits.is_learning:
-            traits.uses_streams |= "HTTP/1." not in frame
+            traits.uses_streams |= bool(frame) and "HTTP/1." not in frame
         elif traits.uses_streams and self._outbox.server.split_frames:
             frame, rest = frame[: len(frame) // 2], frame[len(frame) // 2 :]
             self._streams.following.append(partial(self._receive_data, rest))
@@ -163,7 +182,7 @@ class Connection(asyncio.Transport):
             self._streams.following.append(self._receive_end)
 
     def _receive_data(self, data: str) -> None:
-        if not self._is_closed:
+        if data and not self._is_closed:
             self._protocol.data_received(data.encode("latin-1"))
 
     def _receive_end(self) -> None:
@@ -173,6 +192,10 @@ class Connection(asyncio.Transport):
 
     def close(self, error: Exception | None = None) -> None:
         if not self._is_closed:
+            if self._owes_response and not self.unsent:  # the client must learn that none comes
+                self._send(0, "the connection is closed without a response")
+                self._has_ended = True
+                self.flush()
             self.forget()
             self._outbox.loop.call_soon(self._protocol.connection_lost, error)
             # A reader raises its exception for ever, but only the first read may time out.
@@ -183,6 +206,8 @@ class Connection(asyncio.Transport):
         """Close without telling the protocol."""
         self._is_closed = self._has_ended = True
         self._streams.connections.pop((self.token, self._port is not None), None)
+        if self.listener:
+            self.listener.clients.pop(self, None)
 
     def owes_reply(self) -> bool:
         """Whether a request that has arrived here is unanswered."""
@@ -243,6 +268,7 @@ class Streams:
             if listener.is_serving():
                 connection = Connection(self, message.peer, listener.factory(), None)
                 connection.token, self.connections[token, False] = token, connection
+                connection.listener, listener.clients[connection] = listener, None
         if connection:
             connection.receive(message)
 

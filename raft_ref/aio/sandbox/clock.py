@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import time
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, date, datetime, tzinfo
 
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.loop import running
-from raft_ref.aio.sandbox.patching import replace_in_servers, set_attributes
+from raft_ref.aio.sandbox.patching import replace_in_servers, set_attributes, wrap
 
 _EPOCH = 1_700_000_000
 _MOST_SLEEPS, _MOST_SLEEPS_OF_JOB = 1000, 20
@@ -15,12 +16,23 @@ _MOST_SLEEPS, _MOST_SLEEPS_OF_JOB = 1000, 20
 
 def install() -> None:
     """Replace the clocks."""
-    for name, start in ("time", _EPOCH), ("monotonic", 0), ("perf_counter", 0):
+    for name in "time", "monotonic", "perf_counter", "process_time", "thread_time":
+        start = _EPOCH * (name == "time")
         replace_in_servers(time, name, lambda at=start: at + running().now)
         replace_in_servers(time, f"{name}_ns", lambda at=start: int((at + running().now) * 1e9))
     replace_in_servers(time, "clock_gettime", _read_clock)
     replace_in_servers(time, "clock_gettime_ns", lambda clock: int(_read_clock(clock) * 1e9))
+    replace_in_servers(
+        os, "times", lambda: os.times_result((running().now, 0, 0, 0, running().now))
+    )
+    for name in "gmtime", "localtime", "ctime":
+        wrap(
+            time, name, lambda real, seconds=None: real(time.time() if seconds is None else seconds)
+        )
+    wrap(time, "asctime", lambda real, *given: real(*given or [time.localtime()]))
+    wrap(time, "strftime", lambda real, form, *given: real(form, *given or [time.localtime()]))
     replace_in_servers(time, "sleep", _sleep)
+    set_attributes(date, {"today": classmethod(lambda cls: cls.fromtimestamp(time.time()))})
     set_attributes(datetime, {"now": classmethod(_now), "utcnow": classmethod(_utcnow)})
 
 

@@ -6,7 +6,6 @@ The guards catch mistakes. They do not confine hostile code. `wall` stops what t
 from __future__ import annotations
 
 import atexit
-import os
 import re
 import signal
 import socket
@@ -118,6 +117,13 @@ def _refuse_socket(*_: object, **__: object) -> None:
     refuse_here(*_SOCKET)
 
 
+def _processor_seconds() -> float:
+    """The real time that this process has computed. In a server, every clock is virtual."""
+    import resource  # Windows lacks it
+
+    return sum(resource.getrusage(resource.RUSAGE_SELF)[:2])
+
+
 class Watchdog:
     """Interrupts a callback that computes or waits without end. Load alone never triggers it."""
 
@@ -134,7 +140,7 @@ class Watchdog:
         signal.setitimer(signal.ITIMER_REAL, 0)
 
     def _check(self, _: int, frame: FrameType | None) -> None:
-        loop, now = current.loop, sum(os.times()[:2])
+        loop, now = current.loop, _processor_seconds()
         if loop is None or frame is None:
             return
         callback, instruction = (loop, loop.callbacks), (frame.f_code, frame.f_lasti)
