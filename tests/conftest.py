@@ -83,6 +83,14 @@ def _own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[No
 
 
 @pytest.fixture(scope="session", autouse=True)
+def _findings_outside_the_clone(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """`assert_conforms` saves a finding where pytest was started."""
+    from raft_ref.entry.judge import Session
+
+    Session.root = str(tmp_path_factory.mktemp("findings"))
+
+
+@pytest.fixture(scope="session", autouse=True)
 def _long_time_limits() -> Iterator[None]:
     """On a slow machine, these limits would add lines of progress, or end a search early."""
     with pytest.MonkeyPatch.context() as patch:

@@ -65,7 +65,6 @@ def test_random_programs_and_single_calls_of_asyncio(tmp_path):
 
 
 def test_calls_of_grpc_and_http(tmp_path):
-    pytest.importorskip("grpc")  # it has no wheels yet for a new Python
     names = ["statuses", "metadata_and_interceptors", "unawaited_call", "closed_connections"]
     expected, found = real_and_virtual(tmp_path, "rpc_calls", names)
     assert found == expected

@@ -9,10 +9,12 @@ from subprocess import CompletedProcess
 import pytest
 
 from model_check import adapter_machine
+from model_check.cli.answers import SCRIPT
 from model_check.cli.main import run as command_line
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.self_test.fixed_size import undeclared_size
 from raft_ref.adapter import AdapterServer
+from raft_ref.entry.judge import Session
 from raft_ref.testing import assert_conforms
 from raft_ref.testing.classes import class_command
 from tests.support.answers import details_in, flat, replay_in
@@ -44,7 +46,7 @@ def init_of(adapter):
 def conform_in_process(monkeypatch, capsys):
     """The checker runs in this process, which saves its imports. Adapters keep their processes."""
 
-    def run_command(*words):
+    def run_command(*words, environment=None):
         return CompletedProcess(words, command_line([*words]), *capsys.readouterr())
 
     monkeypatch.setattr("raft_ref.testing.conformance.run_command", run_command)
@@ -52,7 +54,10 @@ def conform_in_process(monkeypatch, capsys):
 
 
 @pytest.mark.expensive
-def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(project, capsys):
+def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(
+    project, capsys, monkeypatch, tmp_path
+):
+    monkeypatch.setattr(Session, "root", str(tmp_path))
     server = project(CRASHING).MyRaft
     line = server.restart.__code__.co_firstlineno + 1
     with pytest.raises(AssertionError, match=f"CRASH: at test_raft.py:{line}: Assert") as caught:
@@ -63,6 +68,9 @@ def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(project,
     assert f"test_raft.py:{line}" in details_in(text)
     assert command_line(replay_in(text)) == 1
     assert f"{line} in restart: assert self.node.term == 0" in flat(capsys.readouterr().out)
+    (kept,) = (tmp_path / "raft-ref-findings").iterdir()
+    assert {path.name for path in kept.iterdir()} == {".gitignore", "1.txt", "details.txt", SCRIPT}
+    assert str(tmp_path) not in (kept / SCRIPT).read_text()  # it works in another checkout
 
 
 @pytest.mark.expensive
