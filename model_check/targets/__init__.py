@@ -15,7 +15,8 @@ The other modules do the loaders' work. For a library, `catalogue` reads the man
 `model_check.adapters.libraries`, and `build` compiles an adapter with the `toolchain` of its
 language (`go`, `cargo` or `maven`), against a `release` or a user's `checkout`. The `cache` keeps
 the result, and `transfer` copies it to the nodes of a Ray cluster. `go_overlay` makes a Go program
-with threads repeatable. `projects` builds a user's own Raft, by the commands of its project file.
+with threads repeatable, and `go_runtime` applies it to a harness. `projects` builds a user's own
+Raft, by the commands of its project file.
 
 To ship another library, add a folder to `model_check.adapters.libraries`. To treat some targets
 differently, add a field to `Target` that says why, and set it in the loaders.

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from model_check.targets.checkout import Files, mirror
 from model_check.targets.errors import TargetError
-from model_check.targets.go_runtime import build_in_virtual_time
+from model_check.targets.go_runtime import virtual_time
 from model_check.targets.probes.go import add_go_probes
 from model_check.targets.processes import run_tool
 from model_check.targets.toolchain import CompileError, OutputPatterns, Toolchain
@@ -71,18 +71,26 @@ class GoInstallation:
             "GOOS": self.host_os,
             "GOARCH": self.host_arch,
         }
-        # With cgo, the runtime never finds all threads asleep, and virtual time stands still.
+        # No seed controls C code and its threads.
         if not allows_cgo:
             settings["CGO_ENABLED"] = "0"
         return os.environ | settings
 
-    def run(self, arguments: Sequence[str | Path], directory: Path) -> None:
+    def run(
+        self,
+        arguments: Sequence[str | Path],
+        directory: Path,
+        variables: Mapping[str, str] | None = None,
+    ) -> None:
         """Run exactly this Go in ``directory``, whichever version the ``go.mod`` there asks for.
+
+        ``variables`` are added to its environment.
 
         Raises:
             CompileError: if the command fails.
         """
         environment = self.environment() | {"GOTOOLCHAIN": "local", "GOROOT": str(self.root)}
+        environment |= variables or {}
         exit_code, output = run_tool([self.program, *arguments], directory, environment)
         if exit_code:
             raise CompileError(f"go {arguments[0]} has failed", output)
@@ -191,10 +199,10 @@ class Go(Toolchain):
         if not self.choice.library.has_threads:
             self.run("go", "build", *target)
             return
+        self.run("go", "list", "-e", "-deps", ".")  # a dependency may ask for a newer toolchain
         root = Path(self.run("go", "env", "GOROOT").splitlines()[-1])
-        build_in_virtual_time(
-            root, self.work, lambda flags: self.run("go", "build", *flags, *target)
-        )
+        flags, variables = virtual_time(root, self.work / "overlay")
+        self.run("go", "build", *flags, *target, variables=variables)
 
     def download_release(self, files: Files) -> Path:
         """Return the directory of the release in Go's module cache."""

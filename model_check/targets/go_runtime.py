@@ -1,97 +1,42 @@
-"""Builds Go programs that run in virtual time, and whose runs a seed can repeat.
+"""Builds Go programs that hold a whole cluster in one process, in virtual time.
 
-In virtual time, the clock jumps ahead whenever all goroutines sleep, so a Raft's timeouts cost no
-real time. This is the clock of Go's playground (the build tag ``faketime``). Unlike the clock of
-``testing/synctest``, it also advances while a goroutine waits for a mutex, so a goroutine may be
-paused while it holds a mutex.
-
-An overlay (``go build -overlay``) replaces some files of Go's runtime by patched copies. Each patch
-removes a source of randomness, or work that only such programs cause. With a Go whose sources
-differ, a patch is skipped. A run may then be slower, or not repeat; the report says if it does not.
+These are a library's harness, and a student's Raft under ``raft-ref lab``. They run on the runtime
+of the kit for goroutines; see `go_overlay`. Its clock jumps ahead whenever all goroutines are
+blocked. Unlike the clock of ``testing/synctest``, it also advances while a goroutine waits for a
+mutex, so a goroutine may be paused while it holds a mutex.
 """
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Callable
+import os
 from pathlib import Path
 
-from model_check.adapters.libraries import SHIPPED
-from model_check.targets.toolchain import CompileError
+from model_check.targets.go_overlay import KIT, Overlay, make_overlay
 
-STEERING = SHIPPED.parent / "kits" / "goroutines" / "steering"
+STEERING = KIT / "steering"
 """The folder of the Go files that record a run and inject its faults."""
-
-_RUNTIME_PATCHES = (
-    # The choice among the cases of a select that are ready.
-    (
-        "select.go",
-        r"\b(?:fast|cheap)randn\(",
-        "raftrefChoice(",
-        """
-var raftrefState uint64
-func raftrefChoice(n uint32) uint32 {
-	raftrefState = raftrefState*6364136223846793005 + 1442695040888963407
-	return uint32(raftrefState>>33) % n
-}
-""",
-    ),
-    # The order in which a loop goes through a small map.
-    (
-        "rand.go",
-        r"(?<=func maps_rand\(\) uint64 \{\n\treturn )rand\(\)",
-        "raftrefOrder()",
-        """
-var raftrefMaps uint64
-func raftrefOrder() uint64 {
-	raftrefMaps = raftrefMaps*6364136223846793005 + 1442695040888963407
-	return raftrefMaps >> 24
-}
-""",
-    ),
-    # A thread that runs in real time takes the processor from a goroutine that computes or writes.
-    ("proc.go", r"\bif retake\(now\)", "if false && retake(now)", ""),
-    # Each jump of the clock first visits all goroutines, only to check the scheduler itself.
-    ("proc.go", r"(?s)\tgrunning := 0\n\tforEachG\(.*?\n\t\}\)\n", "\tgrunning := 1\n", ""),
-    # Only the garbage collector adapts this size. It is off, so each message would grow a stack.
-    ("stack.go", r"(?<=var startingStackSize uint32 = )fixedStack", "8192", ""),
-)
-"""The patches: a file of the runtime, a pattern that must match once, its replacement, and code to
-append."""
+_SCHEDULER = KIT / "scheduler"
 
 
-def build_in_virtual_time(root: Path, place: Path, build: Callable[[list[str]], object]) -> None:
-    """Call ``build`` with the flags for ``go build`` that give virtual time and repeatable runs.
+def virtual_time(root: Path, place: Path) -> tuple[list[str], dict[str, str]]:
+    """Return the flags for ``go build`` and the environment variables that give virtual time.
 
-    ``root`` is the GOROOT, and the overlay's files go to ``place``. If this Go refuses the overlay,
-    ``build`` is called again without it.
+    ``root`` is the GOROOT, and the overlay's files go to ``place``. The go command must be the
+    first on the PATH of the result. The program may import ``raftref/goroutines/scheduler``.
 
     Raises:
-        CompileError: if ``build`` raises it for another reason.
+        UnsupportedGo: if the patches do not fit this Go.
     """
-    try:
-        build(["-tags=faketime", *_overlay_flags(root, place)])
-    except CompileError as error:
-        if not re.search(r"^(# runtime$|go: .*overlay)", error.output, re.MULTILINE):
-            raise
-        build(["-tags=faketime"])
-
-
-def _overlay_flags(root: Path, place: Path) -> list[str]:
-    """Write patched copies of the runtime's files to ``place``, and return the flag that uses
-    them."""
-    if "toolchain@" in root.name:  # Go allows no overlay of what it has downloaded
-        return []
-    replaced: dict[str, str] = {}
-    for name, pattern, replacement, appendix in _RUNTIME_PATCHES:
-        source = root / "src" / "runtime" / name
-        latest = Path(replaced.get(str(source), source))
-        text, count = re.subn(
-            pattern, replacement, latest.read_text("utf-8") if latest.exists() else ""
-        )
-        if count == 1:
-            (place / name).write_text(text + appendix, "utf-8")
-            replaced[str(source)] = str(place / name)
-    (place / "overlay.json").write_text(json.dumps({"Replace": replaced}), "utf-8")
-    return [f"-overlay={place / 'overlay.json'}"]
+    overlay = make_overlay(root, place, [_SCHEDULER])
+    root = Path(overlay.environment.get("GOROOT", root))
+    # As a module, the package would raise the language version in the program's go.mod.
+    folder = root / "src" / "raftref" / "goroutines" / _SCHEDULER.name
+    added = {
+        str(folder / path.name): overlay.replacements.get(str(path), str(path))
+        for path in _SCHEDULER.glob("*.go")
+    }
+    # Another toolchain would build without the overlay.
+    search_path = f"{root / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
+    pinned = {"GOROOT": str(root), "GOTOOLCHAIN": "local", "PATH": search_path}
+    whole = Overlay(overlay.replacements | added, overlay.environment | pinned)
+    return ["-trimpath", whole.write(place.absolute() / "overlay.json")], whole.environment

@@ -189,16 +189,22 @@ class Toolchain(ABC):
             )
         return package
 
-    def run(self, tool: str, *arguments: str | Path) -> str:
+    def run(
+        self, tool: str, *arguments: str | Path, variables: Mapping[str, str] | None = None
+    ) -> str:
         """Run a tool in the adapter's directory, and return its output.
+
+        ``variables`` are added to its environment. A PATH among them also chooses the tool.
 
         Raises:
             TargetError: if it fails.
         """
-        command = self.find_tool(tool), *arguments
+        environment = {**self.environment(), **(variables or {})}
+        chosen = variables and shutil.which(tool, path=environment.get("PATH"))
+        command = chosen or self.find_tool(tool), *arguments
         source = self.choice.source  # its build may run the user's code, such as build.rs
         run = Confinement(self.work, [self.manifest], Path(source)).run if source else run_tool
-        exit_code, output = run(command, self.work / "adapter", self.environment(), [self.lock])
+        exit_code, output = run(command, self.work / "adapter", environment, [self.lock])
         if exit_code < 0:
             raise self._interrupted(tool, f"signal {-exit_code}")
         if exit_code and source:

@@ -71,7 +71,6 @@ def edited(body, kind=STEERED):
         ("rf.mu.Lock()", "H.Pause(rf); rf.mu.Lock()"),
         ("other.RLock()", "H.Pause(nil); other.RLock()"),
         ("for !rf.killed() { // {\r\n}", 'for !rf.killed() { H.Loop("p.go:4"); // {\r\n}'),
-        ("x := time.Since(rf.time.Now())", "x := H.Since(rf.time.Now())"),
         ("for i := 0; i < n; i++ {\n}", None),
         ("for _, x := range []int{\n1} {\n}", None),
         ("defer rf.mu.Lock()", None),

@@ -23,6 +23,7 @@ from model_check.recorded.lab.reasons import NO_LEADER, typed_reason
 from model_check.recorded.lab.report import LabReport
 from model_check.recorded.lab.runs import ClockStuck, LabOptions, LabRuns
 from model_check.targets.go import GoUnusable, find_go
+from model_check.targets.go_overlay import SUPPORTED, UnsupportedGo
 
 _REAL_TIME = "the runs are in real time, since {}"
 """The note that tells the user why virtual time was not used."""
@@ -61,11 +62,11 @@ def check_lab(
                 cause = "this harness gives each server a process"
             elif options.is_real_time:
                 return attempt([], is_virtual=False)
-            elif not (go.root / "src" / "runtime" / "time_fake.go").exists():
-                cause = f"{go.version} has no virtual time"
             else:
                 try:
                     virtual = attempt([], is_virtual=True)
+                except UnsupportedGo:
+                    cause = f"virtual time needs Go {SUPPORTED}, and does not fit {go.version}"
                 except ClockStuck as problem:
                     cause = str(problem)
                 else:

@@ -2,9 +2,8 @@
 
 The edits make the copy call the hook, in ``hook/``. The lab's interface is wrapped by renaming a
 declaration, whatever its body is: ``Call`` becomes ``raftrefCall``, and a new ``Call`` goes through
-the hook. The other calls of the hook only observe or delay a goroutine, or stand in for the clock
-and other sources of randomness. No edit moves a line, so Go's messages name the student's own
-lines.
+the hook. The other calls of the hook only observe or delay a goroutine. No edit moves a line, so
+Go's messages name the student's own lines.
 """
 
 from __future__ import annotations
@@ -25,13 +24,6 @@ HOOK_IMPORT = f'import {HOOK} "{MODULE}/{HOOK}"'
 RENAMED_PREFIX = "raftref"
 """The prefix of a declaration that is wrapped."""
 
-_REPLACED_FUNCTIONS = {
-    "time": ("Now", "Since", "Until"),
-    "runtime": ("GOMAXPROCS",),
-    "math/rand": ("Seed",),
-    "os/signal": ("Notify",),
-}
-"""The standard functions that the hook replaces in virtual time, by package."""
 _LOOP = r"^[ \t]*(?:\w+:\s*)?for\b([^{}\n]*)\{(?=[ \t\r]*$)"
 """Matches the first line of a ``for`` loop. Its group is the text between ``for`` and the brace."""
 _LOCK = r"^[ \t]*(\w+)(?:\.\w+)*\.R?Lock\(\)"
@@ -81,10 +73,6 @@ def hooked(file: GoFile, kind: BuildKind, edits: list[GoEdit], *, is_solution: b
     for edit, declaration in _wrappers(file, kind):
         hook_edits.append(edit)
         added.append(declaration)
-    if kind.is_virtual:
-        for edit, declaration in _replaced_calls(file):
-            hook_edits.append(edit)
-            added.append(declaration)
     if hook_edits:
         hook_edits.append(GoEdit(package.end(), package.end(), f"; {HOOK_IMPORT}"))
     if kind.copies_loop_variables:
@@ -107,23 +95,14 @@ def _wrappers(file: GoFile, kind: BuildKind) -> Iterator[tuple[GoEdit, str]]:
             yield GoEdit(found.start(1), found.start(1), RENAMED_PREFIX), wrapper
 
 
-def _replaced_calls(file: GoFile) -> Iterator[tuple[GoEdit, str]]:
-    """Yield edits such as ``time.Now(`` to ``raftrefhook.Now(``, each with code to append."""
-    for imported in file.imports:
-        name = imported.alias or imported.path.rpartition("/")[2]
-        for function in _REPLACED_FUNCTIONS.get(imported.path, ()):
-            for found in file.find_all(rf"(?<![.\w])({re.escape(name)})\.{function}\("):
-                # The declaration keeps the import in use.
-                yield GoEdit(*found.span(1), HOOK), f"var _ = {name}.{function}"
-
-
 def _insertions(file: GoFile, kind: BuildKind, *, is_solution: bool) -> Iterator[GoEdit]:
     """Yield the edits that insert a call of the hook.
 
     - ``Received`` records applied entries, in a test's loop such as ``for m := range applyCh {``.
-    - ``Loop`` slows down a loop such as ``for !rf.killed() {`` if it never sleeps.
+    - ``Loop`` shows the scheduler a loop such as ``for !rf.killed() {``, which may never sleep.
     - ``Copied`` notes a crash, when a test copies a server's disk.
-    - ``Pause`` may delay the goroutine before ``rf.mu.Lock()``, to provoke races.
+    - ``Pause`` stops the goroutines of a crashed server before ``rf.mu.Lock()``. In real time, it
+      also delays them at random, to provoke races.
     """
 
     def after(found: re.Match[str], call: str) -> GoEdit:

@@ -13,6 +13,7 @@ replaces the module if it cannot be downloaded.
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from collections.abc import Iterator
@@ -33,7 +34,7 @@ from model_check.recorded.lab.edits import (
 from model_check.recorded.lab.go_source import GoEdit, GoFile
 from model_check.recorded.runner.process import ClusterProgram
 from model_check.targets.go import GoInstallation, minor_in
-from model_check.targets.go_runtime import STEERING, build_in_virtual_time
+from model_check.targets.go_runtime import STEERING, virtual_time
 from model_check.targets.toolchain import CompileError
 
 _LOOP_VARIABLES_SINCE = 22
@@ -52,6 +53,8 @@ _MAIN = f"""package main
 import raft "{MODULE}/%s"
 func main() {{ {HOOK}.Steer(raft.Make) }}
 """
+_SOLUTION = f"package {HOOK}\nvar solution = map[string]bool{{%s}}\n"
+"""The Go file that tells the hook the paths of the student's own files."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,6 +77,7 @@ def build(
 
     Raises:
         LabError: if it does not compile.
+        UnsupportedGo: if this Go has no virtual time, and ``kind`` asks for it.
     """
     wanted = minor_in(checkout.module_text) or 0
     kind = replace(kind, copies_loop_variables=go.minor < _LOOP_VARIABLES_SINCE <= wanted)
@@ -145,6 +149,10 @@ class _ModuleCopy:
         self._add_shipped_package(_HERE / "hook", HOOK)
         # `STEERING` has the hook's files that record a run and inject its faults.
         self._add_shipped_package(STEERING, HOOK)
+        if kind.is_virtual:
+            self._add_shipped_package(_HERE / "virtual", HOOK)
+            paths = (json.dumps(path, ensure_ascii=False) for path in sorted(self._solution))
+            self._write(f"{HOOK}/solution.go", _SOLUTION % "".join(f"{p}: true, " for p in paths))
         if not kind.is_test:
             self._write(f"{_DRIVER}/main.go", _MAIN % raft_package)
         self._write_module()
@@ -161,24 +169,26 @@ class _ModuleCopy:
         """Compile the copy. Return the lines of Go's errors, or None on success."""
         try:
             if self._kind.is_virtual:
-                build_in_virtual_time(self._go.root, self._root.parent, self._compile)
+                self._compile(*virtual_time(self._go.root, self._root.parent / "overlay"))
             else:
-                self._compile([])
+                self._compile([], {})
         except CompileError as error:
             return error.output.splitlines()
         return None
 
-    def _compile(self, flags: list[str]) -> None:
+    def _compile(self, flags: list[str], variables: dict[str, str]) -> None:
         """Compile any servers that the harness starts as processes, and then the program."""
         flags += ["-ldflags=-s -w"]
         if not (self._root / "vendor").exists():
             flags.append("-mod=mod")
         for daemon in self._daemons:
             source = Path("main", daemon.path.name)
-            self._go.run(["build", *flags, "-o", source.with_suffix(""), source], self._root)
+            arguments: list[str | Path] = ["build", *flags, "-o", source.with_suffix(""), source]
+            self._go.run(arguments, self._root, variables)
         command = ["test", "-c", "-vet=off"] if self._kind.is_test else ["build"]
         package = self._names[self._checkout.raft] if self._kind.is_test else _DRIVER
-        self._go.run([*command, *flags, "-o", self.program.binary, f"./{package}"], self._root)
+        arguments = [*command, *flags, "-o", self.program.binary, f"./{package}"]
+        self._go.run(arguments, self._root, variables)
 
     def _add_shipped_package(self, folder: Path, name: str) -> None:
         for source in folder.iterdir():

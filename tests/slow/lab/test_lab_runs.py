@@ -207,3 +207,33 @@ def test_real_time_takes_over_if_the_virtual_clock_gives_equal_timeouts(lab, tmp
     report = json.loads(text)
     assert (code, report["time"]) == (0, "real")
     assert report["notes"][0].endswith("no leader is elected in virtual time")
+
+
+def test_real_time_takes_over_if_the_patches_do_not_fit_this_go(lab, monkeypatch):
+    monkeypatch.setattr("model_check.targets.go_overlay.RELEASES", ())
+    monkeypatch.setenv("BUG", "matches-own-log")
+    code, text = lab(CHECKOUT, "--runs", "4", "--json", "-")
+    report = json.loads(text)
+    assert (code, report["time"]) == (1, "real")
+    assert "virtual time needs Go 1." in report["notes"][0]
+
+
+def test_the_scheduler_pauses_a_solution_at_a_channel(lab, tmp_path):
+    """No edit of the source reaches these operations."""
+    raft = laid_out("module", tmp_path / "paused")
+    (raft / "probe.go").write_text("""package raft
+import "time"
+func init() {
+    go func() {
+        for channel := make(chan int, 1); ; time.Sleep(10 * time.Millisecond) {
+            start := time.Now()
+            channel <- 1
+            <-channel
+            if time.Since(start) > time.Millisecond { panic("paused") }
+        }
+    }()
+}
+""")
+    code, text = lab(raft, "--runs", "20")
+    assert code == 1
+    assert "panic: paused" in text

@@ -1,6 +1,6 @@
 module harness
 
-go 1.25.0
+go 1.26.0
 
 // The oldest tested release, since a build only raises the versions of its dependencies.
 require (

@@ -10,7 +10,7 @@
 //
 //	main.go       the faults and phases of a run; settings.go has its settings
 //	scenarios.go  directed runs: shutdowns.go, lasting.go, splits.go and parts.go
-//	cluster.go    the servers and their lives; calls.go has the faults at their calls
+//	cluster.go    the servers and their lives; calls.go has the faults at their calls, with loops.go
 //	transport.go  sends requests, and requests.go receives them; pipeline.go is the AppendPipeline
 //	disk.go       what survives a crash; stores.go and snapshots.go are the stores on it
 //	machine.go    the FSM
@@ -26,6 +26,7 @@ package main
 import (
 	"math/rand"
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -111,6 +112,12 @@ func main() {
 		noteTimeouts()
 		return
 	}
+	// Go looks for goroutines that have yielded on every 61st switch. The stored seeds need that count
+	// as it is in a program whose initialisation had a thread of its own: two higher, with a
+	// goroutine that is yet to run.
+	runtime.Gosched()
+	runtime.Gosched()
+	go func() {}()
 	rand.Seed(seed)               // for the library's timeouts
 	random.Seed(seed % (1 << 40)) // the higher bits vary only the schedule
 	f := drawFeatures()

@@ -13,7 +13,7 @@ import (
 // call performs and records one RPC, and reports whether a reply has arrived, as ClientEnd.Call
 // does.
 func (c *cluster) call(conn link, method string, args, reply interface{}) bool {
-	Pause(nil)
+	mayPause()
 	conn.from.parkIfDown()
 	asked := send(conn, method, args)
 	sent := flight{id: asked.ID, from: conn.from.server, route: route{conn.from.number, conn.to}}

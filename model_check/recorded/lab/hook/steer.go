@@ -97,6 +97,7 @@ func (c *cluster) faultyRun() {
 		c.phase(hasPauses)
 	}
 	locked(c.heal)
+	locked(applyPauses)
 	if number("AGREES") != 0 && !c.agree() {
 		return
 	}
@@ -132,6 +133,7 @@ func (c *cluster) phase(hasPauses bool) {
 	var gap float64
 	locked(func() {
 		c.drawFaults(hasPauses)
+		applyPauses()
 		// Without commands, a new leader has only entries of earlier terms to commit.
 		gap = pick(0, 0, 0.2, 0.6, 1.5)
 		end = time.Now().Add(c.units(5, 10))

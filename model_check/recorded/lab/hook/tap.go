@@ -28,6 +28,7 @@ func Tap(variable interface{}) {
 	positions := parametersOf(slot.Type())
 	if isVirtual { // short pauses stand in for the jitter of real threads
 		pauses.chance, pauses.longest = 0.05, time.Millisecond
+		applyPauses()
 	}
 	slot.Set(reflect.MakeFunc(slot.Type(), func(args []reflect.Value) (results []reflect.Value) {
 		server, persister := asInt(args[positions.me]), args[positions.persister].Interface()
@@ -128,7 +129,7 @@ func Service(receiver interface{}) interface{} {
 
 // tappedCall records an RPC, and sends it in an envelope over the lab's network.
 func tappedCall(conn link, method string, args, reply interface{}, original callFunc) bool {
-	Pause(nil)
+	mayPause()
 	asked := send(conn, method, args)
 	if isVirtual { // or an exchange without a sleep would stop the clock
 		var delay time.Duration

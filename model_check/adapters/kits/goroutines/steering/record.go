@@ -8,7 +8,7 @@
 //
 //	record.go    writes the wire, and the notes for raft-ref
 //	faults.go    the network, and the faults of a run
-//	pauses.go    delays goroutines
+//	pauses.go    draws the delays of goroutines
 //	exported.go  what the world uses of these
 
 package steering

@@ -1,0 +1,50 @@
+// This file keeps a busy loop from stopping the virtual clock, which advances only while all
+// goroutines sleep. It is part of the harness, the program that runs a cluster of hashicorp/raft under
+// random faults. The kit's package scheduler would slow such a loop at other moments, and so change
+// the runs of the stored seeds.
+
+package main
+
+import "time"
+
+const (
+	// turnsUntilBusy is the number of iterations at one virtual instant after which a loop counts
+	// as busy.
+	turnsUntilBusy = 20000
+	// turnsWhenBusy replaces that limit once a loop has been found busy.
+	turnsWhenBusy = 10
+	// busyRest is the time that a loop must sleep when it exceeds its limit.
+	busyRest = 5 * time.Millisecond
+)
+
+// A loop counts the iterations of one loop at the latest virtual instant.
+type loop struct {
+	instant      time.Time
+	turns, limit int
+}
+
+var loops = map[string]*loop{}
+
+// Loop counts an iteration of the loop at place, and sleeps if that loop is busy. The first time, it
+// also tells the checker raft-ref.
+func Loop(place string) {
+	mu.Lock()
+	counter := loops[place]
+	if counter == nil {
+		counter = &loop{limit: turnsUntilBusy}
+		loops[place] = counter
+	}
+	if now := time.Now(); !now.Equal(counter.instant) {
+		counter.instant, counter.turns = now, 0
+	}
+	counter.turns++
+	isBusy := counter.turns > counter.limit
+	if isBusy && counter.limit != turnsWhenBusy {
+		counter.limit = turnsWhenBusy
+		note("busy", place)
+	}
+	mu.Unlock()
+	if isBusy {
+		time.Sleep(busyRest)
+	}
+}
