@@ -40,7 +40,7 @@ _EXECUTOR_DONE = {
 }
 _PREEMPT = {
     "name": "Preempt",
-    "description": "in its next step, a thread stops before a lock or at its start",
+    "description": "its next few threads that reach a certain line stop there",
     "argument": "number",
     "max": LAST_POINT,
     "arms": True,
@@ -227,7 +227,6 @@ class AsyncioAdapter(AdapterServer):
             self._stored = self._promised = None
         if process.loop.callbacks > callbacks:
             self._record(event.__name__, *args)
-            process.threads.preemption.is_armed = False
             history = self._history
             is_short = history is not None and len(history) < election_timer.LONGEST_HISTORY
             self._history = (*(history or ()), (event, *args)) if is_short else None

@@ -93,13 +93,17 @@ def _time_to_election(process: Process, limit: float) -> float | None:
 
 def _refuse_unreadable(process: Process, kind: str) -> None:
     """Raise `Unsupported` if the server has sent something unknown in place of ``kind``."""
+    written = process.network.streams.written
     unknown = [each.fields["content"] for each in process.sent if each.kind == OTHER]
-    unknown += [f"{each.unsent!r:.200}" for each in process.network.streams.written]
+    unknown += [f"{each.unsent!r:.200}" for each in written]
     if unknown:
         error = process.network.decoder.error
+        advice = "return them from decode(self, data), as a dict; None if the data are incomplete"
+        if not written and all("call" in each.packet for each in process.sent):
+            advice = "put them into a dict where you call or answer self.call() or self.send()"
         raise Unsupported(
             f"the kit recognizes no {kind} in {unknown[-1]}: name its fields in field_names, or "
-            f"return them from decode(){f', which raises {error!r}' if error else ''}"
+            f"{advice}{f'. decode() raises {error!r}' if error else ''}"
         )
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 Site: TypeAlias = tuple[str, int]
-"""The file and line of a call of `asyncio.sleep`."""
+"""The file and line of a call, such as one of `asyncio.sleep`."""
 
 
 @dataclass

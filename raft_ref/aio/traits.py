@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from raft_ref.aio.sleeps import Sleeps
+from raft_ref.aio.sleeps import Site, Sleeps
 
 
 @dataclass
@@ -34,6 +34,8 @@ class Traits:
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
     uses_threads: bool = False
+    switch_points: dict[Site, int] = field(default_factory=dict)
+    """The lines at which the trial's threads could have been preempted, numbered."""
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""

@@ -118,12 +118,17 @@ def test_a_thread_that_an_import_starts_is_refused(tmp_path):
         driver.init()
 
 
+def preempt_everywhere(driver, node):
+    for point in range(16):
+        driver.custom(node, "Preempt", point)
+
+
 def test_a_preempted_handler_is_overtaken(tmp_path):
     with driving(tmp_path, THREADED / "adapter.py", "Calls") as driver:
         for bug, grants in ("", [True, False]), ("vote-across-unlock", [True, True]):
             driver.init(**{"bug": bug} if bug else {})
             driver.event("election_timeout", 1), driver.event("election_timeout", 3)
-            driver.custom(2, "Preempt", 0)
+            preempt_everywhere(driver, 2)
             reply = driver.deliver(1, 2)
             if bug:
                 assert reply["state"]["due"] == [{"name": "ThreadResumes", "argument": 0}]
@@ -150,13 +155,12 @@ def test_a_state_within_a_critical_section_is_never_shown(tmp_path, between):
     Node.see, Node.in_a_thread, Node.other, Mine = see, in_a_thread, threading.Lock(), Calls
     """
     with driving_threads(tmp_path, source) as driver:
-        for point in range(3):
-            driver.init()
-            driver.event("election_timeout", 1)
-            driver.custom(2, "Preempt", point)
-            states = [each["state"] for each in (driver.deliver(1, 2), *driver.finish(2))]
-            assert {each["role"] for each in states} == {"follower"}
-            assert states[-1]["voted_for"] == 1
+        driver.init()
+        driver.event("election_timeout", 1)
+        preempt_everywhere(driver, 2)
+        states = [each["state"] for each in (driver.deliver(1, 2), *driver.finish(2))]
+        assert {each["role"] for each in states} == {"follower"}
+        assert states[-1]["voted_for"] == 1
 
 
 def test_an_asyncio_raft_may_use_threads(tmp_path):

@@ -15,7 +15,7 @@ from typing import Any, NoReturn, Self
 
 from raft_ref.aio.errors import CallFailed, refuse_here
 from raft_ref.aio.loop import running
-from raft_ref.aio.network.grpc_server import Server, Status, nothing
+from raft_ref.aio.network.grpc_server import Server, Status, metadata_argument, nothing
 from raft_ref.aio.sandbox.patching import when_imported, wrap
 
 
@@ -79,8 +79,7 @@ class _Channel:
 
     def _send(self, method: str, request: object, timeout: float | None, metadata: Any) -> _Call:
         """Begin a call at once, as gRPC does even if nobody awaits it."""
-        # As one text, the metadata are not taken for fields of the message.
-        named = {"metadata": repr([*map(tuple, metadata)])} if metadata else {}
+        named = metadata_argument(metadata)
         reply = running().network.calls.call(self._target, method, (request,), named)
         if timeout is not None:
             timer = running().call_later(timeout, _fail, reply)

@@ -6,7 +6,7 @@ import ast
 import asyncio
 import inspect
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from types import SimpleNamespace
 from typing import Any, NamedTuple, NoReturn
@@ -39,6 +39,11 @@ class Status(NamedTuple):
         if isinstance(reply, str) and reply.startswith(_STATUS):
             return Status(*ast.literal_eval(reply.removeprefix(_STATUS)))
         return None
+
+
+def metadata_argument(metadata: Any) -> dict[str, str]:
+    """A call's metadata as one text, so that they are not taken for fields of the message."""
+    return {"metadata": repr([*map(tuple, metadata)])} if metadata else {}
 
 
 class _Context:
@@ -86,6 +91,9 @@ class _Context:
 
     def cancelled(self) -> bool:
         return False
+
+    def is_active(self) -> bool:
+        return True
 
     done = cancelled
 
@@ -140,8 +148,7 @@ class Server:
             return Status("UNIMPLEMENTED", "Method not found!").encode()
         context = _Context(metadata, is_async=inspect.iscoroutinefunction(handler.unary_unary))
         try:
-            result = handler.unary_unary(*args, context)
-            result = await result if inspect.isawaitable(result) else result
+            result = await self._invoke(partial(handler.unary_unary, *args, context))
         except Exception:
             if not context.is_aborted:
                 raise
@@ -149,6 +156,10 @@ class Server:
             if context.status.code == "OK":
                 return result
         return context.status.encode()
+
+    async def _invoke(self, handler: Callable[[], Any]) -> Any:
+        result = handler()
+        return await result if inspect.isawaitable(result) else result
 
     async def _handler(self, interceptors: Sequence[Any], details: Any) -> Any:
         if interceptors:

@@ -4,5 +4,5 @@
 - `standard`, `local_data`, `sockets`, `polling`, `libraries` and `grpc` patch what threads call.
 - `locks` makes Python's locks virtual, and with them all that `threading` and `queue` build on.
 - `preemption` stops a thread where another may overtake it. `busy_loops` makes a loop wait.
-- `scheduler` has the threads of one server.
+- `scheduler` has the threads of one server, and `runtime` adds their sleeps and descriptors.
 """

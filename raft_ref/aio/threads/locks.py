@@ -37,10 +37,14 @@ class _Held:
 
 def install() -> None:
     """Replace the methods of the locks."""
-    shared = {"__enter__": _enter, "acquire": _acquire, "locked": _locked}
+    shared: dict[str, Any] = {"__enter__": _enter, "acquire": _acquire, "locked": _locked}
     shared |= {"__exit__": _release, "release": _release}
     replace_methods(_thread.LockType, shared)
-    private = {"_release_save": _release_all, "_acquire_restore": _restore, "_is_owned": _is_owned}
+    private: dict[str, Any] = {
+        "_release_save": _release_all,
+        "_acquire_restore": _restore,
+        "_is_owned": _is_owned,
+    }
     replace_methods(_REENTRANT, shared | private)
     for each in gc.get_objects():  # these hold bound methods of their locks
         if issubclass(type(each), threading.Condition):

@@ -16,6 +16,7 @@ from raft_ref.aio.loop import current
 from raft_ref.aio.network.streams import Listener
 from raft_ref.aio.sandbox.patching import replace_in_servers, wrap
 from raft_ref.aio.threads.scheduler import notify, scheduler
+from raft_ref.aio.threads.socket_ends import End
 
 _READ, _WRITE, _INVALID = 1, 4, 32
 """The events of both ``poll`` and ``epoll``."""
@@ -42,7 +43,8 @@ def _descriptor(file: Any) -> int:
 
 def _events(threads: Any, descriptor: int, wanted: int) -> int:
     """Those of the ``wanted`` events that have occurred."""
-    if end := threads.sockets.get(descriptor):
+    end: End | None = threads.sockets.get(descriptor)
+    if end:
         return wanted & (
             _READ * end.is_readable() | _WRITE * (not isinstance(end.transport, Listener))
         )

@@ -1,8 +1,9 @@
 """Stops a thread at a point where the others may overtake it.
 
-A thread normally runs until it waits. The event ``Preempt`` chooses one point of the server's next
-event: the start of a thread, or a lock that a thread takes after it has read the state. The thread
-stays there, as a job of the loop, until the event ``ThreadResumes``.
+A thread normally runs until it waits. A point is the start of a thread, or a lock that a thread
+takes after it has read the state. The event ``Preempt`` chooses a point by its line, so that a rare
+one has the same chance as that of every heartbeat. Each of the next few threads that get there
+stays, as a job of the loop, until an event ``ThreadResumes``.
 
 No point lies where the state is only partly updated, or in a critical section that has changed it.
 """
@@ -14,6 +15,7 @@ import re
 import sys
 import threading
 import traceback
+from collections import Counter
 from functools import cache
 from types import CodeType, FrameType
 from typing import Protocol
@@ -21,8 +23,11 @@ from typing import Protocol
 from raft_ref.aio.errors import is_installed, is_ours, place, source_line
 from raft_ref.aio.loop import Preempted, VirtualLoop
 from raft_ref.aio.threads.scheduler import Thread
+from raft_ref.aio.traits import Traits
 
-LAST_POINT = 3
+LAST_POINT = 15
+_THREADS_PER_EVENT = 4
+"""Most stops are harmless, since nothing overtakes the thread. But faults must end."""
 _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|state|status|log(?!g)|commit|index", re.I)
 _LOADS = "LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_CONST"
 
@@ -40,14 +45,28 @@ class Observed(Protocol):
 class Preemption:
     """The preemption of one server's threads."""
 
-    def __init__(self, loop: VirtualLoop, state: Observed) -> None:
-        self._loop, self._state = loop, state
-        self.is_armed, self._points = False, 0
+    def __init__(self, loop: VirtualLoop, traits: Traits, state: Observed) -> None:
+        self._loop, self._traits, self._state = loop, traits, state
+        self._chosen = Counter[int]()
+        """For each point, the number of threads that will still stop there."""
         self._notes: list[str] = []
 
-    def arm(self, point: int) -> None:
-        """Stop a thread at this point of the next event, counted from 0."""
-        self.is_armed, self._points = True, point
+    @property
+    def is_armed(self) -> bool:
+        """Whether points must be looked for."""
+        return bool(self._chosen) or self._traits.is_learning
+
+    def arm(self, number: int) -> None:
+        """Stop the next few threads that reach the point with this number."""
+        self._chosen[number % self._count()] = _THREADS_PER_EVENT
+
+    def _count(self) -> int:
+        return min(len(self._traits.switch_points), LAST_POINT + 1) or 1
+
+    def _number(self, frame: FrameType) -> int:
+        """The number of a point. One that the trial has not reached shares that of another."""
+        known = self._traits.switch_points.get((frame.f_code.co_filename, frame.f_lineno))
+        return (frame.f_lineno if known is None else known) % self._count()
 
     def take_notes(self) -> list[str]:
         """A sentence on each thread that was stopped since the last call."""
@@ -56,12 +75,12 @@ class Preemption:
 
     def before_lock(self, thread: Thread, frame: FrameType) -> None:
         """Perhaps stop the running thread, whose ``frame`` is about to take a lock."""
-        if not _is_of_raft(frame) or (thread.sections and self._state.has_changed()):
+        if not self._may_strike(frame) or (thread.sections and self._state.has_changed()):
             return
         may_have_read = thread.last_section == thread.slices or any(
             _first_read(each.f_code) < each.f_lasti for each in thread.frames() if _is_of_raft(each)
         )
-        if may_have_read and self._state.is_whole() and self._strikes():
+        if may_have_read and self._state.is_whole() and self._strikes(frame):
             self._hold(thread, frame, f"a thread is preempted before `{source_line(frame)}`")
             thread.suspend()
 
@@ -72,7 +91,7 @@ class Preemption:
         frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
         frame = next((each for each in frames if not _starts_threads(each)), None)
         is_timer = isinstance(thread.face, threading.Timer)  # a late timer is a late timeout
-        if frame is None or is_timer or not _is_of_raft(frame) or not self._strikes():
+        if frame is None or is_timer or not self._may_strike(frame) or not self._strikes(frame):
             return False
         self._hold(thread, frame, f"the thread of `{source_line(frame)}` does not run yet")
         return True
@@ -84,10 +103,17 @@ class Preemption:
             self._loop.finish_job(kinds.index(Preempted))
         return Preempted in kinds
 
-    def _strikes(self) -> bool:
-        self._points -= 1
-        self.is_armed = self._points >= 0
-        return not self.is_armed
+    def _may_strike(self, frame: FrameType) -> bool:
+        is_wanted = self._traits.is_learning or self._number(frame) in self._chosen
+        return is_wanted and _is_of_raft(frame)
+
+    def _strikes(self, frame: FrameType) -> bool:
+        if self._traits.is_learning:
+            points = self._traits.switch_points
+            points.setdefault((frame.f_code.co_filename, frame.f_lineno), len(points))
+            return False
+        self._chosen -= Counter([self._number(frame)])
+        return True
 
     def _hold(self, thread: Thread, frame: FrameType, text: str) -> None:
         self._loop.jobs.append(Preempted(thread.resume, place(frame), thread))

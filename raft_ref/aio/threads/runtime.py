@@ -30,7 +30,7 @@ class Threads(Scheduler):
     def __init__(self, loop: VirtualLoop, server: Server, traits: Traits, state: Observed) -> None:
         super().__init__(loop)
         self._traits, self._state = traits, state
-        self.preemption = Preemption(loop, state)
+        self.preemption = Preemption(loop, traits, state)
         methods = (getattr(server, name, None) for name in _OBSERVERS)
         self.observers = {getattr(each, "__code__", None) for each in methods}
         """The code of the methods that the kit calls while threads may hold locks."""

@@ -10,16 +10,15 @@ import errno
 import os
 import socket
 import ssl
-from collections import deque
 from typing import Any, NoReturn
 
 from raft_ref.aio.errors import CallFailed, refuse_here
 from raft_ref.aio.loop import SOCKET_ADVICE, current, running
 from raft_ref.aio.network.streams import Connection, Listener
 from raft_ref.aio.sandbox.patching import in_server, replace_in_servers, replace_methods
-from raft_ref.aio.threads.scheduler import notify, scheduler
+from raft_ref.aio.threads.scheduler import scheduler
+from raft_ref.aio.threads.socket_ends import End, link
 
-_MOST_IDLE_CONNECTIONS = 3
 _subclasses: dict[type, type] = {}
 
 
@@ -34,7 +33,7 @@ def install() -> None:
             cls = _subclasses.get(cls, Socket)
         return real(cls, *args, **kwargs)
 
-    socket.socket.__new__ = new  # type: ignore[method-assign]
+    socket.socket.__new__ = new  # type: ignore[assignment]
     replace_in_servers(socket, "socketpair", lambda *_, **__: _pair())
     replace_in_servers(socket, "getaddrinfo", _getaddrinfo)
     replace_in_servers(socket, "gethostbyname", _address_of)
@@ -60,105 +59,10 @@ def _error(number: int) -> OSError:
     return OSError(number, os.strerror(number))
 
 
-class End:
-    """The state of one socket, and the protocol of its transport."""
-
-    def __init__(self) -> None:
-        self.threads = scheduler()
-        self.received = deque[tuple[Any, Any]]()
-        """Chunks of bytes with their senders; or, at a listener, connections with their peers."""
-        self.transport: Any = None
-        self.own: Any = ("0.0.0.0", 0)  # noqa: S104 - no real socket
-        self.peer: Any = None
-        self.has_ended = False
-        """Whether nothing more will arrive."""
-        self.error: OSError | None = None
-        self.accepted: list[End] = []
-        self.is_served = False
-        """Whether a thread has ever looked for input."""
-        self.readers = 0
-        """The number of threads that wait in a read."""
-        self.writer: object = None
-        """The thread that has written last."""
-
-    def is_readable(self) -> bool:
-        """Whether a read would return at once."""
-        self.is_served = True
-        return bool(self.received or self.has_ended)
-
-    def connection_made(self, transport: Any) -> None:
-        """As in `asyncio.Protocol`."""
-        self.transport = transport
-        self.own, self.peer = map(transport.get_extra_info, ("sockname", "peername"))
-
-    def datagram_received(self, data: Any, sender: Any = None) -> None:
-        """As in `asyncio.DatagramProtocol`."""
-        self.received.append((data, sender))
-        notify(self.threads.readers)
-
-    data_received = datagram_received
-
-    def eof_received(self) -> bool:
-        """As in `asyncio.Protocol`."""
-        self.has_ended = True
-        notify(self.threads.readers)
-        return True
-
-    def connection_lost(self, error: OSError | None) -> None:
-        """As in `asyncio.Protocol`."""
-        self.error = error
-        self.eof_received()
-
-    def incoming(self) -> End:
-        """At a listener: the end of a new connection."""
-        self.accepted = [each for each in self.accepted if not each.has_ended]
-        self.accepted.append(end := End())
-        self.datagram_received(end)
-        self.threads.loop.network.streams.following.append(lambda: self._end_idle(end))
-        return end
-
-    def _end_idle(self, new: End) -> None:
-        """End earlier connections that keep the server busy. A peer's `close` is no message, so the
-        server would never learn of it. If the peer does go on, it is accepted again."""
-        idle = [
-            each
-            for each in self.accepted
-            if each is not new and isinstance(each.transport, Connection)
-            if each.readers and not each.is_readable()
-        ]
-        if not any(each is new for each, _ in self.received):
-            peer = getattr(new.transport, "peer", None)
-            idle = [each for each in idle if each.transport.peer == peer][:-_MOST_IDLE_CONNECTIONS]
-            idle = [each for each in idle if not each.transport.owes_reply()]
-        for each in idle:
-            each.transport.forget()
-            each.eof_received()
-
-
-class _Direct:
-    """The transport to another socket of the same server."""
-
-    def __init__(self, other: End) -> None:
-        self._other = other
-
-    def write(self, data: bytes) -> None:
-        self._other.data_received(data)
-
-    def close(self) -> None:
-        self._other.eof_received()
-
-    write_eof = close
-
-
 def _pair() -> tuple[Socket, Socket]:
     first, second = Socket(socket.AF_UNIX), Socket(socket.AF_UNIX)
-    _link(first._end, second._end)
+    link(first._end, second._end)
     return first, second
-
-
-def _link(first: End, second: End) -> None:
-    first.transport, second.transport = _Direct(second), _Direct(first)
-    first.peer, second.peer = second.own, first.own
 
 
 class Socket(socket.socket):
@@ -184,7 +88,7 @@ class Socket(socket.socket):
         threads.sockets[self._descriptor], self._number = self._end, self._descriptor
 
     def __hash__(self) -> int:
-        return self._number
+        return int(self._number)
 
     def __del__(self) -> None:
         if self._descriptor >= 0 and self._end.threads.loop is current.loop:
@@ -236,10 +140,10 @@ class Socket(socket.socket):
         elif (own := network.own_listener(address)) and hasattr(own.factory, "__self__"):
             end.own = network.host(), network.free_port()
             (other := own.factory()).own = address
-            _link(end, other)
+            link(end, other)
         elif network.is_client(address):
             (client := End()).own = address
-            _link(end, client)
+            link(end, client)
             end.eof_received()
         else:
             network.connect(end, address)
@@ -391,7 +295,8 @@ class Socket(socket.socket):
     def get_inheritable(self) -> bool:
         return False
 
-    set_inheritable = setsockopt
+    def set_inheritable(self, inheritable: bool) -> None:
+        pass
 
 
 def _is_broken(end: End) -> bool:
