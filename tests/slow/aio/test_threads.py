@@ -1,0 +1,49 @@
+"""Whole checks of Rafts with threads: planted races are found, and correct ones conform."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.aio.driver import ROOT
+from tests.support.peers import PEERS
+
+THREADED = PEERS / "threaded_raft/adapter.py"
+RACES = {
+    "vote-across-unlock": "VOTE-",
+    "append-after-unlock": "LOG-SOURCE",
+    "term-read-by-thread": "APPEND-LEADER",
+}
+
+
+def check(directory, flags, *adapter, **variables):
+    flags = f"conform --depth quick --verbose --workers 1 --step-timeout 120 {flags} --".split()
+    command = [sys.executable, "-m", "model_check", *flags, sys.executable, *adapter]
+    options = {"cwd": directory, "env": os.environ | variables, "text": True}
+    return subprocess.run(command, capture_output=True, **options)  # noqa: S603
+
+
+@pytest.mark.parametrize("race", RACES)
+def test_a_planted_race_is_found(tmp_path, race):
+    result = check(tmp_path, f"--stop-at-first --option bug={race}", THREADED, "Calls")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert RACES[race] in result.stdout
+    assert "Preempt" in result.stdout
+
+
+@pytest.mark.parametrize("transport", ["Calls", "OneAtATime", "BusyLoop", "XmlRpc"])
+def test_a_correct_raft_conforms(tmp_path, transport):
+    result = check(tmp_path, "", THREADED, transport)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_pysyncobj_loses_its_vote(tmp_path, build):
+    library = Path(build("pysyncobj", "0.3.11")[0]).with_name("lib")
+    glue = PEERS / "pysyncobj/check.py"
+    assert len(glue.read_text().splitlines()) <= 40
+    flags = "--stop-at-first --no-rules --property ElectionSafety"
+    result = check(tmp_path, flags, glue, PYTHONPATH=f"{ROOT}:{library}")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert "elects two leaders in one term" in " ".join(result.stdout.split())
