@@ -26,7 +26,7 @@ def test_a_correct_store_survives_power_losses(program, tmp_path, store):
     result = run(program, tmp_path, "crash", store, "power", 40)
     assert not result["Failure"]
     assert any(life["Lost"] for life in result["Lives"])
-    assert result["Lives"][-1]["Syncs"]
+    assert result["Lives"][-1]["Stores"]
     assert not [*tmp_path.iterdir()]
 
 
@@ -43,7 +43,19 @@ def test_a_kill_can_come_between_truncation_and_write(program, tmp_path):
 def test_the_world_learns_what_is_lost_and_the_same_each_time(program, tmp_path):
     first, second = (run(program, tmp_path, "crash", "log without sync", "power", 40) for _ in "12")
     assert first == second
-    before, last = first["Lives"][-2:]
+    before = first["Lives"][-2]
     assert re.fullmatch(r"\d+ unsynced bytes of log( \(a torn write\))?", before["Lost"])
-    assert last["Writes"]
-    assert not last["Syncs"]
+
+
+@pytest.mark.parametrize(
+    ("text", "is_store"),
+    [
+        ("2009/11/10 23:00:00 term 1\n", False),
+        ('{"level":"info","ts":1257894000,"msg":"started"}\n', False),
+        ('{"term":1,"time":"2009-11-10T23:00:00Z"}\n', True),
+        ("1 2\n", True),
+        ("\x01 23:00:00\n", True),
+    ],
+)
+def test_a_loggers_file_is_no_store(program, tmp_path, text, is_store):
+    assert run(program, tmp_path, "run", "write", "raft.log", text)[0]["Stores"] == is_store

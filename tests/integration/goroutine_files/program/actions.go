@@ -26,7 +26,8 @@ func read(name string) {
 }
 
 var actions = map[string]func(arguments []string){
-	"read": func(a []string) { read(a[0]) },
+	"write": func(a []string) { write(a[0], a[1]) },
+	"read":  func(a []string) { read(a[0]) },
 	"append": func(a []string) {
 		check(os.MkdirAll(filepath.Dir(a[0]), 0o700))
 		file, _ := openFile(a[0], os.O_APPEND)

@@ -53,10 +53,10 @@ func main() {
 
 // A life is what a server has said, and how it has ended.
 type life struct {
-	Said          []string
-	Ending        link.Ending
-	Lost          string
-	Writes, Syncs bool
+	Said   []string
+	Ending link.Ending
+	Lost   string
+	Stores bool
 }
 
 // live runs a server until it ends, or until it crashes at a change of its files.
@@ -85,7 +85,7 @@ func live(d *disk.Disk, seed uint64, crashAt int, losesPower bool) (result life)
 	} else {
 		check(d.Kill())
 	}
-	result.Writes, result.Syncs = d.Writes(), d.Syncs()
+	result.Stores = d.Stores()
 	return result
 }
 

@@ -3,6 +3,7 @@ package disk
 import (
 	"maps"
 	"slices"
+	"strings"
 	"syscall"
 
 	"raftref/goroutines/wall"
@@ -86,6 +87,12 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		end = int64(c.Args[3] + count)
 	}
 	start := end - int64(count)
+	if start == 0 && !stores {
+		first := buffer[:min(end, int64(len(buffer)))]
+		if d.file.live.read(first, 0); !isLogLine(first) && !strings.HasSuffix(d.path, ".pid") {
+			noteStore()
+		}
+	}
 	d.file.wrote(span{start, end})
 	changed(Change{Write, d.path, start/sector != (end-1)/sector})
 	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Int(0)] == d { // O_SYNC includes this bit

@@ -75,10 +75,10 @@ type Disk struct {
 	// OnChange is called for each change while the disk is watched. It must not block.
 	OnChange func(Change)
 
-	root          string
-	control       control
-	usualSync     time.Duration
-	writes, syncs bool
+	root      string
+	control   control
+	usualSync time.Duration
+	stores    bool
 }
 
 // New makes an empty disk, below $RAFT_REF_LAB_SCRATCH or else in the temporary directory.
@@ -127,22 +127,8 @@ func (d *Disk) SetSync(p *link.Process, mean time.Duration) {
 	p.Deliver(link.Disk, d.control.encoded())
 }
 
-// Writes returns whether any life has written a file.
-func (d *Disk) Writes() bool { return d.writes }
-
-// Syncs returns whether any life has synced a file.
-func (d *Disk) Syncs() bool { return d.syncs }
-
-// Files returns the names of the files that are not empty.
-func (d *Disk) Files() (names []string) {
-	d.walk(func(_, name string, info os.FileInfo) error {
-		if info.Size() > 0 {
-			names = append(names, name)
-		}
-		return nil
-	})
-	return names
-}
+// Stores returns whether any life has written a file that is no mere log of its work.
+func (d *Disk) Stores() bool { return d.stores }
 
 // Kill makes all files durable, after a life has ended without a power loss.
 func (d *Disk) Kill() error {
@@ -165,10 +151,13 @@ func (d *Disk) shortened(path string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(path, Dir+"/"), d.control.WorkingDir+"/")
 }
 
+// receive takes a Change, or an empty message once the server stores something.
 func (d *Disk) receive(data []byte) {
+	if len(data) == 0 {
+		d.stores = true
+		return
+	}
 	change := Change{Kind(data[0]), d.shortened(string(data[2:])), data[1] != 0}
-	d.writes = d.writes || change.Kind == Write || change.Kind == Truncate
-	d.syncs = d.syncs || change.Kind == Sync
 	if d.control.IsWatched && d.OnChange != nil {
 		d.OnChange(change)
 	}

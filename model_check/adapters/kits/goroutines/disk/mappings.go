@@ -28,6 +28,7 @@ func interceptMappings() {
 func mmap(c wall.Call) (uintptr, syscall.Errno) {
 	address, errno := c.Kernel()
 	if d := descriptors[c.Int(4)]; errno == 0 && d != nil && d.file != nil && c.Int(3)&syscall.MAP_SHARED != 0 {
+		noteStore()
 		d.file.users++
 		d.file.isOpaque = d.file.isOpaque || c.Int(2)&syscall.PROT_WRITE != 0
 		mappings = append(mappings, mapping{address, c.Args[1], int64(c.Args[5]), d})

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/json"
 	"math/rand/v2"
 	"syscall"
@@ -13,10 +14,10 @@ import (
 
 // The state of a server's process.
 var (
-	settings   control
-	random     *rand.Rand
-	isReported [Synced + 1]bool
-	waiting    int
+	settings control
+	random   *rand.Rand
+	stores   bool
+	waiting  int
 )
 
 func init() {
@@ -54,6 +55,30 @@ func intercept(trap uintptr, handler wall.Handler, pointers ...int) {
 	}, pointers...)
 }
 
+// noteStore tells the world that the server means to survive a restart.
+func noteStore() {
+	if !stores {
+		stores = true
+		link.Send(link.Disk, nil)
+	}
+}
+
+// isLogLine returns whether the first write of a file is a logger's: a line of text with a time of
+// day, or JSON with a level.
+func isLogLine(data []byte) bool {
+	isBinary := bytes.ContainsFunc(data, func(r rune) bool { return r < '\t' })
+	if isBinary || !bytes.HasSuffix(data, []byte("\n")) || data[0] == '{' && !bytes.Contains(data, []byte(`"level"`)) {
+		return false
+	}
+	shape := bytes.Map(func(r rune) rune {
+		if '0' <= r && r <= '9' {
+			return '0'
+		}
+		return r
+	}, data)
+	return data[0] == '{' || bytes.Contains(shape, []byte("00:00:00"))
+}
+
 // pause lets the scheduler delay the goroutine before a change.
 func pause() { wall.Wait(scheduler.Pause) }
 
@@ -61,8 +86,7 @@ func pause() { wall.Wait(scheduler.Pause) }
 func changed(change Change) { changedFor(change, time.Microsecond) }
 
 func changedFor(change Change, duration time.Duration) {
-	if settings.IsWatched || !isReported[change.Kind] {
-		isReported[change.Kind] = true
+	if settings.IsWatched {
 		link.Send(link.Disk, change.encoded())
 	}
 	waiting++

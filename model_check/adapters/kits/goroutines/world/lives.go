@@ -81,7 +81,7 @@ func ids(servers ...*server) (result []int) {
 
 // storesState reports whether the servers are meant to survive a restart.
 func (w *world) storesState() bool {
-	return w.ForceRestarts || slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Writes() })
+	return w.ForceRestarts || slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Stores() })
 }
 
 // environment returns the variables of a server. Those of raft-ref differ between runs of one seed.
