@@ -389,7 +389,7 @@ def _quick_share(setup: Setup) -> float:
     if (share := setup.server_type.quick_share) is not None:
         return share
     has_more = any(defines(setup.server_type, each) for each in ("client_read", "last_included"))
-    return 0.4 if has_more else 0.2
+    return 0.4 if has_more or setup.traits.uses_threads else 0.2
 
 
 def _listed(event: Json, argument: int) -> Json:

@@ -13,6 +13,8 @@ def test_a_class_can_ask_for_the_whole_plan(tmp_path, body, share):
         assert driver.init().get("quick_share") == share
 
 
-def test_reads_and_snapshots_get_more_steps(tmp_path):
-    with driving(tmp_path, ROOT / "tests/peers/asyncio_kv/check.py") as driver:
+@pytest.mark.parametrize("adapter", ["asyncio_kv/check.py", "threaded_raft/adapter.py Calls"])
+def test_reads_snapshots_and_threads_get_more_steps(tmp_path, adapter):
+    program, *arguments = adapter.split()
+    with driving(tmp_path, ROOT / "tests/peers" / program, *arguments) as driver:
         assert driver.init()["quick_share"] == 0.4
