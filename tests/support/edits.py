@@ -29,7 +29,11 @@ class TextEdit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 def read_edits(library: str, file: str = "fixes.toml") -> dict[str, list[TextEdit]]:
     """Return the edits in a file of the library's test folder, by the name of their fix or bug."""
-    path = LIBRARIES / choose(library).library.directory.name / file
+    return edits_in(LIBRARIES / choose(library).library.directory.name / file)
+
+
+def edits_in(path: Path) -> dict[str, list[TextEdit]]:
+    """Return the edits in a file, by the name of their fix or bug."""
     named = msgspec.toml.decode(path.read_bytes(), type=dict[str, TextEdit | list[TextEdit]])
     return {name: each if isinstance(each, list) else [each] for name, each in named.items()}
 

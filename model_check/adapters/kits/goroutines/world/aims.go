@@ -1,78 +1,114 @@
-// This file aims faults and calls at the moments that expose bugs. The planner learns of those from
-// the best source that the adapter has: decoded messages, states, or else applied commands, answers
-// and bare packets. Its guesses only aim; no check uses them. Each method after... may be called on a
-// nil planner.
+// This file aims faults and calls at the moments that expose bugs; moments.go finds those.
 
 package main
 
 import (
+	"slices"
 	"time"
 
 	"raftref/goroutines/disk"
-	"raftref/goroutines/messages"
-	"raftref/goroutines/network"
 	"raftref/goroutines/protocol"
-	"raftref/goroutines/steering"
 )
 
-// aims has the probabilities of aimed faults in a phase, and what is needed to find their moments.
+// auditedWrites is the number of the last acknowledged writes that are read at each new leader.
+const auditedWrites = 4
+
+// aims has the probabilities of aimed faults in a phase, and the plans that are under way.
 type aims struct {
-	atElection, atCommit, atReturn, atFile, loss float64
+	atCandidacy, atElection, atCommit, atReturn, atFile, handover, loss float64
 	// isNewLeader is set from an election to the first commit after it.
 	isNewLeader bool
+	// hasOwnEntry has the former leaders that may have an entry which no other server has.
+	hasOwnEntry map[*server]bool
 	// fileChanges has, for a server that is to crash amid its file writes, the number until then.
 	fileChanges map[*server]int
-	wasApplied  map[string]bool
-
-	hasTraffic bool
-	// traffic has each server's recent share of the packets. A leader has the highest.
-	traffic []float64
-	// lastPeer is the sender of the last packet to each server.
-	lastPeer []*server
+	// wasTorn has the servers that are down after such a crash.
+	wasTorn map[*server]bool
+	// quietUntil is the time before which the usual clients make no call.
+	quietUntil time.Duration
+	// acknowledged has the keys of the acknowledged writes, each once, the newest last.
+	acknowledged []string
+	audited      *server
 }
 
-func newAims(servers int) aims {
-	return aims{
-		fileChanges: map[*server]int{}, wasApplied: map[string]bool{},
-		traffic: make([]float64, servers), lastPeer: make([]*server, servers),
-	}
+func newAims() aims {
+	return aims{hasOwnEntry: map[*server]bool{}, fileChanges: map[*server]int{}, wasTorn: map[*server]bool{}}
 }
 
 func (p *planner) drawAims() {
-	p.atElection, p.atCommit = p.Pick(0, 0, 0.5, 0.9), p.Pick(0, 0, 0.05, 0.2)
-	p.atReturn, p.atFile = p.Pick(0, 0, 0.5), p.Pick(0, 0, 0.3)
-	if p.Chance(2 * p.atFile) {
+	p.atCandidacy, p.atElection, p.atCommit = p.Pick(0, 0, 0.5), p.Pick(0, 0, 0.5, 0.9), p.Pick(0, 0, 0.05, 0.2)
+	p.atReturn, p.atFile, p.handover = p.Pick(0, 0, 0.5), p.Pick(0, 0.3), p.Pick(0, 0.3, 0.8)
+	if p.atFile > 0 {
 		p.crashAmidWrites(p.anyServer())
 	}
 }
 
+// isolate cuts a server off. In a larger cluster, it may keep a minority with it.
 func (p *planner) isolate(s *server, delay, lasts time.Duration) {
+	side := ids(s)
+	if other := p.anyServer(); other != s && len(p.w.Members) > 3 && p.Chance(0.6) {
+		side = ids(s, other)
+	}
 	if len(p.w.servers) > 1 {
-		p.inject(delay, item{Kind: partition, Servers: ids(s), Lasts: lasts})
+		p.inject(delay, item{Kind: partition, Servers: side, Lasts: lasts})
+	}
+}
+
+// promote makes a server stand for election, by keeping the leader's packets from it. As a leader it
+// shows what it has stored and applied.
+func (p *planner) promote(s *server) {
+	if s == p.leader || !s.isUp() || !p.leader.isUp() {
+		return
+	}
+	p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), Lasts: p.units(1, 1.5)})
+	p.quietUntil = now() + p.w.unit // it could not win without the leader's next entries
+}
+
+// afterCandidacy hides an election from a minority, and then restarts the voters. If they have not
+// stored their votes, they elect a second leader in the same term.
+func (p *planner) afterCandidacy(s *server) {
+	others := p.w.those(func(other *server) bool { return other != s && other.isMember() })
+	if len(others) < 2 || !p.Chance(p.atCandidacy) {
+		return
+	}
+	var rivals []*server
+	for range len(others) / 2 {
+		index := p.Intn(len(others))
+		rivals, others = append(rivals, others[index]), slices.Delete(others, index, index+1)
+	}
+	lasts, delay := p.units(1.5, 2.5), p.electionTime()
+	p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: lasts})
+	if p.Chance(0.7) && p.crash(others[0], delay, 0) {
+		p.inject(delay, item{Kind: partition, Servers: ids(s), Lasts: lasts - delay})
+		p.write(s, delay)
+		p.quietUntil = now() + delay
 	}
 }
 
 // afterElection aims at a new leader. It may lack the commit index, and its first entries may
 // overwrite those of other leaders (Figure 8 of the paper).
 func (p *planner) afterElection(s *server) {
-	if p == nil {
-		return
-	}
-	p.leader, p.isNewLeader = s, true
-	if p.lastKey != "" && p.Chance(0.5) {
+	p.setLeader(s)
+	p.isNewLeader = true
+	hadOwnEntry := p.hasOwnEntry[s]
+	delete(p.hasOwnEntry, s)
+	if len(p.acknowledged) > 0 && !p.isStormy && p.Chance(0.5) {
 		p.read(s, 0)
 	}
 	if !p.Chance(p.atElection) {
 		return
 	}
-	switch p.Intn(4) {
-	case 0, 1: // it gets an entry that nobody else has
+	switch choice := p.Intn(5); {
+	case hadOwnEntry && p.Chance(0.7): // it may pass that entry on, but gets none of its new term
+		p.isolate(s, p.units(0.2, 0.5), p.units(1.5, 2.5))
+	case choice < 3: // it gets an entry that no majority has
 		delay := time.Duration(p.Pick(0, 1)) * p.units(0, 0.03)
-		p.isolate(s, delay, p.units(1, 2.5))
+		p.isolate(s, delay, p.units(0.8, 2))
 		p.write(s, delay)
-	case 2: // it may pass older entries on, but none of its own
-		p.isolate(s, p.units(0.02, 0.3), p.units(1, 2.5))
-	case 3:
+		p.hasOwnEntry[s] = true
+	case choice == 3:
+		p.write(s, 0)
+	default:
 		p.write(s, 0)
 		if !p.crash(s, p.units(0, 0.02), p.units(0, 2)) {
 			p.isolate(s, p.units(0, 0.02), p.units(1, 2.5))
@@ -82,7 +118,7 @@ func (p *planner) afterElection(s *server) {
 
 // afterCommit aims at a leader that alone knows of a commit.
 func (p *planner) afterCommit(s *server) {
-	p.leader = s
+	p.setLeader(s)
 	chance := p.atCommit
 	if p.isNewLeader {
 		chance = max(chance, p.atElection/2)
@@ -91,12 +127,13 @@ func (p *planner) afterCommit(s *server) {
 		return
 	}
 	switch p.Intn(4) {
-	case 0: // the entry must be on the disks of a majority
+	case 0: // the entry must be on the disks of a majority, even if the leader returns last
 		if p.crashes >= mostCrashes {
 			break
 		}
 		p.crashes -= len(p.w.servers) - 2
-		for _, other := range p.w.servers {
+		p.crash(s, 0, p.units(0, p.Pick(0.5, 4, 4)))
+		for _, other := range p.w.those(func(other *server) bool { return other != s }) {
 			p.crash(other, 0, p.units(0, 0.5))
 		}
 	case 1:
@@ -109,104 +146,42 @@ func (p *planner) afterCommit(s *server) {
 	}
 }
 
-func (p *planner) afterChange(s *server, change *protocol.Change, isNewCommit bool) {
-	if p == nil {
-		return
+// afterAcknowledgement follows a write by reads at the servers that may not know of it. A new leader
+// is also asked for the last writes, before others hide their loss.
+func (p *planner) afterAcknowledgement(s *server, op *operation) {
+	p.acknowledged = slices.DeleteFunc(p.acknowledged, func(key string) bool { return key == op.Key })
+	if s != p.audited && s == p.leader {
+		p.audited = s
+		for _, key := range p.acknowledged[max(0, len(p.acknowledged)-auditedWrites):] {
+			p.call(s, p.units(0.01, 0.02), item{Kind: protocol.Read, Key: key})
+		}
 	}
-	if change.Role == protocol.Leader {
-		p.afterElection(s)
-	}
-	if isNewCommit {
-		p.afterCommit(s)
-	}
-	if p.w.hasDecoded {
-		return
-	}
-	if id, isID := change.Vote.(float64); isID && int(id) != s.id {
-		p.AfterReply(steering.Reply{Sender: p.index(p.w.server(int(id))), Receiver: p.index(s), IsVote: true, IsAccepted: true})
-	}
-	if change.Log != nil && len(change.Log.Add) > 0 && s != p.leader && change.Role == "" {
-		p.afterAcceptance(s)
-	}
-}
-
-func (p *planner) afterAcceptance(s *server) {
-	p.AfterReply(steering.Reply{Sender: p.index(p.leader), Receiver: p.index(s), HasEntries: true, IsAccepted: true})
-}
-
-func (p *planner) afterApply(s *server, values string) {
-	if p != nil && !p.w.showsCommit && !p.wasApplied[values] {
-		p.wasApplied[values] = true
-		p.afterCommit(s)
-	}
-}
-
-// afterAnswer follows an acknowledged write by reads at the servers that may not know of it.
-func (p *planner) afterAnswer(s *server, op *operation) {
-	if p == nil || op.Kind != protocol.Write || !op.hasSucceeded() {
-		return
-	}
-	p.lastKey = op.Key
+	p.acknowledged = append(p.acknowledged, op.Key)
 	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() }) {
-		if other.life.seemsLeader && p.w.isBlocked(s.id, other.id) && p.Chance(0.5) || p.Chance(0.03) {
+		mayLead := other.life.seemsLeader || other == p.deposed && other.life.role == ""
+		if mayLead && p.w.isBlocked(s.id, other.id) && p.Chance(0.5) || p.Chance(0.03) {
 			p.read(other, 0)
 		}
 	}
-	if !p.w.showsCommit && !p.w.showsApplied {
-		p.afterCommit(s)
-	}
 }
 
-func (p *planner) afterMessage(m messages.Message) {
-	if p == nil || !m.IsReply || m.Kind == messages.Other {
-		return
-	}
-	sender := p.w.server(m.From)
-	if m.IsAccepted && m.Kind != messages.Vote {
-		p.leader = sender
-	}
-	p.AfterReply(steering.Reply{
-		Sender: p.index(sender), Receiver: p.index(p.w.server(m.To)), IsVote: m.Kind == messages.Vote, IsSnapshot: m.Kind == messages.Snapshot,
-		HasEntries: m.HasEntries, IsAccepted: m.IsAccepted, IsOvertaken: m.IsOvertaken,
-	})
-}
-
-// afterPacket may lose a packet, which TCP does only with its connection. Without messages and
-// states, it also guesses the leader and the votes.
-func (p *planner) afterPacket(packet network.Packet) {
-	if p == nil || packet.From == packet.To {
-		return
-	}
-	from, to := p.w.server(packet.From), p.w.server(packet.To)
-	if p.hasTraffic = true; p.hasResets && p.Chance(p.loss/10) {
-		p.reset(from, to, p.Between(0, 5*time.Millisecond))
-	}
-	if p.w.hasDecoded || from.isUp() && from.life.role != "" {
-		return
-	}
-	isAnswer := p.lastPeer[p.index(from)] == to
-	p.lastPeer[p.index(from)], p.lastPeer[p.index(to)] = nil, from
-	for i := range p.traffic {
-		p.traffic[i] *= 1 - 0.25/float64(len(p.traffic))
-	}
-	for _, s := range []*server{from, to} {
-		if p.traffic[p.index(s)]++; p.traffic[p.index(s)] > 1.3*p.traffic[p.index(p.leader)] {
-			p.afterElection(s)
-		}
-	}
-	switch {
-	case !isAnswer || from == p.leader:
-	case to != p.leader && p.Chance(0.3): // followers talk to each other only in an election
-		p.AfterReply(steering.Reply{Sender: p.index(to), Receiver: p.index(from), IsVote: true, IsAccepted: true})
-	case to == p.leader && to.isUp() && p.w.openCalls(to) > 0 && p.Chance(0.3):
-		p.afterAcceptance(from)
-	}
-}
-
+// afterStart, afterReturn and afterFileChange may be called on a nil planner.
 func (p *planner) afterStart(s *server) {
-	if p != nil {
-		delete(p.fileChanges, s)
+	if p == nil {
+		return
+	}
+	delete(p.fileChanges, s)
+	if !p.wasTorn[s] {
 		p.afterReturn(ids(s))
+		return
+	}
+	// A bad repair of its files may show only at the next start, after further writes.
+	delete(p.wasTorn, s)
+	delay := p.units(0.7, 2)
+	p.w.after(delay/2, func() { p.Propose(1) })
+	p.crashes--
+	if p.crash(s, delay, 0); p.Chance(0.5) {
+		p.isolate(s, delay, p.units(1, 2))
 	}
 }
 
@@ -216,7 +191,9 @@ func (p *planner) afterReturn(returned []int) {
 		return
 	}
 	s := p.w.server(returned[p.Intn(len(returned))])
-	if p.Chance(p.atFile) {
+	if p.Chance(p.handover) {
+		p.w.after(p.units(0.3, 1), func() { p.promote(s) })
+	} else if p.Chance(p.atFile) {
 		p.crashAmidWrites(s)
 	} else if p.Chance(p.atReturn) {
 		delay := p.units(0, p.Pick(0.03, 0.3))
@@ -231,7 +208,7 @@ func (p *planner) afterReturn(returned []int) {
 // crashAmidWrites makes a server crash at one of the next changes of its files.
 func (p *planner) crashAmidWrites(s *server) {
 	if s.isUp() && (p.hasKills || p.hasPowerLosses) {
-		p.fileChanges[s] = 1 + p.Intn(int(p.Pick(3, 12)))
+		p.fileChanges[s] = 1 + p.Intn(int(p.Pick(3, 12, 40)))
 		s.disk.Watch(s.life.process, true)
 	}
 }
@@ -240,8 +217,9 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 	if p == nil || p.fileChanges[s] == 0 {
 		return
 	}
-	if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.Chance(0.5) {
+	if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.hasPowerLosses {
 		delete(p.fileChanges, s)
-		p.crash(s, 0, p.units(0, 1))
+		p.crashes--
+		p.wasTorn[s] = p.crash(s, 0, p.units(0, 0.5))
 	}
 }

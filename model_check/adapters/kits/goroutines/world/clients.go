@@ -96,7 +96,8 @@ func (w *world) call(it *item) *operation {
 func (w *world) answered(s *server, answer *protocol.Answer) {
 	op := w.operations[answer.ID]
 	op.answer, op.responded, op.answeredAt = answer, w.moment(), milliseconds(now())
-	if s.life.role == "" && (op.Kind == protocol.Write || op.Kind == protocol.Propose) {
+	// A late error may come from a leader that is only cut off.
+	if s.life.role == "" && op.Value != "" && (!answer.HasFailed || now()-op.At < w.unit) {
 		s.life.seemsLeader = !answer.HasFailed
 	}
 	switch {
@@ -117,7 +118,7 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 	case op.Kind == protocol.Add || op.Kind == protocol.Remove:
 		w.completeChange(op.item)
 	}
-	w.planner.afterAnswer(s, op)
+	w.planner.seeAnswer(s, op)
 }
 
 // valueIn returns the value in the result of a read, which may have quotes or a line break, too.

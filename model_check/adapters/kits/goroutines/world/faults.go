@@ -77,10 +77,8 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 	}
 	return text, func() {
 		w.noteCondition("restart")
-		if it.Kind == power {
-			w.noteCondition("power loss")
-		}
 		if lost := w.stop(s, it.Kind); lost != "" {
+			w.noteCondition("lost write")
 			noteEvent(object{"server": s.id}, "server %d loses %s", s.id, lost)
 		}
 		lives := s.lives
@@ -117,7 +115,7 @@ func (w *world) isBlocked(from, to int) bool {
 
 // delay draws the travel time of a packet.
 func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
-	w.planner.afterPacket(packet)
+	w.planner.seePacket(packet)
 	var rates steering.MessageFaults
 	if it := w.weather[delays]; it != nil {
 		rates = *it.Delays

@@ -20,6 +20,9 @@ import (
 // could explain it.
 const mostExits = 12
 
+// clusterMemory is the limit of the heaps of all servers together, since all may leak alike.
+const clusterMemory = 768 << 20
+
 // A server is a machine with a disk.
 type server struct {
 	id     int
@@ -152,8 +155,10 @@ func (w *world) start(s *server) {
 	options := link.Options{
 		// Of two values of a variable, Go takes the first.
 		Command: slices.Concat(w.command, w.Args[s.id]), Env: slices.Concat(w.Env[s.id], environment()), Output: printer(s.id),
-		Scheduler: scheduler.Settings{Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: fmt.Sprint("server", s.id)},
-		Ended:     func(ending link.Ending) { w.ended(s, ending) },
+		Scheduler: scheduler.Settings{
+			Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: fmt.Sprint("server", s.id), Memory: clusterMemory / uint64(len(w.servers)),
+		},
+		Ended: func(ending link.Ending) { w.ended(s, ending) },
 	}
 	if w.spectra != nil {
 		options.Exchanged = func() { w.spectra.noteStep(s.id) }

@@ -25,7 +25,7 @@
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes; reports.go takes what they report
 //	schedule.go  the items; faults.go, clients.go and members.go carry them out
-//	planner.go   chooses items by the seed, and aims.go by what the servers do
+//	planner.go   chooses items by the seed, with workload.go; aims.go by what moments.go sees
 //	recovery.go  the fault-free phase
 //	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
 package main

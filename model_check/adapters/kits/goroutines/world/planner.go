@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"time"
 
 	"raftref/goroutines/protocol"
@@ -27,6 +26,8 @@ type features struct {
 	hasChanges, hasCalls                                     bool
 	// beginsEarly lets the faults begin before the first commit.
 	beginsEarly bool
+	// isStormy replaces the phases by one that only deposes leader after leader.
+	isStormy bool
 }
 
 func (w *world) drawFeatures() features {
@@ -37,7 +38,7 @@ func (w *world) drawFeatures() features {
 	mayRestart := w.Without&protocol.Restarts == 0
 	return features{
 		phases:         int(d.Pick(2, 2, 3)),
-		keys:           int(d.Pick(1, 2, 4, 12)),
+		keys:           int(d.Pick(2, 4, 8, 8)),
 		hasKills:       d.Chance(0.55) && mayRestart,
 		hasPowerLosses: d.Chance(0.45) && mayRestart && w.Without&protocol.PowerLosses == 0,
 		hasResets:      d.Chance(0.5) && w.Without&protocol.Resets == 0,
@@ -49,6 +50,7 @@ func (w *world) drawFeatures() features {
 		hasSlowApply:   d.Chance(0.3),
 		hasChanges:     d.Chance(0.6),
 		hasCalls:       d.Chance(0.8),
+		isStormy:       d.Chance(0.2),
 		beginsEarly:    d.Chance(0.2),
 	}
 }
@@ -60,29 +62,31 @@ type planner struct {
 	*steering.Nemesis
 	features
 	aims
+	sightings
 	// reads is the share of reads among the clients' calls in this phase.
 	reads           float64
 	calls, written  int
-	crashes, resets int    // in this phase
-	lastKey         string // of an acknowledged write
-	leader          *server
+	crashes, resets int // in this phase
 }
 
 // plan runs the phase with faults.
 func (w *world) plan() {
-	p := &planner{w: w, features: w.drawFeatures(), leader: w.servers[0], reads: 0.3}
+	p := &planner{w: w, features: w.drawFeatures(), aims: newAims(), sightings: newSightings(w.servers[0]), reads: 0.3}
 	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
-	p.aims = newAims(len(w.servers))
 	w.planner = p
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
 	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || !p.beginsEarly && !p.warmUp() {
 		return
 	}
-	for range p.phases {
-		p.phase()
-	}
-	if p.phases == 0 {
+	switch {
+	case p.phases == 0:
 		p.serve(3*w.unit, 0.3, 0, 0)
+	case p.isStormy:
+		p.storm()
+	default:
+		for range p.phases {
+			p.phase()
+		}
 	}
 }
 
@@ -90,7 +94,7 @@ func (w *world) plan() {
 // whether faults are worth injecting.
 func (p *planner) warmUp() bool {
 	w, pause := p.w, p.w.unit/2
-	isWorking := func() bool { return w.hasCommitted || !w.canShowCommit() && p.hasTraffic && now() > 3*w.unit }
+	isWorking := func() bool { return w.hasCommitted || !w.canShowCommit() && len(p.lastPacket) > 0 && now() > 3*w.unit }
 	for end := now() + w.patience(); now() < end; pause = pause * 5 / 4 {
 		if w.await(pause, isWorking) {
 			return true
@@ -116,6 +120,20 @@ func (p *planner) phase() {
 	p.serve(lasts, p.Pick(0, 0.15, 0.4, 1), p.Pick(0, 0.3, 1), p.Pick(0, 0.2, 0.6))
 }
 
+// storm has no clients but those that are aimed, so that the logs differ only in their last entries.
+func (p *planner) storm() {
+	p.atElection = 1
+	p.afterElection(p.leader)
+	for range 5 {
+		p.crashes = 0
+		before := p.leader
+		p.serve(p.units(3, 5), 0, 0, 0)
+		if p.leader == before {
+			p.afterElection(p.leader)
+		}
+	}
+}
+
 func (p *planner) drawWeather(rates steering.MessageFaults, lasts time.Duration) {
 	// A late packet holds up all that follow it on its connection, so fewer are late than of messages.
 	rates.Loss, rates.LateRequest, rates.LateReply = 0, rates.LateRequest/5, rates.LateReply/5
@@ -123,12 +141,15 @@ func (p *planner) drawWeather(rates steering.MessageFaults, lasts time.Duration)
 		p.inject(0, item{Kind: delays, Lasts: lasts, Delays: &rates})
 	}
 	if p.hasPauses && p.Chance(0.7) {
-		longest := p.units(0.01, p.Pick(0.03, 0.1, 0.5))
+		sleep, longest := p.Pick(0.005, 0.02, 0.1), p.units(0.01, p.Pick(0.03, 0.1, 0.5))
+		if p.Chance(0.3) { // a few goroutines miss whole elections
+			sleep, longest = 0.01, p.units(3, 10)
+		}
 		if p.w.Without&protocol.LongPauses != 0 {
 			longest = min(longest, p.w.unit/50)
 		}
 		p.inject(0, item{Kind: pauses, Lasts: lasts, Pauses: &scheduler.Pauses{
-			Shuffle: p.Pick(0.2, 1), Yield: p.Pick(0, 0.1, 0.5), Sleep: p.Pick(0.005, 0.02, 0.1), Longest: longest,
+			Shuffle: p.Pick(0.2, 1), Yield: p.Pick(0, 0.1, 0.5), Sleep: sleep, Longest: longest,
 		}})
 	}
 	if p.hasSlowDisks && p.w.storesState() && p.Chance(0.6) {
@@ -144,7 +165,7 @@ func (p *planner) drawWeather(rates steering.MessageFaults, lasts time.Duration)
 func (p *planner) serve(lasts time.Duration, gap, callRate, faultRate float64) {
 	const step = 0.15 // the mean, in election timeouts
 	for end := now() + lasts; now() < end; steering.Flush() {
-		if gap > 0 && p.Chance(step/gap) {
+		if gap > 0 && now() >= p.quietUntil && p.Chance(step/gap) {
 			p.Propose(int(p.Pick(1, 1, 1, 2, 4)))
 		}
 		if p.hasCalls && p.Chance(step*(0.2+callRate)) {
@@ -166,7 +187,7 @@ func (p *planner) injectAnyFault() {
 		s = p.leader
 	}
 	other := p.anyOf(p.w.those(func(other *server) bool { return other != s }))
-	switch choice := p.Intn(4); {
+	switch choice := p.Intn(5); {
 	case choice == 0 && p.hasCuts && other != nil:
 		targets := ids(other)
 		if p.Chance(0.4) {
@@ -183,6 +204,8 @@ func (p *planner) injectAnyFault() {
 		p.freeze(s)
 	case choice == 3:
 		p.crash(s, 0, p.units(0, p.Pick(0.2, 4)))
+	case choice == 4 && other != nil:
+		p.promote(other)
 	}
 }
 
@@ -250,114 +273,5 @@ func (p *planner) Isolate(indexes []int, lasts time.Duration) {
 	}
 	if len(servers) > 0 && len(servers) < len(p.w.servers) {
 		p.inject(0, item{Kind: partition, Servers: ids(servers...), Lasts: lasts})
-	}
-}
-
-// Propose makes count calls at each server that clients would turn to.
-func (p *planner) Propose(count int) {
-	for _, s := range p.clientTargets(1) {
-		spread := p.units(0, p.Pick(0, 0.02))
-		for range count {
-			if delay := p.Between(0, spread); s.offers(protocol.Read) && p.Chance(p.reads) {
-				p.read(s, delay)
-			} else {
-				p.write(s, delay)
-			}
-		}
-	}
-}
-
-// clientTargets returns up to two servers that seem to lead, which includes deposed leaders, and now
-// and then another. If none seems to, it returns some that are tried at random.
-func (p *planner) clientTargets(tries int) []*server {
-	isLeader := func(s *server) bool { return s.isReady() && s.life.seemsLeader }
-	targets, others := p.w.those(isLeader), p.w.those(func(s *server) bool { return s.isReady() && !isLeader(s) })
-	for len(targets) > 2 {
-		index := p.Intn(len(targets))
-		targets = slices.Delete(targets, index, index+1)
-	}
-	if knowsRoles := len(others) > 0 && others[0].life.role != ""; len(targets) > 0 || knowsRoles {
-		if tries = 0; p.Chance(0.15) {
-			tries = 1
-		}
-	} else {
-		tries = max(tries, (len(others)+1)/2)
-	}
-	for ; tries > 0 && len(others) > 0; tries-- {
-		index := p.Intn(len(others))
-		targets, others = append(targets, others[index]), slices.Delete(others, index, index+1)
-	}
-	return targets
-}
-
-func (p *planner) call(s *server, delay time.Duration, it item) {
-	if s.offers(it.Kind) && p.w.openCalls(s) < mostOpenCalls && p.calls < mostCalls {
-		p.calls++
-		it.Servers = ids(s)
-		p.inject(delay, it)
-	}
-}
-
-func (p *planner) anyKey() string { return string(rune('a' + p.Intn(p.keys))) }
-
-func (p *planner) write(s *server, delay time.Duration) {
-	kind := protocol.Write
-	if !s.offers(kind) || s.offers(protocol.Propose) && p.Chance(0.2) {
-		kind = protocol.Propose
-	}
-	if before := p.calls; p.written+1 < firstProbe {
-		p.call(s, delay, item{Kind: kind, Key: p.anyKey(), Value: protocol.Value(p.written + 1)})
-		p.written += p.calls - before
-	}
-}
-
-// read mostly asks for the key that was written last, since only a changed key can be stale.
-func (p *planner) read(s *server, delay time.Duration) {
-	key := p.lastKey
-	if key == "" || p.Chance(0.3) {
-		key = p.anyKey()
-	}
-	p.call(s, delay, item{Kind: protocol.Read, Key: key})
-}
-
-func (p *planner) mostlyLeader() *server {
-	if leader := p.anyOf(p.w.those(func(s *server) bool { return s.isReady() && s.life.seemsLeader })); leader != nil && p.Chance(0.75) {
-		return leader
-	}
-	return p.anyServer()
-}
-
-func (p *planner) callOperator() {
-	if s := p.mostlyLeader(); s.offers(protocol.Call) {
-		p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
-	}
-}
-
-func (p *planner) changeRate() float64 {
-	if p.w.pendingChange != nil {
-		return 1
-	}
-	return 0.2
-}
-
-// changeMembers repeats the pending change, or begins another. Writes follow at once, so that the
-// change and further entries are committed together.
-func (p *planner) changeMembers() {
-	w, s := p.w, p.mostlyLeader()
-	members, spares := w.those((*server).isMember), w.those(func(s *server) bool { return s.status == spare })
-	var change item
-	switch {
-	case w.pendingChange != nil:
-		change = item{Kind: w.pendingChange.Kind, Member: w.pendingChange.Member}
-	case len(spares) > 0 && w.has[protocol.Add] && (len(members) < 3 || p.Chance(0.5)):
-		change = item{Kind: protocol.Add, Member: spares[0].id}
-	case len(members) > 2 || len(members) == 2 && p.Chance(0.3):
-		change = item{Kind: protocol.Remove, Member: p.anyOf(members).id}
-	}
-	if s.offers(change.Kind) {
-		p.call(s, 0, change)
-		for range int(p.Pick(0, 1, 3)) {
-			p.write(s, p.Between(0, time.Duration(p.Pick(0, 5))*time.Millisecond))
-		}
 	}
 }

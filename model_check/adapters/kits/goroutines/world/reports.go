@@ -97,7 +97,7 @@ func (w *world) changed(s *server, change *protocol.Change) {
 			l.committedProbe = l.committedProbe || hasProbe(entry.Values)
 		}
 	}
-	w.planner.afterChange(s, change, isNewCommit)
+	w.planner.seeChange(s, change, isNewCommit)
 }
 
 func (w *world) applied(s *server, applied *protocol.Application) {
@@ -115,7 +115,7 @@ func (w *world) applied(s *server, applied *protocol.Application) {
 	if applied.Values != "" {
 		w.showsApplied, w.hasCommitted = true, true
 		s.life.appliedProbe = s.life.appliedProbe || hasProbe(applied.Values)
-		w.planner.afterApply(s, applied.Values)
+		w.planner.seeApplication(s, applied.Values)
 	}
 }
 
@@ -138,11 +138,11 @@ func hasProbe(values string) bool {
 // observeMessage takes a decoded request or reply as it leaves.
 func (w *world) observeMessage(message messages.Message) {
 	w.hasDecoded = w.hasDecoded || message.Kind != messages.Other
+	isNewLeader := false
 	if sender := w.server(message.From); message.Kind == messages.Append && !message.IsReply && sender.isUp() && sender.life.role == "" {
-		if !sender.life.seemsLeader {
-			w.planner.afterElection(sender)
-		}
-		sender.life.seemsLeader = true
+		isNewLeader, sender.life.seemsLeader = !sender.life.seemsLeader, true
+	} else if message.Kind == messages.Vote && !message.IsReply && sender.isUp() && sender.life.role == "" {
+		sender.life.seemsLeader = false
 	}
-	w.planner.afterMessage(message)
+	w.planner.seeMessage(message, isNewLeader)
 }

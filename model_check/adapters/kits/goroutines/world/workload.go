@@ -1,0 +1,122 @@
+// This file is the part of the planner that chooses the calls of clients and operators.
+
+package main
+
+import (
+	"slices"
+	"time"
+
+	"raftref/goroutines/protocol"
+)
+
+// Propose makes count calls at each server that clients would turn to.
+func (p *planner) Propose(count int) {
+	for _, s := range p.clientTargets(1) {
+		spread := p.units(0, p.Pick(0, 0.02))
+		for range count {
+			if delay := p.Between(0, spread); s.offers(protocol.Read) && p.Chance(p.reads) {
+				p.read(s, delay)
+			} else {
+				p.write(s, delay)
+			}
+		}
+	}
+}
+
+// clientTargets returns up to two servers that seem to lead, which includes deposed leaders, and now
+// and then another. If none seems to, it returns some that are tried at random.
+func (p *planner) clientTargets(tries int) []*server {
+	isLeader := func(s *server) bool {
+		return s.isReady() && (s.life.seemsLeader || s == p.leader && s.life.role == "" && p.w.hasCommitted)
+	}
+	targets, others := p.w.those(isLeader), p.w.those(func(s *server) bool { return s.isReady() && !isLeader(s) })
+	for len(targets) > 2 {
+		index := p.Intn(len(targets))
+		targets = slices.Delete(targets, index, index+1)
+	}
+	if knowsRoles := len(others) > 0 && others[0].life.role != ""; len(targets) > 0 || knowsRoles {
+		if tries = 0; p.Chance(0.15) {
+			tries = 1
+		}
+	} else {
+		tries = max(tries, (len(others)+1)/2)
+	}
+	for ; tries > 0 && len(others) > 0; tries-- {
+		index := p.Intn(len(others))
+		targets, others = append(targets, others[index]), slices.Delete(others, index, index+1)
+	}
+	return targets
+}
+
+func (p *planner) call(s *server, delay time.Duration, it item) {
+	if s.offers(it.Kind) && p.w.openCalls(s) < mostOpenCalls && p.calls < mostCalls {
+		p.calls++
+		it.Servers = ids(s)
+		p.inject(delay, it)
+	}
+}
+
+func (p *planner) key(number int) string { return string(rune('a' + number%p.keys)) }
+
+// write takes the keys in turn, so that a lost write is overwritten late.
+func (p *planner) write(s *server, delay time.Duration) {
+	kind := protocol.Write
+	if !s.offers(kind) || s.offers(protocol.Propose) && p.Chance(0.2) {
+		kind = protocol.Propose
+	}
+	if before := p.calls; p.written+1 < firstProbe {
+		p.call(s, delay, item{Kind: kind, Key: p.key(p.written), Value: protocol.Value(p.written + 1)})
+		p.written += p.calls - before
+	}
+}
+
+// read mostly asks for the key that was written last, since only a changed key can be stale.
+func (p *planner) read(s *server, delay time.Duration) {
+	key := p.key(p.Intn(p.keys))
+	if last := len(p.acknowledged) - 1; last >= 0 && p.Chance(0.7) {
+		key = p.acknowledged[last]
+	}
+	p.call(s, delay, item{Kind: protocol.Read, Key: key})
+}
+
+func (p *planner) mostlyLeader() *server {
+	if leader := p.anyOf(p.w.those(func(s *server) bool { return s.isReady() && s.life.seemsLeader })); leader != nil && p.Chance(0.75) {
+		return leader
+	}
+	return p.anyServer()
+}
+
+func (p *planner) callOperator() {
+	if s := p.mostlyLeader(); s.offers(protocol.Call) {
+		p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
+	}
+}
+
+func (p *planner) changeRate() float64 {
+	if p.w.pendingChange != nil {
+		return 1
+	}
+	return 0.2
+}
+
+// changeMembers repeats the pending change, or begins another. Writes follow at once, so that the
+// change and further entries are committed together.
+func (p *planner) changeMembers() {
+	w, s := p.w, p.mostlyLeader()
+	members, spares := w.those((*server).isMember), w.those(func(s *server) bool { return s.status == spare })
+	var change item
+	switch {
+	case w.pendingChange != nil:
+		change = item{Kind: w.pendingChange.Kind, Member: w.pendingChange.Member}
+	case len(spares) > 0 && w.has[protocol.Add] && (len(members) < 3 || p.Chance(0.5)):
+		change = item{Kind: protocol.Add, Member: spares[0].id}
+	case len(members) > 2 || len(members) == 2 && p.Chance(0.3):
+		change = item{Kind: protocol.Remove, Member: p.anyOf(members).id}
+	}
+	if s.offers(change.Kind) {
+		p.call(s, 0, change)
+		for range int(p.Pick(0, 1, 3)) {
+			p.write(s, p.Between(0, time.Duration(p.Pick(0, 5))*time.Millisecond))
+		}
+	}
+}
