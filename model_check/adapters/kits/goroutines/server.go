@@ -76,6 +76,11 @@ func (s *Server) ApplyAt(index, command any) {
 // follow the last one.
 func (s *Server) Restore() { s.reportApplied(protocol.Application{IsRestore: true}) }
 
+// RestoreAt is Restore for a Raft that tells the index of the snapshot's last entry.
+func (s *Server) RestoreAt(index any) {
+	s.reportApplied(protocol.Application{IsRestore: true, Index: new(integer("the index of Server.RestoreAt", index))})
+}
+
 func (s *Server) reportApplied(application protocol.Application) {
 	report(protocol.Report{Applied: &application})
 	if s.slowest > 0 {

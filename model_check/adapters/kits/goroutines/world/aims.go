@@ -39,7 +39,7 @@ func (p *planner) drawAims() {
 	p.atCandidacy, p.atElection, p.atCommit = p.Pick(0, 0, 0.5), p.Pick(0, 0, 0.5, 0.9), p.Pick(0, 0, 0.05, 0.2)
 	p.atReturn, p.atFile, p.handover = p.Pick(0, 0, 0.5), p.Pick(0, 0.3), p.Pick(0, 0.3, 0.8)
 	if p.atFile > 0 {
-		p.crashAmidWrites(p.anyServer())
+		p.crashAmidWrites(p.anyServer(), p.Pick(3, 12, 40))
 	}
 }
 
@@ -165,7 +165,7 @@ func (p *planner) afterAcknowledgement(s *server, op *operation) {
 	}
 }
 
-// afterStart, afterReturn and afterFileChange may be called on a nil planner.
+// afterStart, afterReturn, afterRestore and afterFileChange may be called on a nil planner.
 func (p *planner) afterStart(s *server) {
 	if p == nil {
 		return
@@ -194,7 +194,7 @@ func (p *planner) afterReturn(returned []int) {
 	if p.Chance(p.handover) {
 		p.w.after(p.units(0.3, 1), func() { p.promote(s) })
 	} else if p.Chance(p.atFile) {
-		p.crashAmidWrites(s)
+		p.crashAmidWrites(s, p.Pick(3, 12, 40))
 	} else if p.Chance(p.atReturn) {
 		delay := p.units(0, p.Pick(0.03, 0.3))
 		if p.hasResets && s != p.leader && p.Chance(0.6) {
@@ -205,10 +205,22 @@ func (p *planner) afterReturn(returned []int) {
 	}
 }
 
+// afterRestore aims at the installation of a snapshot, which takes several dependent writes. Or it
+// deposes the leader, whose successor may send entries that the snapshot has.
+func (p *planner) afterRestore(s *server) {
+	switch {
+	case p == nil:
+	case p.Chance(0.5):
+		p.crashAmidWrites(s, 10)
+	case p.Chance(0.6) && (p.Chance(0.5) || !p.crash(p.leader, 0, p.units(0, 3))):
+		p.isolate(p.leader, 0, p.units(1.5, 3))
+	}
+}
+
 // crashAmidWrites makes a server crash at one of the next changes of its files.
-func (p *planner) crashAmidWrites(s *server) {
+func (p *planner) crashAmidWrites(s *server, mostChanges float64) {
 	if s.isUp() && (p.hasKills || p.hasPowerLosses) {
-		p.fileChanges[s] = 1 + p.Intn(int(p.Pick(3, 12, 40)))
+		p.fileChanges[s] = 1 + p.Intn(int(mostChanges))
 		s.disk.Watch(s.life.process, true)
 	}
 }

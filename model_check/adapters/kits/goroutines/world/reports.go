@@ -112,6 +112,9 @@ func (w *world) applied(s *server, applied *protocol.Application) {
 	}
 	note("applied", fields)
 	w.has[protocol.Applied] = true
+	if applied.IsRestore && s.life.isStarted { // an earlier one comes from the server's own disk
+		w.planner.afterRestore(s)
+	}
 	if applied.Values != "" {
 		w.showsApplied, w.hasCommitted = true, true
 		s.life.appliedProbe = s.life.appliedProbe || hasProbe(applied.Values)
