@@ -167,6 +167,9 @@ REPEATS = "StateMachineOrder/repeated"
         (["1:a 2:b 3:c", "1:a 3:c"], SKIPS),
         (["1:a 2:b 2:b"], REPEATS),
         (["1:a 2:b 1:a"], REPEATS),
+        (["1:a 3:restore 2:b"], REPEATS),
+        (["1:a 2:restore 2:b"], REPEATS),
+        (["1:a 2:b 3:c", "1:restore 3:c"], SKIPS),
         (["a b", "a c"], DIVERGES),
         (["a", "b"], DIVERGES),
         (["a b c", "a c"], SKIPS),
@@ -188,6 +191,7 @@ def test_entries_that_are_applied_wrongly(words, key, found):
         ["a b a c", "a b a"],
         ["1:a 2:b 3:c", "1:a restore 3:c"],
         ["1:a 2:b restore 2:b"],
+        ["1:a 2:b 3:c 1:restore 2:b", "2:restore 3:c"],
         ["a b c d", "a restore d", "restore b c"],
     ],
 )

@@ -37,11 +37,11 @@ class WorldNotes:
         return self._of_life("state", server, **parts)
 
     def apply(self, server: int, words: str) -> WorldNotes:
-        """``words`` are values, ``INDEX:VALUE``, or ``restore``."""
+        """``words`` are values, or ``restore``; either may follow ``INDEX:``."""
         for word in words.split():
             index, _, value = word.rpartition(":")
-            fields = {"value": value or None} | ({"index": int(index)} if index else {})
-            self._of_life("applied", server, **({"restore": True} if word == "restore" else fields))
+            fields = {"restore": True} if value == "restore" else {"value": value or None}
+            self._of_life("applied", server, **fields, index=int(index) if index else None)
         return self
 
     def item(self, kind: str, text: str, **fields: object) -> WorldNotes:

@@ -27,7 +27,8 @@ class Segment:
     """The entries that one life has applied in a row."""
 
     life: LifeId
-    follows_snapshot: bool
+    snapshot: AppliedNote | None
+    """The note of the snapshot with which it begins, if any."""
     notes: list[AppliedNote] = field(default_factory=list)
     values: list[tuple[str, AppliedNote]] = field(default_factory=list)
     """The clients' values in those entries."""
@@ -75,7 +76,7 @@ class AppliedJudge:
         """The segments that lack no entry since the beginning of the log."""
         for segment in self.segments:
             is_first = segment.life[1] <= 1 or self._replays_log
-            if is_first and not segment.follows_snapshot and self._excludes_snapshot(segment.life):
+            if is_first and not segment.snapshot and self._excludes_snapshot(segment.life):
                 yield segment
 
     def _restarts_from_first_value(self) -> bool:
@@ -84,7 +85,7 @@ class AppliedJudge:
         A durable state machine may repeat its last value. One that is stored now and then, as in a
         snapshot, resumes in the middle of what it had applied.
         """
-        if self._hides_snapshots or any(segment.follows_snapshot for segment in self.segments):
+        if self._hides_snapshots or any(segment.snapshot for segment in self.segments):
             return False
         orders = {it.life: [value for value, _ in it.values] for it in self.segments if it.values}
         resumed = [
@@ -131,7 +132,8 @@ class AppliedJudge:
                 if values != known and not (values and known and values & known):
                     self._report_conflict(other, batch[0], f"at index {index}")
         for segment in self.segments:
-            for before, after in pairwise(segment.notes):
+            start = [segment.snapshot] if segment.snapshot and segment.snapshot.index else []
+            for before, after in pairwise([*start, *segment.notes]):
                 self._check_successor(before, after, first)
 
     def _check_successor(
@@ -141,8 +143,10 @@ class AppliedJudge:
         applied: Mapping[int, tuple[set[str], AppliedNote]],
     ) -> None:
         last, index = before.index or 0, after.index or 0
-        does = f"server {after.server} applies index {index} after index {last}"
-        if index < last or (index == last and after.value and after.value == before.value):
+        what = "a snapshot up to index" if before.restore else "index"
+        does = f"server {after.server} applies index {index} after {what} {last}"
+        is_same = after.value and (before.restore or after.value == before.value)
+        if index < last or (index == last and is_same):
             if self._is_proved(after):
                 self._report(_ORDER, "repeated", _moment(before), _moment(after, does))
         elif index > last + 1:
@@ -237,7 +241,7 @@ def _segments(notes: Sequence[AppliedNote]) -> list[Segment]:
     segments, current = list[Segment](), dict[LifeId, Segment]()
     for note in notes:
         if note.restore or note.life_id not in current:
-            current[note.life_id] = Segment(note.life_id, note.restore)
+            current[note.life_id] = Segment(note.life_id, note if note.restore else None)
             segments.append(current[note.life_id])
         if not note.restore:
             current[note.life_id].notes.append(note)
@@ -247,5 +251,7 @@ def _segments(notes: Sequence[AppliedNote]) -> list[Segment]:
 
 def _moment(note: AppliedNote, text: str = "") -> Moment:
     place = "" if note.index is None else f" at index {note.index}"
+    if note.restore:
+        text = f"server {note.server} restores a snapshot up to index {note.index}"
     text = text or f"server {note.server} applies {note.value or 'no command'}{place}"
     return Moment(note.t, note.line, note.server, text)

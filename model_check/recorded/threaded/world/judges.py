@@ -27,6 +27,7 @@ from model_check.recorded.threaded.world.notes import (
     LifeNote,
     Note,
     RunSchedule,
+    StallNote,
     WorldNote,
     notes_of,
     read_notes,
@@ -39,8 +40,8 @@ from raft_ref.files.text import abridged
 
 _USUAL_LENGTH = 30
 """The length of a run in election timeouts."""
-_COST_OF_LIMIT = 60
-"""The number of usual runs that take as long as a goroutine needs to reach a limit."""
+_COST_OF_STALL, _COST_OF_LIMIT = 8, 60
+"""The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _CHECKS_BY_KEY = {
     "wrong-value": "reads",
     "machines-differ": "state machines",
@@ -175,7 +176,8 @@ def check_of(finding: RunFinding) -> str:
 def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
     if any(note.kind in LIMITS for note in notes_of(FailureNote, notes)):
         return _COST_OF_LIMIT
-    return max(int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH), 1)
+    least = _COST_OF_STALL if any(notes_of(StallNote, notes)) else 1
+    return max(int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH), least)
 
 
 def _decoded(text: str) -> Any:

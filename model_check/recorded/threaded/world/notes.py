@@ -105,7 +105,7 @@ class StateNote(ServerNote, kw_only=True):
 
 
 class AppliedNote(ServerNote, kw_only=True):
-    """A state machine applies an entry, or is replaced by a snapshot."""
+    """A state machine applies an entry, or is replaced by a snapshot that ends at ``index``."""
 
     index: int | None = None
     value: str | None = None
