@@ -1,17 +1,19 @@
 """Times a whole ``conform --depth quick`` of a library or a Python adapter, beside another
-installation of raft-ref."""
+installation of raft-ref; or of the example with goroutines, beside the stepped Go skeleton."""
 
 from __future__ import annotations
 
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import suppress
+from contextlib import chdir, suppress
 from itertools import product
+from tempfile import TemporaryDirectory
 
 import psutil
 from rich.table import Table
 
+from model_check.adapters.kits import GOROUTINES
 from model_check.bench.installations import BenchFailed, python_of, timed
 from model_check.present.json.report import Duration, ReportPart
 
@@ -23,7 +25,8 @@ class QuickCheck(ReportPart, frozen=True, kw_only=True):
     """The cost of checking one library on one seed: for this installation, then for the other."""
 
     library: str
-    """A library's name, or a Python adapter with its arguments."""
+    """A library's name, a Python adapter with its arguments, or `goroutines`, whose other check is
+    that of the stepped Go skeleton."""
     seed: int
     processor_seconds: Sequence[Duration]
     """The time of all processes, without builds."""
@@ -49,6 +52,31 @@ def measure_libraries(
         checks = [[*command, *options, *_naming(library, command)] for command in commands]
         seconds, memory = zip(*map(_cost, checks), strict=True)
         yield QuickCheck(library=library, seed=seed, processor_seconds=seconds, memory_bytes=memory)
+
+
+def measure_goroutines(
+    command: Sequence[str], seeds: Sequence[int], on_progress: Callable[[str], None]
+) -> Iterator[QuickCheck]:
+    """Yield for each seed the cost of the two projects that ``adapter new --lang go`` writes with
+    ``--threads`` and with ``--no-kit``.
+
+    Raises:
+        BenchFailed: if a check ends without a verdict.
+    """
+    with TemporaryDirectory(prefix="raft-ref-") as threaded, TemporaryDirectory() as stepped:
+        for project, flag in (threaded, "--threads"), (stepped, "--no-kit"):
+            with chdir(project):
+                timed([*command, "adapter", "new", "--lang=go", flag])
+        for seed in seeds:
+            on_progress(f"{GOROUTINES}, seed {seed}")
+            costs = []
+            for project in threaded, stepped:
+                with chdir(project):
+                    costs.append(_cost([*command, "conform", "--depth=quick", f"--seed={seed}"]))
+            seconds, memory = zip(*costs, strict=True)
+            yield QuickCheck(
+                library=GOROUTINES, seed=seed, processor_seconds=seconds, memory_bytes=memory
+            )
 
 
 def script_in(name: str) -> list[str]:

@@ -9,8 +9,15 @@ from tempfile import TemporaryDirectory
 
 import click
 
+from model_check.adapters.kits import GOROUTINES
 from model_check.bench.conform import SLIPS, measure_oracles
-from model_check.bench.libraries import checks_table, measure_libraries, script_in
+from model_check.bench.libraries import (
+    QuickCheck,
+    checks_table,
+    measure_goroutines,
+    measure_libraries,
+    script_in,
+)
 from model_check.bench.real_bugs.corpus import select_bugs
 from model_check.bench.real_bugs.measure import BugResult, measure_bugs, measured_by
 from model_check.bench.real_bugs.project import OwnAdapter, compare_speeds
@@ -47,7 +54,7 @@ from raft_ref.entry.systems import require
 
 
 @click.command("conform")
-@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py]...")
+@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|goroutines]...")
 @against_option
 @click.option(
     "--bugs",
@@ -100,6 +107,8 @@ def conform_command(
     With libraries and --against, both installations run conform --depth quick in turns. They can
     also check a Python adapter, each with its own Python: name it as 'FILE.py [ARGUMENT]...'.
 
+    The name goroutines times the example of adapter new --threads beside the stepped Go skeleton.
+
     Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
     failed during a search.
     """
@@ -107,6 +116,11 @@ def conform_command(
     require_writable(json_path)
     if names:
         refuse(given("bugs", "subject"), "does not apply to a library or a commit")
+        if names == (GOROUTINES,):
+            refuse(given("against", "seconds"), f"does not apply to {GOROUTINES}")
+            with measuring() as on_progress:
+                checks = [*measure_goroutines(installations(None)[0], seeds, on_progress)]
+            return _report_checks(checks, json_path)
         if len(commands := installations(against)) > 1:
             refuse(given("seconds"), "does not apply to the whole checks of --against")
             return _compare_checks(commands, names, sorted({*seeds}), json_path)
@@ -142,6 +156,10 @@ def _compare_checks(
         raise click.UsageError(f"{error}; for a commit, use bench bugs --against") from None
     with measuring() as on_progress:
         checks = [*measure_libraries(commands, names, seeds, on_progress)]
+    return _report_checks(checks, json_path)
+
+
+def _report_checks(checks: Sequence[QuickCheck], json_path: Path | None) -> int:
     if write_json(
         ConformBenchReport(budget=0, bugs=[], installations=[], checks=checks), json_path
     ):

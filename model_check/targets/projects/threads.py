@@ -26,7 +26,7 @@ from raft_ref.files.text import abridged
 
 _OVERLAY = KITS.parent / "overlay"
 _PACKAGE_CLAUSE = re.compile(r"(?s)\A((?:\ufeff|\s|//[^\n]*\n|/\*.*?\*/)*package\s+)\w+")
-_CONSTRAINT = re.compile(r"(?m)^//go:build (.*?)\s*$")
+_CONSTRAINT = re.compile(r"(?m)^//go:build (.*?)[ \t\r]*$")
 _LOOP_VARIABLES = [1, 22]
 """The version of Go from which each iteration of a loop has its own variables."""
 _CGO_PACKAGES = '{{if and .CgoFiles (not .Standard)}}{{.Dir}}{{"\\t"}}{{index .CgoFiles 0}}{{end}}'
