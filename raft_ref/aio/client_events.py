@@ -32,6 +32,8 @@ def take_snapshot(process: Process) -> None:
 
 def short_wait(process: Process) -> None:
     """Let time pass for the tasks that poll the commit index, but less than an election takes."""
-    for _ in timers.ticks(process, process.traits.election_timeout / 2):
+    end = process.loop.now + process.traits.election_timeout / 2
+    for _ in timers.ticks(process, end - process.loop.now):
         if process.sent or process.loop.jobs:
             return
+    process.loop.now = max(process.loop.now, end)  # so that several waits outlast a longer sleep

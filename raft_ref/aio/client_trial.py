@@ -22,7 +22,7 @@ Exchange: TypeAlias = Callable[[dict[int, Machine], Machine], None]
 
 _COMMANDS = "v1", "v3"
 """Both write the shared key."""
-_HEARTBEATS, _LONGEST_LEASE = 4, 30
+_HEARTBEATS, _MOST_HEARTBEATS, _LONGEST_LEASE = 4, 40, 30
 
 
 def try_clients(setup: Setup, exchange: Exchange) -> None:
@@ -65,10 +65,12 @@ class _Trial:
     def _write(self, command: str) -> bool:
         """Return whether the leader has committed an entry for it."""
         process = self._leader.process
-        before = process.state.last_index
+        before, shown = process.state.last_index, self._leader.run(_shown)
         self._event(self._leader, Process.propose, command)
         appended = []
-        for _ in range(_HEARTBEATS):
+        for number in range(_MOST_HEARTBEATS):
+            if number >= _HEARTBEATS and not self._lags(before, shown):
+                break
             appended += process.state.between(before, process.state.last_index)
             is_committed = process.state.commit_index >= process.state.last_index > before
             self._traits.answers_late |= is_committed and process.clients.writing > 0
@@ -83,6 +85,13 @@ class _Trial:
                 self._refuse(f"entry() must return (term, command): no entry shows {command!r}")
         return process.state.commit_index >= process.state.last_index > before
 
+    def _lags(self, before: int, shown: object) -> bool:
+        """Whether the answer, or the state machine that was ``shown``, has yet to follow an entry
+        after ``before``."""
+        process = self._leader.process
+        is_old = defines(self._server, "applied_state") and self._leader.run(_shown) == shown
+        return (is_old or process.clients.writing > 0) and process.state.last_index > before
+
     def _try_state_machines(self) -> None:
         machines = self._cluster.values()
         before = [each.run(_shown) for each in machines]
@@ -90,7 +99,8 @@ class _Trial:
             self._event(machine, client_events.short_wait)
         shown = [each.run(_shown) for each in machines]
         # A sole server applies during its heartbeats, so nothing shows whether it has to wait.
-        self._traits.applies_late = shown != before or not self._followers
+        is_alike = all(each == before[0] for each in before)
+        self._traits.applies_late = shown != before or not is_alike or not self._followers
         self._traits.lists_commands |= isinstance(shown[0][0], list)
         if defines(self._server, "applied_state") and not any(contents for contents, _ in shown):
             self._refuse(
