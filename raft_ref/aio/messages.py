@@ -161,7 +161,9 @@ class _Content:
             self.label += f" {name}"
         elif is_scalar and not _IS_ABOUT_SERVER.search(name):
             self.unknown.add(type(value))
-        self._collect(value, depth)
+        # The keys in the data of a snapshot are no fields of the message.
+        if not (self._states.has_snapshots and self.has("last_included_term") and self.has("term")):
+            self._collect(value, depth)
 
     def has(self, *names: str) -> bool:
         return first(self.fields, names) is not None
