@@ -88,3 +88,36 @@ def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
     assert stale.stdout.startswith("violates: LinearizableReads"), stale.stderr
     assert "LateRead" in stale.stdout
     assert replay("reads=lease").returncode == 0
+
+
+THREADED = """
+import sys, time
+sys.path.insert(0, {peer!r})
+from adapter import Calls, serve
+
+class Mine(Calls):
+    def client_write(self, key, value):
+        self.node.submit([key, value])
+        while self.applied_state().get(key) != value:
+            time.sleep(0.01)
+        return True
+
+    def client_read(self, key):
+        return self.applied_state().get(key)
+
+    def applied_state(self):
+        with self.node.lock:
+            return dict(each["command"] for each in self.node.log[: self.node.commit])
+
+serve(Mine)
+"""
+
+
+def test_a_raft_with_threads_has_the_same_methods(tmp_path):
+    (tmp_path / "mine.py").write_text(THREADED.format(peer=str(STORE.with_name("threaded_raft"))))
+    with driving(tmp_path, "mine.py") as driver:
+        assert driver.init()["features"] == ["read_index", "key_value"]
+        driver.commit()
+        replies = [driver.event("read", 1, read=1), *driver.finish(1)]
+    reads = [read for each in replies for read in each.get("key_value", {}).get("reads", ())]
+    assert [each["value"] for each in reads] == ["v1"]
