@@ -142,14 +142,8 @@ class _Content:
 
     def _collect_field(self, name: str, value: Any, depth: int) -> None:
         meaning, rank = _MEANINGS.get(name, ("", 0))
-        if name in _SNAPSHOT_FIELDS and self._states.has_snapshots and (fields := fields_of(value)):
-            # Its own "term" is not that of the message, and its data are no fields.
-            named = {self._states.name(each): fields[each] for each in fields}
-            for part in "index", "term":
-                if type(number := first(named, _names(f"{_INCLUDED}|{_LAST}|", part))) is int:
-                    self.fields.setdefault(f"last_included_{part}", number)
-            if self.has("last_included_index") and self.has("term"):
-                return
+        if name in _SNAPSHOT_FIELDS and self._collect_snapshot(value):
+            return
         is_scalar = type(value) in SCALARS
         if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
             if rank < self._ranks.get(meaning, len(_MEANINGS)):
@@ -164,6 +158,17 @@ class _Content:
         # The keys in the data of a snapshot are no fields of the message.
         if not (self._states.has_snapshots and self.has("last_included_term") and self.has("term")):
             self._collect(value, depth)
+
+    def _collect_snapshot(self, value: Any) -> bool:
+        """Read the position of a snapshot, whose own "term" is not that of the message. Return
+        whether the rest is only its data."""
+        if not self._states.has_snapshots or not (fields := fields_of(value)):
+            return False
+        named = {self._states.name(each): fields[each] for each in fields}
+        for part in "index", "term":
+            if type(number := first(named, _names(f"{_INCLUDED}|{_LAST}|", part))) is int:
+                self.fields.setdefault(f"last_included_{part}", number)
+        return self.has("last_included_index") and self.has("term")
 
     def has(self, *names: str) -> bool:
         return first(self.fields, names) is not None
