@@ -116,6 +116,8 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 		raft = goroutines.Raft{Propose: propose, Applied: func() any { return applied }}
 	case "propose-state":
 		raft = goroutines.Raft{Propose: propose, State: state}
+	case "propose-local":
+		raft = goroutines.Raft{Propose: propose, Local: func(key string) string { return node.values[key] }}
 	case "propose-alone":
 		raft = goroutines.Raft{Propose: propose}
 	case "read-text":

@@ -91,10 +91,21 @@ def test_reading_states_does_not_change_a_run(run, crashing_seed):
 
 
 @pytest.mark.parametrize(
-    "case", ["propose-applied", "propose-state", "from-zero", "local", "exits-twice", "arguments"]
+    "case",
+    [
+        "propose-applied",
+        "propose-state",
+        "propose-local",
+        "from-zero",
+        "local",
+        "exits-twice",
+        "arguments",
+    ],
 )
 def test_an_odd_but_correct_adapter_recovers(run, crashing_seed, case):
-    assert is_clean(run(case, crashing_seed))
+    made = run(case, crashing_seed)
+    assert is_clean(made)
+    assert made.reached["faults"] > 0
 
 
 @pytest.mark.parametrize(

@@ -108,6 +108,7 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 		noteEvent(object{"server": s.id, "value": op.Value}, "server %d acknowledges %s=%s", s.id, op.Key, op.Value)
 	case op.Kind == protocol.Read:
 		answer.Value = w.valueIn(answer.Value, "Raft.Read", op)
+		w.hasCommitted = w.hasCommitted || answer.Value != ""
 		if answer.Value == "" {
 			noteEvent(object{"server": s.id}, "server %d answers that %s has no value", s.id, op.Key)
 		} else {
@@ -115,6 +116,7 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 		}
 	case op.Kind == protocol.Local:
 		answer.Value = w.valueIn(answer.Value, "Raft.Local", op)
+		w.hasCommitted = w.hasCommitted || answer.Value != ""
 	case op.Kind == protocol.Add || op.Kind == protocol.Remove:
 		w.completeChange(op.item)
 	}

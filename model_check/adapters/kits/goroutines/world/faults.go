@@ -170,7 +170,9 @@ func (w *world) endFaults() {
 		}
 	}
 	for _, s := range w.servers {
-		s.exits = 0
+		if s.exits = 0; w.storesState() { // it has ended before any server had stored something
+			s.lastExit = nil
+		}
 		w.start(s)
 	}
 	w.network.Heal()

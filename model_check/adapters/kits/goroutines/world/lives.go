@@ -239,7 +239,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 	case s.status == removed:
 		w.retire(s)
 	case s.status == leaving && s.exits >= mostExits: // it knows of its removal
-	case w.hasCommitted && !w.storesState(): // it would come back without its log
+	case (w.hasCommitted || w.hasInjected) && kind == "exit" && !w.storesState(): // it would come back without its log
 		s.lastExit = &ending
 	case s.exits >= mostExits && !w.hasInjected:
 		w.refuse("server %d has ended %d times, although there is no fault: %s", s.id, s.exits, endingText(ending))

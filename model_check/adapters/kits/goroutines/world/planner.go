@@ -76,6 +76,7 @@ func (w *world) plan() {
 	w.planner = p
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
 	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || !p.beginsEarly && !p.warmUp() {
+		w.wasTooSlow = true
 		return
 	}
 	switch {
@@ -94,7 +95,9 @@ func (w *world) plan() {
 // whether faults are worth injecting.
 func (p *planner) warmUp() bool {
 	w, pause := p.w, p.w.unit/2
-	isWorking := func() bool { return w.hasCommitted || !w.canShowCommit() && len(p.lastPacket) > 0 && now() > 3*w.unit }
+	// Without these parts, a commit shows only when the planner asks for it.
+	seesCommits := func() bool { return w.has[protocol.Write] || w.has[protocol.Applied] || w.showsCommit }
+	isWorking := func() bool { return w.hasCommitted || !seesCommits() && len(p.lastPacket) > 0 && now() > 3*w.unit }
 	for end := now() + w.patience(); now() < end; pause = pause * 5 / 4 {
 		if w.await(pause, isWorking) {
 			return true
@@ -103,7 +106,7 @@ func (p *planner) warmUp() bool {
 			p.write(s, 0)
 		}
 	}
-	return !w.canShowCommit()
+	return !seesCommits()
 }
 
 // phase runs the cluster for four to nine election timeouts, with newly drawn rates of faults and calls.

@@ -37,6 +37,9 @@ func (w *world) awaitRecovery() {
 	r.awaitStarts()
 	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.compareMachines() {
 		steering.Note("recovered", "")
+		if w.wasTooSlow {
+			steering.Note("cut", fmt.Sprintf("it has no faults, since the cluster has committed nothing in its first %v", w.patience()))
+		}
 	}
 }
 
@@ -176,6 +179,9 @@ func (r *recovery) awaitCommit() bool {
 		if s.lastExit != nil {
 			r.fail(s, "exit", *s.lastExit)
 		}
+	}
+	if !r.has[protocol.Write] && !r.showsApplied && r.emptyApplications > 10*len(r.servers) {
+		r.refuse("no command of Server.ApplyAt has a client's value, such as %q: submit Command.Value as it is, and report the decoded command", protocol.Value(1))
 	}
 	r.stall("no-commit", r.those((*server).isUp), "the cluster has committed no command%s", r.lastErrors(protocol.Write, protocol.Propose))
 	return false

@@ -26,7 +26,11 @@ type progress struct {
 	// These tell which evidence of a commit the adapter has given so far.
 	showsApplied, showsCommit, showsLogValues bool
 	highestCommit                             int64
-	isProgressHidden                          bool
+	// emptyApplications counts the applied commands without a value.
+	emptyApplications int
+	// wasTooSlow is set if the planner has given up on a cluster that did not begin to work.
+	wasTooSlow       bool
+	isProgressHidden bool
 	// hasDecoded is set once a message of Raft was decoded.
 	hasDecoded bool
 }
@@ -119,6 +123,8 @@ func (w *world) applied(s *server, applied *protocol.Application) {
 		w.showsApplied, w.hasCommitted = true, true
 		s.life.appliedProbe = s.life.appliedProbe || hasProbe(applied.Values)
 		w.planner.seeApplication(s, applied.Values)
+	} else if !applied.IsRestore {
+		w.emptyApplications++
 	}
 }
 
