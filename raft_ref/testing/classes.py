@@ -61,8 +61,8 @@ def _is_asyncio(server: object) -> bool:
     kit = getattr(sys.modules.get("raft_ref.aio.server"), "Server", ())
     if not (isinstance(server, type) and issubclass(server, (AdapterServer, kit))):
         raise TypeError(
-            "give a subclass of raft_ref.aio.AsyncioServer or raft_ref.adapter.AdapterServer, "
-            f"not {server!r}"
+            "give a subclass of raft_ref.aio.AsyncioServer, raft_ref.aio.ThreadedServer or "
+            f"raft_ref.adapter.AdapterServer, not {server!r}"
         )
     if lacking := sorted(getattr(server, "__abstractmethods__", ())):
         raise TypeError(f"{server.__name__} must define {', '.join(lacking)}")

@@ -41,7 +41,8 @@ def assert_conforms(
 ) -> None:
     """Check a Raft by the plan of ``raft-ref conform``, up to its first harmful finding.
 
-    ``server`` is a subclass of `raft_ref.aio.AsyncioServer` or `raft_ref.adapter.AdapterServer`.
+    ``server`` is a subclass of `raft_ref.aio.AsyncioServer`, `raft_ref.aio.ThreadedServer` or
+    `raft_ref.adapter.AdapterServer`.
     Other processes import it anew, so fixtures and patches do not reach it; ``options`` and
     environment variables do. The other arguments are the command's options of the same names.
     A pass prints what was checked. A bug's run is saved below ``raft-ref-findings``.

@@ -57,6 +57,8 @@ def _enter(local: Any) -> None:
 class local(_REAL):  # type: ignore[misc]  # noqa: N801 - it replaces the class of that name
     """As `threading.local`."""
 
+    __module__ = "threading"  # a missing attribute is the Raft's concern, and no gap of the kit
+
     def __new__(cls, /, *args: Any, **kwargs: Any) -> Any:
         """Keep the arguments, with which each thread calls ``__init__``."""
         self = _REAL.__new__(cls, *args, **kwargs)

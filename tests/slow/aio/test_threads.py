@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from tests.aio.driver import ROOT
-from tests.support.peers import PEERS
+from tests.support.peers import PEERS, build
+
+__all__ = ["build"]
 
 THREADED = PEERS / "threaded_raft/adapter.py"
 RACES = {
