@@ -21,7 +21,7 @@ from raft_ref.aio.process import Process
 from raft_ref.aio.server import defines
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import Step
-from raft_ref.aio.threads.preemption import LAST_POINT
+from raft_ref.aio.threads.preemption import LAST_NUMBER
 
 _CALL_TIMEOUT = {
     "name": "CallTimeout",
@@ -40,9 +40,9 @@ _EXECUTOR_DONE = {
 }
 _PREEMPT = {
     "name": "Preempt",
-    "description": "its next few threads that reach a certain line stop there",
+    "description": "its next few threads will stop at a lock or at their start",
     "argument": "number",
-    "max": LAST_POINT,
+    "max": LAST_NUMBER,
     "arms": True,
     "weight": 6,
 }

@@ -340,8 +340,8 @@ class MessageReader:
     def _complete_append(self, fields: Json, entries: list[Json]) -> None:
         """Add the fields that a simplified Raft leaves out, as when it sends its whole log."""
         state, offsets = self._states.read(), self._traits.offsets
-        if "prev_log_term" not in fields and entries[0] in state.log:
-            index = state.snapshot_index + state.log.index(entries[0])
+        if "prev_log_term" not in fields:
+            index = state.snapshot_index + (entries[0] in state.log and state.log.index(entries[0]))
             offset = first(offsets, ("prev_log_index", "last_log_index"), 0)
             fields.setdefault("prev_log_index", index - offset)
             fields["prev_log_term"] = state.term_at(index)
@@ -384,7 +384,9 @@ class MessageReader:
         is_heartbeat = family == APPEND and request is not None and not request.last_index
         if family == VOTE and request and not content.has(*names) and not content.unknown:
             state = self._states.read()  # a Raft that refuses by silence needs no verdict
-            fields["vote_granted"] = state[:2] == (request.fields["term"], request.peer)
+            asked = request.fields["term"]
+            is_late = fields.get("term") == asked < state.current_term
+            fields["vote_granted"] = is_late or state[:2] == (asked, request.peer)
         if not content.has(*names) and not is_heartbeat:
             content.require(f"{family}Reply", names[0])
         agrees = bool(first(fields, names))

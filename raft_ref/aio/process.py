@@ -75,7 +75,7 @@ class Process:
         """
         current.loop, Files.current = self.loop, self.files
         asyncio._set_running_loop(self.loop)
-        main = sys.modules["__main__"]
+        main, sys.argv = sys.modules["__main__"], self.threads.arguments
         sys.modules.update(self.loop.modules)
         self._variables.enter()
         try:

@@ -36,6 +36,7 @@ class Traits:
     uses_threads: bool = False
     switch_points: dict[Site, int] = field(default_factory=dict)
     """The lines at which the trial's threads could have been preempted, numbered."""
+    points_at_locks: list[int] = field(default_factory=list)
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""

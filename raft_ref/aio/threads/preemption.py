@@ -25,7 +25,9 @@ from raft_ref.aio.loop import Preempted, VirtualLoop
 from raft_ref.aio.threads.scheduler import Thread
 from raft_ref.aio.traits import Traits
 
-LAST_POINT = 15
+_MOST_POINTS = 16
+LAST_NUMBER = 2 * _MOST_POINTS - 1
+"""The lower half of the numbers stand for one point each, and the others for all locks."""
 _THREADS_PER_EVENT = 4
 """Most stops are harmless, since nothing overtakes the thread. But faults must end."""
 _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|state|status|log(?!g)|commit|index", re.I)
@@ -57,11 +59,14 @@ class Preemption:
         return bool(self._chosen) or self._traits.is_learning
 
     def arm(self, number: int) -> None:
-        """Stop the next few threads that reach the point with this number."""
-        self._chosen[number % self._count()] = _THREADS_PER_EVENT
+        """Stop the next few threads that reach the point with this number, or any lock."""
+        if number < _MOST_POINTS:
+            self._chosen[number % self._count()] = _THREADS_PER_EVENT
+        else:
+            self._chosen |= Counter(self._traits.points_at_locks * (_THREADS_PER_EVENT // 2))
 
     def _count(self) -> int:
-        return min(len(self._traits.switch_points), LAST_POINT + 1) or 1
+        return min(len(self._traits.switch_points), _MOST_POINTS) or 1
 
     def _number(self, frame: FrameType) -> int:
         """The number of a point. One that the trial has not reached shares that of another."""
@@ -80,7 +85,7 @@ class Preemption:
         may_have_read = thread.last_section == thread.slices or any(
             _first_read(each.f_code) < each.f_lasti for each in thread.frames() if _is_of_raft(each)
         )
-        if may_have_read and self._state.is_whole() and self._strikes(frame):
+        if may_have_read and self._state.is_whole() and self._strikes(frame, is_lock=True):
             self._hold(thread, frame, f"a thread is preempted before `{source_line(frame)}`")
             thread.suspend()
 
@@ -107,10 +112,12 @@ class Preemption:
         is_wanted = self._traits.is_learning or self._number(frame) in self._chosen
         return is_wanted and _is_of_raft(frame)
 
-    def _strikes(self, frame: FrameType) -> bool:
+    def _strikes(self, frame: FrameType, *, is_lock: bool = False) -> bool:
         if self._traits.is_learning:
             points = self._traits.switch_points
-            points.setdefault((frame.f_code.co_filename, frame.f_lineno), len(points))
+            if (site := (frame.f_code.co_filename, frame.f_lineno)) not in points:
+                self._traits.points_at_locks += [len(points) % _MOST_POINTS] * is_lock
+                points[site] = len(points)
             return False
         self._chosen -= Counter([self._number(frame)])
         return True

@@ -42,6 +42,8 @@ class Threads(Scheduler):
         """The threads that wait for a socket, a pipe or a `queue.SimpleQueue`."""
         self.progress = 0
         """Grows when a thread takes data from a socket or a queue."""
+        self.arguments = sys.argv
+        """The server's `sys.argv`."""
         self._pollers: list[Thread] = []
 
     def start(

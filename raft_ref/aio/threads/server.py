@@ -12,7 +12,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
-from raft_ref.aio.errors import refuse
+from raft_ref.aio.errors import Refused, refuse
 from raft_ref.aio.loop import running
 from raft_ref.aio.server import Server
 from raft_ref.aio.threads.scheduler import scheduler
@@ -43,10 +43,12 @@ class ThreadedServer(Server):
         threads, known = scheduler(), set(sys.modules)
         module = sys.modules["__main__"] = running().modules["__main__"] = ModuleType("__main__")
         module.__file__ = _script_path(path)
-        sys.argv[:] = path, *map(str, arguments)
-        script = partial(exec, _compiled(module.__file__), vars(module))
+        sys.argv = threads.arguments = [path, *map(str, arguments)]
+        script = partial(_run, _compiled(module.__file__), module)
         threads.start(script, module.__file__, threading.main_thread())
         threads.step_aside()
+        if threads.failures:  # or the caller would only miss a global
+            raise threads.failures.pop(0)
         self._keep_modules(known)
         return module
 
@@ -54,6 +56,14 @@ class ThreadedServer(Server):
         """An object on which every method is a `call` of that server. As with gRPC's stubs, an
         argument ``timeout`` limits the wait, and does not reach the handler."""
         return _Stub(to)
+
+
+def _run(script: CodeType, module: ModuleType) -> None:
+    try:
+        exec(script, vars(module))  # noqa: S102 - the Raft under test
+    except SystemExit as error:
+        if error.code and not isinstance(error, Refused):
+            raise RuntimeError(f"`{' '.join(sys.argv)}` exits with {error.code!r}") from error
 
 
 @cache

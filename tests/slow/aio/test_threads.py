@@ -41,6 +41,11 @@ def test_a_correct_raft_conforms(tmp_path, transport):
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+def test_a_correct_raft_without_locks_conforms(tmp_path):
+    result = check(tmp_path, "", THREADED.with_name("actor.py"), PYTHONPATH=str(ROOT))
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
 def test_pysyncobj_loses_its_vote(tmp_path, build):
     library = Path(build("pysyncobj", "0.3.11")[0]).with_name("lib")
     glue = PEERS / "pysyncobj/check.py"
