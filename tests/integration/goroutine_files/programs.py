@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from model_check.recorded.runner.wall import behind_wall, scratch_directory
+from model_check.targets.go import find_go
 from model_check.targets.go_overlay import KIT, make_overlay
 
 
@@ -22,8 +23,7 @@ def build(folder, *modules):
         "module example.com/program\ngo 1.26\nrequire raftref/goroutines v0.0.0\n"
         f'replace raftref/goroutines => "{KIT}"\n' + "".join(f"require {it}\n" for it in modules)
     )
-    root = Path(subprocess.check_output(["go", "env", "GOROOT"], text=True).strip())
-    overlay = make_overlay(root, folder / ".overlay", [KIT])
+    overlay = make_overlay(find_go(folder).root, folder / ".overlay", [KIT])
     flags = "-mod=mod", "-trimpath", "-buildvcs=false", overlay.write(folder / "overlay.json")
     environment = os.environ | overlay.environment
     subprocess.run(["go", "build", *flags, "."], cwd=folder, env=environment, check=True)

@@ -88,6 +88,9 @@ func tour([]string) {
 	say(fmt.Sprint(must(must(os.Open("a/new")).Readdirnames(0))))
 	say(must(os.Stat("a/new/b")).ModTime().Sub(must(os.Stat("a/new/m")).ModTime()).Round(time.Hour).String())
 	say(must(os.Getwd()) + " " + must(os.UserHomeDir()) + " " + must(os.MkdirTemp("", "")))
+	noise := make([]byte, 8)
+	must(io.ReadFull(must(os.Open("/dev/urandom")), noise))
+	say(fmt.Sprint(noise))
 	check(filepath.Walk(".", func(name string, info fs.FileInfo, err error) error {
 		say(fmt.Sprint(name, " ", info.ModTime().UnixNano()))
 		return err

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"unsafe"
 
 	"raftref/goroutines/wall"
 )
@@ -34,6 +35,7 @@ func interceptDescriptors() {
 	for _, trap := range []uintptr{syscall.SYS_WRITE, syscall.SYS_WRITEV, syscall.SYS_PWRITE64, syscall.SYS_PWRITEV} {
 		on(trap, write, 1)
 	}
+	on(syscall.SYS_READ, read, 1)
 	on(syscall.SYS_FSYNC, fsync)
 	on(syscall.SYS_FDATASYNC, fsync)
 	on(syscall.SYS_FTRUNCATE, ftruncate)
@@ -71,6 +73,18 @@ func (d *descriptor) mayChange(c wall.Call) bool {
 	return descriptors[c.Int(0)] == d
 }
 
+// read seeds the random devices, which older programs open by themselves.
+func read(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	if d.path != "/dev/urandom" && d.path != "/dev/random" {
+		return c.Kernel()
+	}
+	data := unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
+	for i := range data {
+		data[i] = byte(random.Uint32())
+	}
+	return c.Args[2], 0
+}
+
 func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	isTracked := d.mayChange(c)
 	count, errno := c.Kernel()
@@ -87,9 +101,10 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		end = int64(c.Args[3] + count)
 	}
 	start := end - int64(count)
-	if start == 0 && !stores {
-		first := buffer[:min(end, int64(len(buffer)))]
-		if d.file.live.read(first, 0); !isLogLine(first) && !strings.HasSuffix(d.path, ".pid") {
+	if !stores && !d.file.isLog {
+		first := buffer[:min(int(count), len(buffer))]
+		d.file.live.read(first, start)
+		if d.file.isLog = isLogLine(first) || strings.HasSuffix(d.path, ".pid"); !d.file.isLog {
 			noteStore()
 		}
 	}

@@ -15,10 +15,12 @@ type file struct {
 	users    int
 	header   header
 	unsynced []span
-	// isOpaque says that it may have changed anywhere, as by a mapping.
-	isOpaque bool
+	// isMapped says that it may have changed anywhere, by a mapping.
+	isMapped bool
 	// isNew says that it has never been synced.
 	isNew bool
+	// isLog says that its first write was a logger's, and so no stored state.
+	isLog bool
 }
 
 // files has the files by their inodes.
@@ -118,7 +120,7 @@ func (f *file) keep(mapped span) {
 	for _, s := range f.unsynced {
 		synced.copyFrom(f.live, span{s.from, min(s.to, size)})
 	}
-	if f.isOpaque {
+	if f.isMapped {
 		synced.copyFrom(f.live, f.live.extents(span{mapped.from, min(mapped.to, size)})...)
 	}
 	f.unsynced, f.isNew = f.unsynced[:0], false

@@ -30,7 +30,7 @@ func mmap(c wall.Call) (uintptr, syscall.Errno) {
 	if d := descriptors[c.Int(4)]; errno == 0 && d != nil && d.file != nil && c.Int(3)&syscall.MAP_SHARED != 0 {
 		noteStore()
 		d.file.users++
-		d.file.isOpaque = d.file.isOpaque || c.Int(2)&syscall.PROT_WRITE != 0
+		d.file.isMapped = d.file.isMapped || c.Int(2)&syscall.PROT_WRITE != 0
 		mappings = append(mappings, mapping{address, c.Args[1], int64(c.Args[5]), d})
 	}
 	return address, errno
@@ -55,7 +55,7 @@ func mremap(c wall.Call) (uintptr, syscall.Errno) {
 
 func mprotect(c wall.Call) (uintptr, syscall.Errno) {
 	for _, m := range overlapping(c) {
-		m.file.isOpaque = m.file.isOpaque || c.Int(2)&syscall.PROT_WRITE != 0
+		m.file.isMapped = m.file.isMapped || c.Int(2)&syscall.PROT_WRITE != 0
 	}
 	return c.Kernel()
 }

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/hashicorp/raft"
+	"raftref/goroutines"
+)
+
+func main() { goroutines.Main(goroutines.Config{ElectionTimeout: 2 * timeout}, start) }
+
+func start(s *goroutines.Server) (goroutines.Raft, error) {
+	server := func(id int) raft.Server {
+		return raft.Server{ID: raft.ServerID(strconv.Itoa(id)), Address: raft.ServerAddress(s.Address(id))}
+	}
+	var members []raft.Server
+	for _, id := range s.Members {
+		members = append(members, server(id))
+	}
+	store := &Store{dir: s.Dir}
+	restores := 0
+	store.onRestore = func(index uint64) error {
+		s.RestoreAt(index)
+		// The planted bug: a last step, such as cleaning up, fails in every other installation.
+		if isRunning := store.Raft != nil; isRunning && s.Options["bug"] == "restore" {
+			if restores++; restores%2 == 1 {
+				return errors.New("cannot clean up after the restore")
+			}
+		}
+		return nil
+	}
+	store.onApply = func(index uint64, operation Operation) { s.ApplyAt(index, operation) }
+	return goroutines.Raft{
+		Write: func(_ context.Context, c goroutines.Command) error {
+			_, err := store.Execute(Operation(c))
+			return err
+		},
+		Read:  func(_ context.Context, key string) (string, error) { return store.Execute(Operation{Key: key}) },
+		Local: store.Local,
+		State: func() goroutines.State {
+			return goroutines.State{Term: store.CurrentTerm(), Role: store.State(), Commit: store.CommitIndex()}
+		},
+		Calls: map[string]func(context.Context) error{
+			"snapshot": func(context.Context) error { return store.Snapshot().Error() },
+		},
+	}, store.Open(server(s.ID), members)
+}
