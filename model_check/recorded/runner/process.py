@@ -39,8 +39,6 @@ PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
 """Matches the first line of a Go panic in a run's output. Its group is the message."""
 _TAIL_BYTES = 20 << 20
 """The number of bytes at the end of the output that are read."""
-_WRITE_HEADER = re.compile(rb"\x00\x00PB.{12}", re.DOTALL)
-"""The header that virtual time puts before each write to standard output."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -111,10 +109,10 @@ class EndedRun:
 
 
 def printed_text(path: Path) -> str:
-    """Return the end of the file with a process's output, without the headers of virtual time."""
+    """Return the end of the file with a process's output."""
     with path.open("rb") as file:
         file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
-        return _WRITE_HEADER.sub(b"", file.read()).decode("utf-8", "replace")
+        return file.read().decode("utf-8", "replace")
 
 
 def run_once(
@@ -140,9 +138,8 @@ def run_once(
         "GOTRACEBACK": "single",
         "TMPDIR": str(work_directory),
     }
-    if program.is_virtual:  # so that nothing but the seed decides the order of goroutines
-        environment |= {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "2GiB"}
-        environment["GODEBUG"] += ",asyncpreemptoff=1"
+    if program.is_virtual:  # a garbage collection would change the order of goroutines
+        environment |= {"GOGC": "off", "GOMEMLIMIT": "2GiB"}
     command = [str(program.binary), *program.arguments]
     if spec.test:
         command += [f"-test.run=^{spec.test}$", f"-test.timeout={TEST_LIMIT}s"]
