@@ -114,7 +114,10 @@ def judge_run(
     all_applied = [pair for segment in applied.segments for pair in segment.values]
     whole: list[ValueOrder] = [segment.values for segment in applied.whole_segments]
     whole += (life.committed for life in states.lives.values() if not life.is_compacted)
-    found = [*messages.findings, *states.findings, *applied.findings]
+    # Unlike messages, states show whether a leader that lacks an entry is still there.
+    superseded = {"LeaderCompleteness"}.intersection(states.properties)
+    found = [finding for finding in messages.findings if finding.rule not in superseded]
+    found += *states.findings, *applied.findings
     found += lost_writes(notes, whole, all_applied)
     operations: list[dict[str, Any]] = [
         operation for text in ended.notes.get("history", ()) for operation in _decoded(text) or ()

@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from model_check.findings.consequence import CONSEQUENCES, SAFETY_VIOLATIONS
 from model_check.recorded.threaded.causes import FindingGroup
 
-_CRASHES = frozenset({"kill", "power"})
-"""The kinds of faults that test what a server has stored."""
+_CRASHES = "power", "kill"
+"""The kinds of faults that test what a server has stored, the hardest first."""
 
 
 def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
@@ -33,7 +33,7 @@ def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
     if first.exceeded or second.exceeded:
         return False
     is_of_storage = all(map(_concerns_storage, (first, second)))
-    if is_of_storage and (crashes := _crashes(first)) and crashes == _crashes(second):
+    if is_of_storage and "" != _crash(first) == _crash(second):
         return True
     return _follows(first, second) or _follows(second, first)
 
@@ -42,16 +42,17 @@ def _concerns_storage(group: FindingGroup) -> bool:
     return group.finding.rule in SAFETY_VIOLATIONS or group.finding.rule.startswith("RESTART-")
 
 
-def _crashes(group: FindingGroup) -> frozenset[str]:
-    """Return the kinds of crashes that the group's shortened run has kept."""
+def _crash(group: FindingGroup) -> str:
+    """Return the hardest kind of crash that the group's shortened run has kept, if any."""
     schedule = group.run.world.schedule if group.run.world else None
-    return _CRASHES.intersection(item["kind"] for item in (schedule.items if schedule else ()))
+    kinds = {item["kind"] for item in (schedule.items if schedule else ())}
+    return next((kind for kind in _CRASHES if kind in kinds), "")
 
 
 def _follows(later: FindingGroup, earlier: FindingGroup) -> bool:
     """Return whether ``later`` violates safety as most runs of ``earlier`` go on to do, or some do
-    with the same kinds of crashes."""
+    with the same kind of crash."""
     rule = later.finding.rule
     runs = earlier.followers.get(rule, 0)
-    is_common = 2 * runs > earlier.runs or (runs > 0 and _crashes(later) == _crashes(earlier))
+    is_common = 2 * runs > earlier.runs or (runs > 0 and _crash(later) == _crash(earlier))
     return rule in SAFETY_VIOLATIONS and is_common
