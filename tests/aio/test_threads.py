@@ -47,6 +47,7 @@ FAILURES = {
     "with A: spawn(lambda: nest(A, B)).join()": "2 threads wait for each other",
     "multiprocessing.Process(target=print).start()": r"10: mine.py:\d+ .* threading.Thread instead",
     "socket.create_connection(('127.0.0.1', 1))": r"10: mine.py:\d+ .* no server's address",
+    "APP.get('/')(print)": "10: .* that all servers would share. .*import_fresh",
 }
 HARMLESS = [
     "spawn(sys.exit)",
@@ -61,6 +62,8 @@ def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
     source = """
     import multiprocessing
     from concurrent.futures import ThreadPoolExecutor
+    from flask import Flask
+    APP = Flask("shared")
     A, B = threading.Lock(), threading.Lock()
     def spawn(function):
         (thread := threading.Thread(target=function)).start()

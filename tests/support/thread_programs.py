@@ -8,6 +8,7 @@ import sched
 import select
 import selectors
 import socket
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -98,6 +99,20 @@ def lives_of_threads():
     return before, during, thread.is_alive(), seen
 
 
+def trace_functions():
+    def trace(*_):
+        pass
+
+    def work():
+        sys.settrace(trace)
+        sleep(0.01)
+        seen.append(sys.gettrace() is trace)
+
+    seen = []
+    run(work, lambda: seen.append(sys.gettrace() is trace))
+    return sorted(seen)
+
+
 def local_data():
     seen, counter = [], Counter(5)
     LOCAL.name = "main"
@@ -181,7 +196,7 @@ def loop_in_a_thread():
 
 PROGRAMS = [
     *(locks, tools_of_an_import, barriers_and_semaphores, lives_of_threads, local_data, pools),
-    *(busy_loops, sockets, wake_ups, loop_in_a_thread),
+    *(busy_loops, sockets, wake_ups, loop_in_a_thread, trace_functions),
 ]
 
 

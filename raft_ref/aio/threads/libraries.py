@@ -11,8 +11,9 @@ import os
 import sys
 from functools import partial
 from typing import Any
+from weakref import WeakKeyDictionary, ref
 
-from raft_ref.aio.errors import is_mistake, refuse_here
+from raft_ref.aio.errors import is_installed, is_mistake, is_ours, refuse_here
 from raft_ref.aio.loop import running
 from raft_ref.aio.sandbox.patching import replace_methods, when_imported
 from raft_ref.aio.threads.scheduler import report
@@ -115,11 +116,33 @@ def _patch_xmlrpc(module: Any) -> None:
 
 
 def _patch_flask(module: Any) -> None:
+    def initialize(real: Any, app: Any, *args: Any, **options: Any) -> None:
+        own[app] = ref(running())
+        real(app, *args, **options)
+
+    def refuse_if_shared(app: Any) -> None:
+        if app not in own or own[app]() is not running():
+            advice = "Import its module only with self.import_fresh() or self.run_script()"
+            refuse_here("changes a Flask application that all servers would share", advice)
+
+    def add_url_rule(real: Any, app: Any, *args: Any, **options: Any) -> None:
+        refuse_if_shared(app)
+        real(app, *args, **options)
+
     def run(real: Any, app: Any, *args: Any, **options: Any) -> None:
+        if any(map(_is_users_object, (*app.config.values(), *vars(app).values()))):
+            refuse_if_shared(app)
         # The reloader would start a process, and the debugger would catch exceptions.
         real(app, *args[:2], **options | {"debug": False, "use_reloader": False})
 
-    replace_methods(module.Flask, {"log_exception": _report_current, "run": run})
+    own = WeakKeyDictionary[Any, Any]()
+    methods: dict[str, Any] = {"__init__": initialize, "add_url_rule": add_url_rule, "run": run}
+    replace_methods(module.Flask, methods | {"log_exception": _report_current})
+
+
+def _is_users_object(value: object) -> bool:
+    file = getattr(sys.modules.get(type(value).__module__), "__file__", None)
+    return bool(file and not is_ours(file) and not is_installed(file))
 
 
 def _patch_werkzeug(module: Any) -> None:

@@ -70,6 +70,8 @@ class Thread(Activity):
         """Is called before each slice, and returns `after_slice`."""
         self.after_slice: Callable[[], None] | None = None
         self.busy_loops: Any = None
+        self._own_trace: Any = None
+        """A trace function that the thread has set, as one does that others can kill."""
         self._timer: asyncio.TimerHandle | None = None
         self._is_waiting, self._kills = False, 0
         self._greenlet = scheduler.greenlet(self._main)
@@ -96,12 +98,18 @@ class Thread(Activity):
         loop, outer = self.scheduler.loop, asyncio._get_running_loop()
         loop.thread, self.slices = self, self.slices + 1
         asyncio._set_running_loop(self.event_loop)
+        trace = sys.gettrace()
+        if self._own_trace:
+            sys.settrace(self._own_trace)
         self.after_slice = self.tracer() if self.tracer else None
         try:
             self._greenlet.switch()
         finally:
             if self.after_slice:
                 self.after_slice()
+            if (own := sys.gettrace()) is not trace:
+                self._own_trace = own
+                sys.settrace(trace)
             loop.thread, self.event_loop = None, asyncio._get_running_loop()
             asyncio._set_running_loop(outer)
 
@@ -158,11 +166,8 @@ class Thread(Activity):
         """Unwind the thread, so that its memory is freed."""
         self._kills = 1
         if self._greenlet:
-            trace = sys.gettrace()
             with suppress(Refused):
                 self.resume()
-            if sys.gettrace() is not trace:
-                sys.settrace(trace)
 
     def check_alive(self) -> None:
         """Raise `Crash` if the server has crashed."""
