@@ -160,6 +160,15 @@ def test_a_state_machine_goes_back_only_at_a_restart(restarts):
     assert [*cluster.step(1, values(x="v1"))] == ([] if restarts else [ORDER])
 
 
+@pytest.mark.parametrize("is_durable", [True, False])
+def test_only_a_volatile_state_machine_applies_a_command_again(is_durable):
+    cluster = Cluster("v1")
+    cluster.step(1, AppliedCommands(("v1",)), values(x="v1"))
+    cluster.holds(1, 0, Restart())
+    cluster.step(1, values(x="v1") if is_durable else values())
+    assert bool(cluster.step(1, AppliedCommands(("v1",)))) == is_durable
+
+
 @pytest.mark.parametrize("is_loaded", [True, False])
 def test_a_loaded_snapshot_has_all_of_its_entries(is_loaded):
     cluster = Cluster("v1 v3")

@@ -217,7 +217,10 @@ class StoreHistory:
         least = max(replica.shown, position_at(writes, base) if contents.covers_snapshot else 0)
         most = position_at(writes, replica.committed)
         if fitting := [each for each in positions if least <= each <= most]:
-            self._update(step.node, replica._replace(shown=fitting[0]))
+            # The first contents after a restart show where a durable state machine must resume.
+            resumed = frozenset(it for it in replica.applied if it >= fitting[0])
+            applied = resumed if resumed and not replica.shown else replica.applied
+            self._update(step.node, replica._replace(shown=fitting[0], applied=applied))
             return
         if not positions:
             listed = ", ".join(each.command for each in writes[-8:])
