@@ -210,7 +210,7 @@ def test_real_time_takes_over_if_the_virtual_clock_gives_equal_timeouts(lab, tmp
 
 
 def test_real_time_takes_over_if_the_patches_do_not_fit_this_go(lab, monkeypatch):
-    monkeypatch.setattr("model_check.targets.go_overlay.RELEASES", ())
+    monkeypatch.setattr("model_check.targets.go_overlay.RELEASES", ("1.99",))
     monkeypatch.setenv("BUG", "matches-own-log")
     code, text = lab(CHECKOUT, "--runs", "4", "--json", "-")
     report = json.loads(text)
