@@ -388,8 +388,9 @@ class AsyncioAdapter(AdapterServer):
 def _quick_share(setup: Setup) -> float:
     if (share := setup.server_type.quick_share) is not None:
         return share
-    has_more = any(defines(setup.server_type, each) for each in ("client_read", "last_included"))
-    return 0.4 if has_more or setup.traits.uses_threads else 0.2
+    server, traits = setup.server_type, setup.traits
+    has_more = shows_clients(server, traits.clients) or defines(server, "last_included")
+    return 0.4 if has_more or traits.uses_threads else 0.125
 
 
 def _listed(event: Json, argument: int) -> Json:

@@ -50,7 +50,7 @@ class Server(ABC):
     """The size of the cluster, if the Raft supports only one."""
     quick_share: ClassVar[float | None] = None
     """The share of the usual random steps that ``--depth quick`` takes; 1 for all. By default it is
-    0.2, or 0.4 with reads, snapshots or threads, whose bugs show later."""
+    0.125, or 0.4 with clients, snapshots or threads, whose bugs show later."""
     field_names: ClassVar[Mapping[str, str]] = {}
     """Unusual fields of messages and entries, such as ``{"epoch": "term"}``."""
     restarts: ClassVar[bool | None] = None

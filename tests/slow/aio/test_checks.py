@@ -28,6 +28,7 @@ TRANSPORTS = [
     "adapter.py Aiohttp",
     "adapter.py Httpx",
     "actor.py",
+    "tiny.py",
 ]
 
 
