@@ -26,7 +26,7 @@ def with_virtual_times(files: Files, status: os.stat_result) -> os.stat_result:
         return status
     named = {name: getattr(status, name) for name in ("st_blksize", "st_blocks", "st_rdev")}
     named |= dict.fromkeys(_TIMES, changed / 1e9) | {f"{name}_ns": changed for name in _TIMES}
-    return os.stat_result((*status[:7], *[changed // 10**9] * 3), named)  # type: ignore[call-arg]
+    return os.stat_result((*status[:7], *[changed // 10**9] * 3), named)
 
 
 @cache
