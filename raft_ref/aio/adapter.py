@@ -268,7 +268,10 @@ class AsyncioAdapter(AdapterServer):
         arriving = self._process.outbox.messages.arriving if event is deliver else None
         if step.raises_term and step.new_vote == self._node:
             is_on_request = arriving and arriving.kind in {*REQUESTS} - self._setup.traits.polled
-            is_direct = is_on_request or event is timers.election_timeout
+            # A request also wakes a thread that then looks at its election timer.
+            is_direct = (
+                is_on_request and not self._setup.traits.uses_threads
+            ) or event is timers.election_timeout
             return None if is_direct else {"type": "election_timeout"}
         if (request := step.request) is None or request is arriving or request.peer == self._node:
             return None

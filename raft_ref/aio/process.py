@@ -133,6 +133,7 @@ class Process:
             first = state._replace(voted_for=None)
         self.first_state = self.state = first
         self.steps = StepRecorder(self.server.id, first, self.outbox.messages)
+        self.steps.has_threads = self.traits.uses_threads
         self._has_started, self._uncaught.background = True, {*self.loop.tasks}
 
     def propose(self, command: str) -> None:

@@ -87,6 +87,7 @@ class StepRecorder:
         self._node, self._messages = node, messages
         self.open = Step(state, state)
         self.finished = deque[Step]()
+        self.has_threads = False
         self._last_in_term = {state.current_term: state}
         self._last_in_role: dict[tuple[int, str], Snapshot] = {}
 
@@ -98,11 +99,29 @@ class StepRecorder:
             goes_on = last.role == "candidate" and last.current_term == state.current_term
             if not goes_on and (state.voted_for != self._node or state[:2] == last[:2]):
                 state = state._replace(role="pre_candidate")
+        if self.has_threads:
+            messages = self._split_before_campaign(state, messages)
         if self.open.excludes(state, messages) or any(map(self._is_for_another, messages)):
             self._finish()
         self.open.after = self._last_in_term[state.current_term] = state
         self._last_in_role[state.current_term, state.role] = state
         self.open.messages += messages
+
+    def _split_before_campaign(self, state: Snapshot, messages: list[Message]) -> list[Message]:
+        """A thread may adopt a term, and go straight on to find that its election is overdue. Make
+        a step of the adoption, and return the messages of the election."""
+        term, last = state.current_term - 1, self.open.after
+        campaigns = state.voted_for == self._node and state.role != "follower"
+        if not campaigns or term <= self.open.before.current_term or last.current_term > term:
+            return messages
+        if term not in self._messages.terms:
+            return messages
+        earlier = [each for each in messages if each.fields.get("term") != state.current_term]
+        grants = (each.peer for each in earlier if each.kind == VOTE_REPLY and each.agrees)
+        vote = next(grants, last.voted_for if last.current_term == term else None)
+        self.observe(Snapshot(term, vote, "follower", *state[3:]), earlier)
+        self._finish()
+        return [each for each in messages if each not in earlier]
 
     def _is_for_another(self, reply: Message) -> bool:
         """Whether a reply that was slow to leave belongs to an earlier handler than the step."""

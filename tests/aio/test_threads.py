@@ -166,6 +166,27 @@ def test_a_state_within_a_critical_section_is_never_shown(tmp_path, between):
         assert states[-1]["voted_for"] == 1
 
 
+def test_an_overdue_election_after_a_new_term_is_a_step_of_its_own(tmp_path):
+    source = """
+    class Mine(Calls):
+        def handle(self, method, **request):
+            node, reply = self.node, super().handle(method, **request)
+            if request["term"] == 2 and self.id == 1:
+                node.timer = threading.current_thread()
+                node.timer.cancel = bool
+                node.on_timer()
+            return reply
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+        driver.event("election_timeout", 2)
+        adoption, election, *_ = driver.deliver(2, 1), *driver.finish(1)
+        assert (adoption["state"]["current_term"], adoption["state"]["role"]) == (2, "follower")
+        assert election["state"]["current_term"] == 3
+        assert election["continues"] == {"type": "election_timeout"}
+
+
 def test_an_asyncio_raft_may_use_threads(tmp_path):
     source = """
     import threading

@@ -50,7 +50,7 @@ def test_pysyncobj_loses_its_vote(tmp_path, build):
     library = Path(build("pysyncobj", "0.3.11")[0]).with_name("lib")
     glue = PEERS / "pysyncobj/check.py"
     assert len(glue.read_text().splitlines()) <= 40
-    flags = "--stop-at-first --no-rules --property ElectionSafety"
-    result = check(tmp_path, flags, glue, PYTHONPATH=f"{ROOT}:{library}")
+    result = check(tmp_path, "--stop-at-first", glue, PYTHONPATH=f"{ROOT}:{library}")
     assert result.returncode == 1, result.stdout + result.stderr
-    assert "elects two leaders in one term" in " ".join(result.stdout.split())
+    assert "RESTART-VOTE" in result.stdout
+    assert "TERM-ADOPT:" not in result.stdout
