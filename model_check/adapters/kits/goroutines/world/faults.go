@@ -46,6 +46,9 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		text = fmt.Sprintf("a sync takes about %v", rounded(it.Latency))
 	case slowApply:
 		text = fmt.Sprintf("applying a command takes up to %v", rounded(it.Latency))
+		if len(it.Servers) > 0 {
+			text += " at " + names
+		}
 	default:
 		w.refuse("the schedule has an item of the unknown kind %q: replay it with the raft-ref that has saved it", it.Kind)
 	}
@@ -139,7 +142,7 @@ func (w *world) setWeather(kind string, it *item) {
 
 func (w *world) applyWeather(kind string, s *server) {
 	var latency time.Duration
-	if it := w.weather[kind]; it != nil {
+	if it := w.weather[kind]; it != nil && (len(it.Servers) == 0 || slices.Contains(it.Servers, s.id)) {
 		latency = it.Latency
 	}
 	switch kind {

@@ -85,6 +85,7 @@ func (w *world) plan() {
 	case p.isStormy:
 		p.storm()
 	default:
+		p.open()
 		for range p.phases {
 			p.phase()
 		}

@@ -1,0 +1,80 @@
+// This file is the part of the planner that begins some runs with a sequence that random calls and
+// faults rarely produce.
+
+package main
+
+import (
+	"time"
+
+	"raftref/goroutines/protocol"
+)
+
+func (p *planner) open() {
+	if p.leader.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
+		p.leaveBehind()
+	}
+	if p.leader.offers(protocol.Remove) && p.hasChanges && p.Chance(0.5) {
+		p.resize()
+	}
+}
+
+// resize adds the spares and then shrinks the cluster to three, each time with further entries in
+// flight. Every other removal lowers the quorum, and so may commit them.
+func (p *planner) resize() {
+	w := p.w
+	for range len(w.servers) {
+		followers := w.those(func(s *server) bool { return s.isMember() && s != p.leader })
+		spare := p.anyOf(w.those(func(s *server) bool { return s.status == spare }))
+		switch {
+		case w.pendingChange != nil:
+			return
+		case spare != nil && p.leader.offers(protocol.Add):
+			p.call(p.leader, 0, item{Kind: protocol.Add, Member: spare.id})
+		case len(followers) > 2:
+			p.call(p.leader, 0, item{Kind: protocol.Remove, Member: p.anyOf(followers).id})
+		default:
+			return
+		}
+		p.writeBurst(4, 2*time.Millisecond)
+		w.runFor(p.units(0.3, 0.6))
+	}
+}
+
+// leaveBehind lets a follower miss entries that the others may then compact, so that it needs a
+// snapshot. Its state machine may still be busy with older entries when that arrives.
+func (p *planner) leaveBehind() {
+	w := p.w
+	s := p.anyOf(w.those(func(s *server) bool { return s != p.leader && s.isMember() }))
+	if s == nil {
+		return
+	}
+	p.writeBurst(1, 0) // which shows whether the adapter reports applied commands
+	w.runFor(w.unit / 10)
+	if w.has[protocol.Applied] && p.Chance(0.6) {
+		p.inject(0, item{Kind: slowApply, Servers: ids(s), Lasts: p.units(2, 4), Latency: p.units(1, 3)})
+	}
+	p.writeBurst(6, w.unit/20)
+	w.runFor(w.unit / 5)
+	p.isolate(s, 0, w.unit)
+	for range 2 {
+		p.writeBurst(4, w.unit/20)
+		w.runFor(w.unit / 5)
+	}
+	for _, other := range w.those(func(other *server) bool { return other != s && other.offers(protocol.Call) }) {
+		if calls := other.life.calls; other == p.leader || p.Chance(0.5) {
+			p.call(other, 0, item{Kind: protocol.Call, Key: calls[p.Intn(len(calls))]})
+		}
+	}
+	// Otherwise TCP delivers the missed entries after the partition.
+	if w.Without&protocol.Resets == 0 {
+		p.inject(w.unit/2, item{Kind: reset, Servers: ids(p.leader, s)})
+	}
+	w.runFor(w.unit / 2)
+	p.serve(p.units(1, 2), 0.4, 0, 0)
+}
+
+func (p *planner) writeBurst(count int, spread time.Duration) {
+	for range count {
+		p.write(p.leader, p.Between(0, spread))
+	}
+}
