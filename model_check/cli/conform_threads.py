@@ -25,7 +25,7 @@ from model_check.conform.output.threads.text import (
 from model_check.conform.threads import ThreadedCheck
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.text.layout import command_lines, fitted_answer
-from model_check.recorded.threaded.world.saved import read_saved
+from model_check.recorded.threaded.examples.saved import read_saved
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.self_test.checks import SelfTestVerdict
 from model_check.targets.target import Target

@@ -44,9 +44,12 @@ from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
 from model_check.findings.signature import Signature
 from model_check.recorded.threaded.against import ThreadedBase
+from model_check.recorded.threaded.calm import CALM_RUNS, calibrated
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
 from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.replay import replay_saved
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.search import (
     RUNS,
@@ -56,9 +59,6 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
-from model_check.recorded.threaded.world.calm import CALM_RUNS, calibrated
-from model_check.recorded.threaded.world.replay import replay_saved
-from model_check.recorded.threaded.world.saved import Replay, SavedRun
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
 from model_check.targets.known_bugs import KnownBug, signatures_of

@@ -62,9 +62,11 @@ def plain_content(value: Any) -> Hashable | None:
     """
     try:
         # Later versions of the format depend on which objects are shared.
-        return type(value), marshal.dumps(fields_of(value) or value, 2)
+        content: Any = fields_of(value) or value
+        key: tuple[object, bytes] = type(value), marshal.dumps(content, 2)
     except ValueError:
         return None
+    return key
 
 
 def as_json(value: Any) -> Any:

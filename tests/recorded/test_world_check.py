@@ -15,11 +15,11 @@ from model_check.cli.options.library import LibraryOptions
 from model_check.findings.signature import Signature
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.examples.shorten import shorter_examples
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.world.judges import WorldRun
 from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.recorded.threaded.world.shorten import shorter_examples
 from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.target import CommandTarget
 from spec import formats
@@ -39,8 +39,8 @@ def world(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setitem(search.WORLD_RUNS, "quick", len(SEEDS))
-    monkeypatch.setattr("model_check.recorded.threaded.world.examples.SHORTENING_RUNS", (0,))
-    monkeypatch.setattr("model_check.recorded.threaded.world.replay.VARIATIONS", 2)
+    monkeypatch.setattr("model_check.recorded.threaded.examples.keeping.SHORTENING_RUNS", (0,))
+    monkeypatch.setattr("model_check.recorded.threaded.replay.VARIATIONS", 2)
     Path("raft-ref.toml").write_text('[conform]\nadapter = "./adapter"\nseed = 9\n')
     program = tmp_path / "world" / "program"
     target = CommandTarget.of((str(program), "--", "adapter"))

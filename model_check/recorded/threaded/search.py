@@ -37,11 +37,11 @@ from model_check.recorded.threaded.causes import (
     RunCounts,
     consequence_of,
 )
+from model_check.recorded.threaded.examples.keeping import shortened_examples, with_saved_runs
+from model_check.recorded.threaded.examples.merging import merged
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
-from model_check.recorded.threaded.world.examples import shortened_examples, with_saved_runs
-from model_check.recorded.threaded.world.merging import merged
 from model_check.recorded.threaded.world.scope import CheckScope
 
 _ResultT = TypeVar("_ResultT")

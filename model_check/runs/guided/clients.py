@@ -28,7 +28,7 @@ class ClientSearch(ContinuingSearch[MessageT]):
             yield NextRun(environment, 0, steps)
 
     def _scenes(self) -> Iterator[Scene[MessageT]]:
-        kind = ClientEnvironment[MessageT]
+        kind: type[ClientEnvironment[MessageT]] = ClientEnvironment
         scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
         scenes += kind.forwarded_write, kind.restarts, kind.lagging_follower
         if "snapshots" in self._servers.checks.checker.features:

@@ -14,10 +14,5 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 - `failures`: panics, endless loops and stalls, with their stacks.
 - `records`: compares two runs that should be the same.
 - `story`: the events of a run that a reader needs.
-- `shorten`: removes items from the schedule of a finding.
-- `examples`: shortens the example of each group of findings, and saves it.
-- `calm`: makes runs without faults, to test the adapter and the reading of its messages.
-- `merging`: joins the groups of findings that probably have one cause.
-- `saved`: the file of a run. `replay` repeats it, and tells whether it still fits.
 - `scope`: what all runs together have checked, and what they have left out.
 """

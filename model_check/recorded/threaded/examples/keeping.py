@@ -14,12 +14,12 @@ from tempfile import mkdtemp
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.examples.saved import saved_text
+from model_check.recorded.threaded.examples.shorten import shorter_examples, shown_by
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.recorded.threaded.world.saved import saved_text
-from model_check.recorded.threaded.world.shorten import shorter_examples, shown_by
 
 SHORTENING_RUNS = 120, 50, 30, 15
 """The most runs for shortening the example of the first group, the second, and so on."""

@@ -16,10 +16,10 @@ from tempfile import TemporaryDirectory
 from model_check.findings.cause import numbered
 from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingTally
+from model_check.recorded.threaded.examples.keeping import with_saved_runs
+from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check, varied
 from model_check.recorded.threaded.search import ThreadedResult, ThreadedSearch, causes_of
-from model_check.recorded.threaded.world.examples import with_saved_runs
-from model_check.recorded.threaded.world.saved import Replay, SavedRun
 from model_check.recorded.threaded.world.scope import CheckScope
 from model_check.recorded.threaded.world.story import time_text
 
