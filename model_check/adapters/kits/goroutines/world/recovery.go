@@ -338,10 +338,12 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 		text = fmt.Sprintf("in %v without any fault, ", r.patience())
 	}
 	text += fmt.Sprintf(format, values...)
-	if unreached := r.network.Unreached(); len(unreached) > 0 {
+	// A cluster that commits on all its members has the connections that it needs.
+	mayLackLinks := key != "no-read"
+	if unreached := r.network.Unreached(); mayLackLinks && len(unreached) > 0 {
 		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
 	}
-	if pairs := r.network.NotRedialled(); len(pairs) > 0 {
+	if pairs := r.network.NotRedialled(); mayLackLinks && len(pairs) > 0 {
 		text += "; no server dials again after a connection breaks (" + strings.Join(pairs, ", ") + "): reconnect in the adapter, or set Config.Without"
 	}
 	stacks := map[int]string{}
