@@ -7,7 +7,7 @@ import enum
 import json
 import marshal
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
@@ -52,7 +52,7 @@ def fields_of(value: Any) -> Mapping[Any, Any] | None:
     return {name: getattr(value, name, None) for name in names if name[:2] != "__"} or None
 
 
-def plain_content(value: Any) -> tuple[type, bytes] | None:
+def plain_content(value: Any) -> Hashable | None:
     """A key that changes whenever the content of a value does; None unless the value, or each of
     its fields, is made of built-in types. Unlike `pickle`, this runs none of the Raft's methods.
 
@@ -60,7 +60,6 @@ def plain_content(value: Any) -> tuple[type, bytes] | None:
     True
     >>> plain_content([1, object()])
     """
-    content: Any = fields_of(value) or value
     try:
         # Later versions of the format depend on which objects are shared.
         content: Any = fields_of(value) or value
