@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.recorded.threaded.runs import run_and_check
+from model_check.recorded.threaded.runs import RunManner, run_and_check
 from model_check.recorded.threaded.search import WORLD_RUNS, seeds_from
 from tests.support.go_world import WorldBuilder
 
@@ -22,13 +22,16 @@ def harness(tmp_path_factory):
 
 def quick_runs(harness, directory, **options):
     for seed in islice(seeds_from(0), WORLD_RUNS["quick"]):
-        run = run_and_check(harness, seed, directory, frozenset(), options)
+        run = run_and_check(
+            harness, seed, directory, frozenset(), options, RunManner(is_detailed=True)
+        )
         yield run
         run.discard()
 
 
 def test_the_correct_application_shows_only_a_known_bug(harness, tmp_path):
-    for run in quick_runs(harness, tmp_path):
+    # A sample, since a run with that bug retries at full speed, and takes about a minute.
+    for run in islice(quick_runs(harness, tmp_path), 30):
         assert not run.inconclusive_reason
         for found in (finding.signature for finding in run.findings):
             assert (found.violates, found.key) == ("Progress", "behind"), run.seed
