@@ -38,7 +38,7 @@ class Closing:
 REDIRECTED = [
     "put(); put('user/new'); open(F, 'a').close()",
     "put('user/new'); os.rename('user/new', F); os.chmod(F, 0o600); os.utime(F, (1, 1))",
-    "os.makedirs('user/a/b', exist_ok=True); pathlib.Path('user/folder/file').unlink()",
+    "os.makedirs('user/a/b', exist_ok=True); pathlib.Path('user/folder/file').unlink(True)",
     "put(); shutil.copy2(F, 'user/new'); shutil.move('user/new', F); shutil.rmtree('user')",
     "os.replace(tempfile.NamedTemporaryFile(dir='user', delete=False).name, F)",
     "tempfile.TemporaryFile().close(); self.kept = tempfile.TemporaryDirectory()",

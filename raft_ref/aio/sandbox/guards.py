@@ -117,17 +117,15 @@ def _refuse_socket(*_: object, **__: object) -> None:
     refuse_here(*_SOCKET)
 
 
-def _processor_seconds() -> float:
-    """The real time that this process has computed. In a server, every clock is virtual."""
-    import resource  # Windows lacks it
-
-    return sum(resource.getrusage(resource.RUSAGE_SELF)[:2])
-
-
 class Watchdog:
     """Interrupts a callback that computes or waits without end. Load alone never triggers it."""
 
     def __init__(self) -> None:
+        # Windows lacks it. An import in the signal handler could break the one that it interrupts.
+        import resource
+
+        self._usage = partial(resource.getrusage, resource.RUSAGE_SELF)
+        """Begins with the real processor times. In a server, every clock is virtual."""
         self._callback: object = None
         self._instruction: object = None
         self._since, self._idle_checks = 0.0, 0
@@ -140,7 +138,7 @@ class Watchdog:
         signal.setitimer(signal.ITIMER_REAL, 0)
 
     def _check(self, _: int, frame: FrameType | None) -> None:
-        loop, now = current.loop, _processor_seconds()
+        loop, now = current.loop, sum(self._usage()[:2])
         if loop is None or frame is None:
             return
         callback, instruction = (loop, loop.callbacks), (frame.f_code, frame.f_lasti)
