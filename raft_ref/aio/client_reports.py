@@ -75,7 +75,7 @@ class ClientReports:
             return report
         if clients.values:
             report["reads"], clients.values = clients.values, []
-        if clients.applied:
+        if clients.applied and (is_idle or not self._is_ahead()):
             applied, clients.applied = clients.applied, []
             report |= {"applied": applied} if self._traits.reports_applied else {}
         if is_idle and defines(self._server, "applied_state"):
@@ -87,3 +87,9 @@ class ClientReports:
                 report |= {"contents": contents, "covers_snapshot": not self._traits.applies_late}
                 self._contents = contents
         return report
+
+    def _is_ahead(self) -> bool:
+        """Whether an entry is applied, and the commit index has yet to follow."""
+        state = self._process.state
+        uncommitted = state.between(state.commit_index, state.last_index)
+        return any(each["command"] in self._clients.applied for each in uncommitted)

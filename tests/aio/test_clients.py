@@ -121,3 +121,37 @@ def test_a_raft_with_threads_has_the_same_methods(tmp_path):
         replies = [driver.event("read", 1, read=1), *driver.finish(1)]
     reads = [read for each in replies for read in each.get("key_value", {}).get("reads", ())]
     assert [each["value"] for each in reads] == ["v1"]
+
+
+def test_a_forwarded_write_is_handled_once(tmp_path):
+    with driving(tmp_path, STORE / "check.py", "forwards=yes") as driver:
+        driver.init()
+        driver.commit()
+        driver.event("propose", 2, command="v3")
+        forwarded = driver.take(2, 1)
+        first, again = (driver.hand_over(forwarded)["state"]["log"] for _ in range(2))
+    assert first == again == [{"term": 1, "command": "v3"}]
+
+
+def test_an_entry_may_be_applied_just_before_the_commit_index_moves(tmp_path):
+    source = """
+    class Mine(KeyValue):
+        async def handle(self, method, request):
+            node = self.node
+            if request.get("leader_commit", 0) > node.commit_index:
+                node.apply_up_to(min(request["leader_commit"], node.last_index))
+                await asyncio.to_thread(int)
+            return await super().handle(method, request)
+    STYLE.compact = "0"
+    """
+    with driving_store(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+        driver.event("propose", 1, command="v3")
+        driver.settle()
+        driver.event("heartbeat_timeout", 1)
+        replies = driver.deliver(1, 2), *driver.finish(2)
+    shown = [
+        (it["state"]["commit_index"], it.get("key_value", {}).get("applied")) for it in replies
+    ]
+    assert shown == [(2, None), (3, ["v3"])]

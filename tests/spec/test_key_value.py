@@ -176,14 +176,14 @@ def test_a_loaded_snapshot_has_all_of_its_entries(is_loaded):
     assert bool(cluster.step(2, Contents((("x", "v1"),), (), is_loaded))) == is_loaded
 
 
-@pytest.mark.parametrize("installs", [True, False])
-def test_only_a_received_snapshot_lets_a_server_skip_commands(installs):
+@pytest.mark.parametrize(("installs", "base"), [(True, 0), (False, 2), (False, 1)])
+def test_only_a_snapshot_lets_a_server_skip_commands(installs, base):
     cluster = Cluster("v1 v3 v4")
     snapshot = InstallSnapshot(
         source=1, destination=2, term=1, last_included_index=2, last_included_term=1
     )
-    cluster.holds(2, 3, Receive(snapshot) if installs else None, base=2)
-    assert bool(cluster.step(2, AppliedCommands(("v4",)))) != installs
+    cluster.holds(2, 3, Receive(snapshot) if installs else None, base=base)
+    assert bool(cluster.step(2, AppliedCommands(("v4",)))) == (base == 1)
 
 
 def test_entries_that_are_compacted_at_once_need_no_held_request():

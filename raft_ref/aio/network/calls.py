@@ -48,6 +48,11 @@ class Calls:
         """Start the handler of a request, or end a call."""
         packet = message.packet
         if "request" in packet:
+            if message.kind == OTHER and packet["call"]:
+                # No RPC repeats by itself. The refusal of a copy would deny a forwarded write.
+                self._outbox.tokens[key := f"received {packet['call']}"] += 1
+                if self._outbox.tokens[key] > 1:
+                    return
             self._outbox.messages.receive(message, message)
             self._outbox.loop.create_task(self._answer(message))
         elif (call := self._open.pop(packet["call"], None)) and not call[1].done():

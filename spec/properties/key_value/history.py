@@ -34,7 +34,7 @@ class _Replica(NamedTuple):
     committed: Index = 0
     """The last index that the server has ever known to be committed."""
     loadable: Index = 0
-    """The end of the last snapshot that it has received, or started with."""
+    """The end of the last snapshot that it has had or received since its start."""
     shown: int = 0
     """The least position that fits its last `Contents` since its start."""
     applied: frozenset[int] = frozenset({0})
@@ -117,12 +117,13 @@ class StoreHistory:
         if isinstance(event, Restart):
             # A durable state machine resumes where it was, and a volatile one earlier.
             resumed = frozenset(range(replica.most_applied + 1))
-            replica = replica._replace(loadable=log.snapshot_index, shown=0, applied=resumed)
-        elif isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
-            loadable = max(replica.loadable, event.message.last_included_index)
-            replica = replica._replace(loadable=loadable)
-        known = max(replica.committed, replica.loadable, state.commit_index, log.snapshot_index)
-        self._update(step.node, replica._replace(committed=known))
+            replica = replica._replace(loadable=0, shown=0, applied=resumed)
+        # A server may also build a snapshot from its log, ahead of its state machine.
+        loadable = max(replica.loadable, log.snapshot_index)
+        if isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
+            loadable = max(loadable, event.message.last_included_index)
+        known = max(replica.committed, loadable, state.commit_index)
+        self._update(step.node, replica._replace(committed=known, loadable=loadable))
 
     def _commit(self, index: Index, entry: Entry) -> None:
         if index <= self._committed:
