@@ -46,6 +46,12 @@ _PREEMPT = {
     "arms": True,
     "weight": 6,
 }
+_PREEMPT_APPLY = {
+    "name": "PreemptApply",
+    "description": "the thread that applies its entries will stop a few times",
+    "arms": True,
+    "weight": 2,
+}
 _THREAD_RESUMES = {
     "name": "ThreadResumes",
     "description": "a preempted thread goes on",
@@ -157,8 +163,11 @@ class AsyncioAdapter(AdapterServer):
             return self.restart(loses_power=True)
         if name == _CALL_TIMEOUT["name"]:
             return self._timeout(timers.call_timeout, argument)
-        if name == _PREEMPT["name"]:
-            self._process.threads.preemption.arm(argument)
+        if name in (_PREEMPT["name"], _PREEMPT_APPLY["name"]):
+            if name == _PREEMPT["name"]:
+                self._process.threads.preemption.arm(argument)
+            else:
+                self._process.threads.preemption.arm_for_applier()
             self._record(name, argument)
             self._history = None
             return self._show(is_next=False)
@@ -355,6 +364,7 @@ class AsyncioAdapter(AdapterServer):
         waits = [_SHORT_WAIT] if clients.applies_late or clients.answers_late else []
         reads = [_LATE_READ] if clients.has_lease else []
         switches = [_PREEMPT, _THREAD_RESUMES] if self._setup.traits.uses_threads else []
+        switches += [_PREEMPT_APPLY] if switches and self._shows_clients else []
         return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes, *waits, *reads, *switches]
 
     def _loses_power(self) -> bool:

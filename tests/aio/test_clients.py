@@ -10,6 +10,13 @@ from tests.aio.driver import ROOT, AdapterError, driving, driving_source
 
 pytestmark = pytest.mark.expensive
 STORE = ROOT / "tests/peers/asyncio_kv"
+THREADED_STORE = ROOT / "tests/peers/threaded_raft/store.py"
+
+
+@pytest.fixture(scope="module")
+def threaded(tmp_path_factory):
+    with driving(tmp_path_factory.mktemp("store"), THREADED_STORE) as driver:
+        yield driver
 
 
 def driving_store(directory, source):
@@ -90,37 +97,31 @@ def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
     assert replay("reads=lease").returncode == 0
 
 
-THREADED = """
-import sys, time
-sys.path.insert(0, {peer!r})
-from adapter import Calls, serve
+@pytest.mark.parametrize(
+    ("bug", "steps", "value"),
+    [
+        (None, 0, "v3"),
+        (None, 1, "v3"),
+        ("read-before-apply", 0, "v1"),
+        ("applied-before-stored", 1, "v1"),
+    ],
+)
+def test_a_read_overtakes_the_thread_that_applies(threaded, bug, steps, value):
+    assert threaded.init(**{"bug": bug} if bug else {})["features"] == ["read_index", "key_value"]
+    threaded.commit()
+    threaded.custom(1, "PreemptApply")
 
-class Mine(Calls):
-    def client_write(self, key, value):
-        self.node.submit([key, value])
-        while self.applied_state().get(key) != value:
-            time.sleep(0.01)
-        return True
+    def round_trip(event, **fields):
+        threaded.event(event, 1, **fields)
+        threaded.deliver(1, 2)
+        return threaded.deliver(2, 1)
 
-    def client_read(self, key):
-        return self.applied_state().get(key)
-
-    def applied_state(self):
-        with self.node.lock:
-            return dict(each["command"] for each in self.node.log[: self.node.commit])
-
-serve(Mine)
-"""
-
-
-def test_a_raft_with_threads_has_the_same_methods(tmp_path):
-    (tmp_path / "mine.py").write_text(THREADED.format(peer=str(STORE.with_name("threaded_raft"))))
-    with driving(tmp_path, "mine.py") as driver:
-        assert driver.init()["features"] == ["read_index", "key_value"]
-        driver.commit()
-        replies = [driver.event("read", 1, read=1), *driver.finish(1)]
+    assert round_trip("propose", command="v3")["answers"][0]["outcome"] == "committed"
+    for _ in range(steps):
+        threaded.custom(1, "ThreadResumes")
+    replies = [round_trip("read", read=1), *threaded.finish(1)]
     reads = [read for each in replies for read in each.get("key_value", {}).get("reads", ())]
-    assert [each["value"] for each in reads] == ["v1"]
+    assert [each["value"] for each in reads] == [value]
 
 
 def test_a_forwarded_write_is_handled_once(tmp_path):

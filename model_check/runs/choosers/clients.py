@@ -19,6 +19,7 @@ from raft_ref import NodeId, ReadRequest, RequestTimeout
 from spec.observation.events import term_received
 
 SCENES_IN_A_RUN = 3
+_MOST_STEPS_OF_APPLYING = 3
 
 Scene: TypeAlias = Callable[["ClientEnvironment[MessageT]", NodeId], ChosenMoves[MessageT]]
 """Yields the moves of a scene that begins with this leader."""
@@ -73,7 +74,8 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         self._split([old])
         yield from self._do(Do.HEARTBEAT, old)  # it may answer only when time passes
         yield from self._replace_by(new := self._successor(old))
-        self._paused_server = new if self._happens(0.5) else None
+        if self._happens(0.5):
+            yield from self._pause(new)
         if self._happens(0.5):
             yield from self._hold_back_from(new)
         yield from self._read(new)
@@ -104,6 +106,29 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         if self._happens(0.3):
             yield from self._do(Do.ELECT, follower)
             yield from self._read(follower)
+
+    def slow_state_machine(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """A server applies a committed write one step at a time, and gets a read before each. Or a
+        snapshot overtakes it."""
+        follower, other = self._others(leader)[:2]
+        slow = self._chance.choice((leader, follower, follower))
+        yield from self._pause(slow)
+        yield from self._write(leader, 1, in_turn=True)
+        yield from self._do(Do.SYNC, leader)
+        if slow == follower and "snapshots" in self._features and self._happens(0.6):
+            self._split([slow])
+            yield from self._write(leader, self._chance.randint(2, 3), in_turn=True)
+            yield from self._do(Do.COMMIT, leader)
+            yield from self._do(Do.COMPACT, leader)
+            self._cut = frozenset()
+            yield from self._do(Do.SYNC, leader)
+            return
+        yield from self._read(other)  # if the write has no answer yet, this read may show it
+        for _ in range(_MOST_STEPS_OF_APPLYING):
+            yield from self._read(slow)
+            if (move := self.run.due_move(slow)) is None:
+                return
+            yield move
 
     def late_snapshot(self, leader: NodeId) -> ChosenMoves[MessageT]:
         """A follower stores entries, but its replies are lost. So the leader, which commits and
@@ -189,6 +214,14 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
                 yield from self._moves_of(Do.TIME_OUT, voter)
                 yield from self._hold_back_from(voter)
             yield from self._moves_of(Do.ELECT, node)
+
+    def _pause(self, node: NodeId) -> ChosenMoves[MessageT]:
+        """Leave the background work of ``node`` undone. A server with threads has such work only
+        after an event that arms it."""
+        self._paused_server = node
+        for kind in self.run.servers.custom_events.values():
+            if kind.arms and not (kind.like or kind.argument or kind.listed_only):
+                yield from self.run.moves_for(node, kind.event())
 
     def _hold_back_from(self, node: NodeId) -> ChosenMoves[MessageT]:
         return self._delay([sent for sent in self.run.deliverable() if sent.link[0] == node])

@@ -31,6 +31,7 @@ class ClientSearch(ContinuingSearch[MessageT]):
         kind: type[ClientEnvironment[MessageT]] = ClientEnvironment
         scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
         scenes += kind.forwarded_write, kind.restarts, kind.lagging_follower
+        scenes += [kind.slow_state_machine] * 2
         if "snapshots" in self._servers.checks.checker.features:
             scenes += kind.lagging_follower, kind.late_snapshot
         while True:

@@ -21,6 +21,7 @@ from raft_ref.aio.threads.scheduler import Thread, scheduler
 _REENTRANT = _thread.RLock
 _OF_CONDITION = "acquire", "release", "locked", "_release_save", "_acquire_restore", "_is_owned"
 _ENTER_CONDITION = threading.Condition.__enter__.__code__
+_WAIT_FOR_CONDITION = threading.Condition.wait.__code__
 
 
 class _Held:
@@ -87,6 +88,8 @@ def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bo
         return True
     elif _wait_for(held, thread, timeout):
         held.owner, held.count, held.is_section = thread, 1, is_section
+        if thread and caller.f_code is _WAIT_FOR_CONDITION:
+            threads.preemption.stops_applier(thread)
     else:
         return False
     if thread and is_section:

@@ -3,7 +3,8 @@
 A thread normally runs until it waits. A point is the start of a thread, or a lock that a thread
 takes after it has read the state. The event ``Preempt`` chooses a point by its line, so that a rare
 one has the same chance as that of every heartbeat. Each of the next few threads that get there
-stays, as a job of the loop, until an event ``ThreadResumes``.
+stays, as a job of the loop, until an event ``ThreadResumes``. The event ``PreemptApply`` chooses
+the thread that applies entries instead, which stops whenever it wakes or takes a lock.
 
 No point lies where the state is only partly updated, or in a critical section that has changed it.
 """
@@ -31,6 +32,7 @@ LAST_NUMBER = 2 * _MOST_POINTS - 1
 _THREADS_PER_EVENT = 4
 """Most stops are harmless, since nothing overtakes the thread. But faults must end."""
 _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|state|status|log(?!g)|commit|index", re.I)
+_APPLYING = re.compile(r"appl[yi](?!cation)|execut(?!or)|machine", re.I)
 _LOADS = "LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_CONST"
 
 
@@ -51,12 +53,13 @@ class Preemption:
         self._loop, self._traits, self._state = loop, traits, state
         self._chosen = Counter[int]()
         """For each point, the number of threads that will still stop there."""
+        self._stops_of_applier = 0
         self._notes: list[str] = []
 
     @property
     def is_armed(self) -> bool:
         """Whether points must be looked for."""
-        return bool(self._chosen) or self._traits.is_learning
+        return bool(self._chosen or self._stops_of_applier) or self._traits.is_learning
 
     def arm(self, number: int) -> None:
         """Stop the next few threads that reach the point with this number, or any lock."""
@@ -64,6 +67,24 @@ class Preemption:
             self._chosen[number % self._count()] = _THREADS_PER_EVENT
         else:
             self._chosen |= Counter(self._traits.points_at_locks * (_THREADS_PER_EVENT // 2))
+
+    def arm_for_applier(self) -> None:
+        """Stop the thread that applies entries at its next few wake-ups and locks."""
+        self._stops_of_applier = _THREADS_PER_EVENT
+
+    def stops_applier(self, thread: Thread) -> bool:
+        """Perhaps stop the running thread, if it applies entries. Return whether it has stopped."""
+        if not self._stops_of_applier or thread.sections or thread.peers or thread.is_call:
+            return False
+        frames = [*filter(_is_of_raft, thread.frames())]
+        if not frames or not _applies(frames, is_new=thread.slices == 1):
+            return False
+        if not self._state.is_whole():
+            return False
+        self._stops_of_applier -= 1
+        self._hold(thread, frames[-1], f"a thread is preempted at `{source_line(frames[-1])}`")
+        thread.suspend()
+        return True
 
     def _count(self) -> int:
         return min(len(self._traits.switch_points), _MOST_POINTS) or 1
@@ -80,6 +101,8 @@ class Preemption:
 
     def before_lock(self, thread: Thread, frame: FrameType) -> None:
         """Perhaps stop the running thread, whose ``frame`` is about to take a lock."""
+        if self.stops_applier(thread):
+            return
         if not self._may_strike(frame) or (thread.sections and self._state.has_changed()):
             return
         may_have_read = thread.last_section == thread.slices or any(
@@ -139,6 +162,14 @@ def _is_of_raft(frame: FrameType) -> bool:
     return not is_installed(code.co_filename) or any(
         "term" in each.lower() for each in code.co_names
     )
+
+
+def _applies(frames: list[FrameType], *, is_new: bool) -> bool:
+    """Whether a thread seems to apply entries. A new one may be a handler that does so, too."""
+    names = [frames[0].f_code.co_name]
+    if not is_new:
+        names += (name for each in frames for name in each.f_code.co_names)
+    return any(map(_APPLYING.search, names))
 
 
 @cache

@@ -93,7 +93,8 @@ class Threads(Scheduler):
                 report()
 
         is_main = getattr(function, "__name__", "") == "start"
-        self.start(work, function, threading.main_thread() if is_main else None)
+        thread = self.start(work, function, threading.main_thread() if is_main else None)
+        thread.is_call = not is_main
         return future
 
     def result(self, future: asyncio.Future[Any], timeout: float | None = None) -> Any:

@@ -65,6 +65,8 @@ class Thread(Activity):
         """The slice in which a read has last found its connection closed."""
         self.is_job = False
         """Whether it runs a job of the event loop's executor."""
+        self.is_call = False
+        """Whether it serves one call, of a client or of another server."""
         self.event_loop: Any = None
         self.tracer: Callable[[], Callable[[], None]] | None = None
         """Is called before each slice, and returns `after_slice`."""
