@@ -72,7 +72,7 @@ _SHORT_WAIT = {
 }
 _LATE_READ = {
     "name": "LateRead",
-    "description": "a client reads after an election timeout, when no lease may be left",
+    "description": "a client reads so late that no lease may be left",
     "like": "read",
     "roles": ["leader"],
     "weight": 4,

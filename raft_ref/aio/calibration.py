@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from contextlib import ExitStack
 
 from raft_ref.adapter import Unsupported
@@ -10,17 +9,17 @@ from raft_ref.aio import timers
 from raft_ref.aio.client_trial import try_clients
 from raft_ref.aio.clients import shows_clients
 from raft_ref.aio.files import Files
-from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
-from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
+from raft_ref.aio.machine import Machine, Setup, spare_machine
+from raft_ref.aio.messages import APPEND, REQUESTS, VOTE
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.sleeps import Site
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits
+from raft_ref.aio.trial import ROUNDS, NewSleeps, elect, exchange, refuse_unreadable
 
 _LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
-_ROUNDS, _MOST_DELIVERIES = 3, 200
 
 
 def calibrate(setup: Setup) -> None:
@@ -36,7 +35,7 @@ def calibrate(setup: Setup) -> None:
             _measure_timeouts(setup)
             _classify_sleeps(setup)
             if shows_clients(setup.server_type, setup.traits.clients):
-                try_clients(setup, _exchange)
+                try_clients(setup)
         except Unsupported:
             if isolated == _isolated():
                 raise
@@ -84,31 +83,11 @@ def _time_to_election(process: Process, limit: float) -> float | None:
         if has_campaigned or any(each.kind in REQUESTS for each in process.sent):
             process.traits.listens = process.network.is_listening()
             return process.loop.now - start
-        if process.state.current_term > _ROUNDS:
+        if process.state.current_term > ROUNDS:
             break
     if process.state.role != "follower":
-        _refuse_unreadable(process, VOTE)
+        refuse_unreadable(process, VOTE)
     return None
-
-
-def _refuse_unreadable(process: Process, kind: str) -> None:
-    """Raise `Unsupported` if the server has sent something unknown in place of ``kind``."""
-    written = process.network.streams.written
-    unknown = [each.fields["content"] for each in process.sent if each.kind == OTHER]
-    unknown += [f"{each.unsent!r:.200}" for each in written]
-    if unknown:
-        error = process.network.decoder.error
-        advice = "return them from decode(self, data), as a dict; None if the data are incomplete"
-        if not written and all("call" in each.packet for each in process.sent):
-            advice = "put them into a dict where you call or answer self.call() or self.send()"
-        raise Unsupported(
-            f"the kit recognizes no {kind} in {unknown[-1]}: name its fields in field_names, or "
-            f"{advice}{f'. decode() raises {error!r}' if error else ''}"
-        )
-
-
-class _NewSleeps(Exception):
-    """A handler sleeps at sites that were taken for timers so far."""
 
 
 def _classify_sleeps(setup: Setup) -> None:
@@ -117,7 +96,7 @@ def _classify_sleeps(setup: Setup) -> None:
     while True:
         try:
             return _replicate(setup)
-        except _NewSleeps:
+        except NewSleeps:
             sleeps.of_handlers |= (newest := sleeps.unclassified())
         except Unsupported:  # as when they repeat without end
             if not newest:
@@ -134,34 +113,26 @@ def _replicate(setup: Setup) -> None:
     with ExitStack() as stack:
         cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
         stack.callback(_note_storage, cluster, traits)
-        for machine in [*cluster.values()] * 2:  # the others may first have to time out, too
-            machine.run(timers.election_timeout)
-            _exchange(cluster, machine)
-            if machine.process.state.role == "candidate":
-                machine.run(timers.await_poll)
-                if machine.process.state.role == "leader":
-                    traits.polled.add(VOTE_REPLY)
-            if machine.process.state.role == "leader":
-                _commit(cluster, machine)
-                _note_storage(cluster, traits)
-                _crash_after_a_command(machine)
-                return
+        if leader := elect(cluster):
+            _commit(cluster, leader)
+            _note_storage(cluster, traits)
+            _crash_after_a_command(leader)
 
 
 def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
     log = leader.process.state.log
     leader.setup.traits.appends_noop = bool(log) and log[-1]["command"] is None
-    for number in range(1 + _ROUNDS):
+    for number in range(1 + ROUNDS):
         leader.run(timers.heartbeat_timeout)
         if not any(each.kind == APPEND for each in leader.process.sent):
-            _refuse_unreadable(leader.process, APPEND)
-        _exchange(cluster, leader)
+            refuse_unreadable(leader.process, APPEND)
+        exchange(cluster, leader)
         if number == 0:
             try:
                 leader.run(Process.propose, "v1")
             except ValueError as error:
                 raise Unsupported(f"at a leader, propose('v1') raises {error!r}") from error
-            _exchange(cluster, leader)
+            exchange(cluster, leader)
     _correct_commit_offset(leader.process.state, leader.setup)
 
 
@@ -189,52 +160,6 @@ def _crash_after_a_command(leader: Machine) -> None:
         traits.stores_commands_late = leader.process.first_state.last_index < last
         # A sole server has no replies by which its other writes could be timed.
         traits.answers_late |= traits.stores_commands_late and not server.peers
-
-
-def _exchange(cluster: dict[int, Machine], first: Machine) -> None:
-    """Deliver the messages of ``first``, and all that follow from them."""
-    in_flight, traits = deque(_take_messages(first)), first.setup.traits
-    for _ in range(_MOST_DELIVERIES):
-        if not in_flight:
-            return
-        source, message = in_flight.popleft()
-        receiver = cluster[message.peer]
-        before, traits.sleeps.begun = receiver.process.state, []
-        receiver.run(deliver, source, message.payload())
-        sent = _take_messages(receiver)
-        if message.kind in REQUESTS and not any(each.request for _, each in sent):
-            sent += _late_messages(receiver, before)
-            if any(each.request for _, each in sent):
-                traits.polled.add(message.kind)
-            elif message.kind != APPEND or message.fields["entries"]:
-                receiver.process.sent = [each for _, each in sent]
-                _refuse_unreadable(receiver.process, f"{message.kind}Reply")
-        in_flight += sent
-
-
-def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Message]]:
-    """Wait for the reply to a request, and learn why it is late."""
-    traits, sent = receiver.setup.traits, []
-    for _ in range(_ROUNDS):
-        if traits.sleeps.unclassified():
-            raise _NewSleeps
-        state = receiver.process.state
-        receiver.run(timers.await_poll)
-        sent += _take_messages(receiver)
-        if any(each.request for _, each in sent):
-            traits.answers_late |= state.persistent != before.persistent
-            break
-        if receiver.process.state is state:
-            break
-    return sent
-
-
-def _take_messages(machine: Machine) -> list[tuple[int, Message]]:
-    machine.run(Process.finish_jobs)
-    steps = machine.process.steps.finished
-    sent = [(machine.node, each) for step in steps for each in step.messages]
-    steps.clear()
-    return sent
 
 
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:

@@ -13,9 +13,9 @@ def read(process: Process, number: int, lease: int | None = None) -> None:
     process.settle()
 
 
-def late_read(process: Process, number: int, timeouts: float = 1.0) -> None:
-    """A client reads after some election ``timeouts``, in which no message has arrived."""
-    end = process.loop.now + timeouts * process.traits.election_timeout
+def late_read(process: Process, number: int, leases: float = 1.0) -> None:
+    """A client reads after the time of some ``leases``, in which no message has arrived."""
+    end = process.loop.now + leases * process.traits.longest_lease
     for _ in timers.ticks(process, end - process.loop.now):
         if process.state.role != "leader":
             break

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack
-from typing import NoReturn, TypeAlias
+from typing import NoReturn
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import client_events, timers
@@ -16,16 +16,14 @@ from raft_ref.aio.clients import SHARED_KEY
 from raft_ref.aio.machine import Machine, Setup, spare_machine
 from raft_ref.aio.process import Process
 from raft_ref.aio.server import defines
-
-Exchange: TypeAlias = Callable[[dict[int, Machine], Machine], None]
-"""Delivers the messages of one machine, and all that follow from them."""
+from raft_ref.aio.trial import elect, exchange, is_elected
 
 _COMMANDS = "v1", "v3"
 """Both write the shared key."""
 _HEARTBEATS, _MOST_HEARTBEATS, _LONGEST_LEASE = 4, 40, 30
 
 
-def try_clients(setup: Setup, exchange: Exchange) -> None:
+def try_clients(setup: Setup) -> None:
     """Fill in ``setup.traits.clients``.
 
     Raises:
@@ -33,19 +31,13 @@ def try_clients(setup: Setup, exchange: Exchange) -> None:
     """
     with ExitStack() as stack:
         cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
-        for machine in [*cluster.values()] * 2:
-            machine.run(timers.election_timeout)
-            exchange(cluster, machine)
-            if machine.process.state.role == "candidate":
-                machine.run(timers.await_poll)
-            if machine.process.state.role == "leader":
-                _Trial(cluster, machine, exchange).run()
-                return
+        if leader := elect(cluster):
+            _Trial(cluster, leader).run()
 
 
 class _Trial:
-    def __init__(self, cluster: dict[int, Machine], leader: Machine, exchange: Exchange) -> None:
-        self._cluster, self._leader, self._exchange = cluster, leader, exchange
+    def __init__(self, cluster: dict[int, Machine], leader: Machine) -> None:
+        self._cluster, self._leader = cluster, leader
         self._server, self._traits = leader.process.server, leader.setup.traits.clients
         self._followers = [each for each in cluster.values() if each is not leader]
 
@@ -60,7 +52,7 @@ class _Trial:
 
     def _event(self, machine: Machine, event: Callable[..., None], *args: object) -> None:
         machine.run(event, *args)
-        self._exchange(self._cluster, machine)
+        exchange(self._cluster, machine)
 
     def _write(self, command: str) -> bool:
         """Return whether the leader has committed an entry for it."""
@@ -122,18 +114,46 @@ class _Trial:
                     "although the key has a value: raise an exception if the Raft refuses a read"
                 )
         if is_local:  # without a lease, that is a bug for the check to find
-            clients.values.clear()
             leader.run(client_events.late_read, 4, _LONGEST_LEASE)
-            leader.run(Process.finish_jobs)
-            self._traits.has_lease = not clients.values
+            self._traits.has_lease = not self._is_answered_locally(4)
+        if self._traits.has_lease:
+            self._time_takeover()
+
+    def _time_takeover(self) -> None:
+        """Notice a new leader that waits for the old lease to end, which may thus be longer."""
+        self._leader.process.steps.finished.clear()  # the heartbeats of the late read are lost
+        for event in timers.request_timeout, timers.heartbeat_timeout:
+            self._event(self._leader, event)
+        new = self._followers[0]
+        process, heard = new.process, new.process.loop.now
+        process.clients.answers.clear()
+        new.run(timers.election_timeout)
+        campaigned = process.loop.now
+        if not is_elected(self._cluster, new):  # its voters are loyal instead
+            return
+        for number in range(_MOST_HEARTBEATS):
+            self._event(new, Process.propose, f"v{10 + number}")
+            if any(each["outcome"] == "committed" for each in process.clients.answers):
+                if process.loop.now - campaigned > process.traits.election_timeout / 2:
+                    self._traits.takeover = process.loop.now - heard
+                return
+            self._event(new, timers.heartbeat_timeout)
+
+    def _is_answered_locally(self, read: int) -> bool:
+        """Let the leader work alone on a read, which may wait in a queue that it polls."""
+        process = self._leader.process
+        self._leader.run(Process.finish_jobs)
+        if read in process.clients.reading:
+            self._leader.run(timers.await_poll)
+            self._leader.run(Process.finish_jobs)
+        return any(each["read"] == read for each in process.clients.values)
 
     def _read(self, number: int) -> bool:
         """Return whether the leader answers a read without hearing from its followers."""
         leader, clients = self._leader, self._leader.process.clients
         leader.run(client_events.read, number)
-        leader.run(Process.finish_jobs)
-        is_local = any(each["read"] == number for each in clients.values)
-        self._exchange(self._cluster, leader)
+        is_local = self._is_answered_locally(number)
+        exchange(self._cluster, leader)
         for _ in range(_HEARTBEATS * bool(clients.reading)):
             self._event(leader, timers.heartbeat_timeout)
         return is_local and bool(self._followers)

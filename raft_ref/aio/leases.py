@@ -12,7 +12,7 @@ from raft_ref.aio.process import Process
 
 
 class Lease:
-    """The longest safe lease of ``process``: an election timeout from when a majority was asked."""
+    """The longest safe lease of ``process``, from when a majority was asked."""
 
     def __init__(self, process: Process) -> None:
         self._process = process
@@ -22,7 +22,7 @@ class Lease:
     def term(self) -> int | None:
         """The term of the lease, if the server may hold one now."""
         process, term = self._process, self._process.state.current_term
-        oldest = term, process.loop.now - process.traits.election_timeout
+        oldest = term, process.loop.now - process.traits.longest_lease
         votes = 1 + sum(each > oldest for each in self._answered.values())
         is_held = process.state.role == "leader" and 2 * votes > len(process.server.servers)
         return term if is_held else None

@@ -20,6 +20,8 @@ class ClientTraits:
     answers_late: bool = False
     """Likewise, for the answers to clients."""
     has_lease: bool = False
+    takeover: float = 0.0
+    """If a new leader waits for the old lease: the time from the last heartbeat to its commit."""
 
 
 @dataclass
@@ -57,6 +59,11 @@ class Traits:
     has_sentinel: bool = False
     """Whether its log begins with a placeholder, which later stands for the snapshot."""
     clients: ClientTraits = field(default_factory=ClientTraits)
+
+    @property
+    def longest_lease(self) -> float:
+        """The time after a majority's answer within which no other leader can commit."""
+        return max(self.election_timeout, self.clients.takeover)
 
     def learn_offset(self, name: str, offset: int) -> None:
         """Keep the first plausible offset of a kind of index."""

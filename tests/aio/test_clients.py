@@ -156,3 +156,33 @@ def test_an_entry_may_be_applied_just_before_the_commit_index_moves(tmp_path):
         (it["state"]["commit_index"], it.get("key_value", {}).get("applied")) for it in replies
     ]
     assert shown == [(2, None), (3, ["v3"])]
+
+
+def test_a_lease_may_be_longer_if_a_new_leader_waits_for_it(tmp_path):
+    source = """
+    import time
+    STYLE.reads, STYLE.bug = "lease", "lease-too-long"
+    class Mine(Plain):
+        async def handle(self, method, request):
+            if method == "request_vote":
+                self.node.heard = 0
+            return await super().handle(method, request)
+        async def client_write(self, key, value):
+            if "waits" in self.options and self.node.term > 1:
+                self.since = getattr(self, "since", time.monotonic())
+                if time.monotonic() < self.since + 1.5:
+                    return False
+            return await super().client_write(key, value)
+        async def client_read(self, key):
+            await asyncio.sleep(0.001)
+            return await super().client_read(key)
+    """
+    with driving_store(tmp_path, source) as driver:
+        for options, lease in ({"waits": ""}, 1), ({}, None):
+            assert "elections during a lease" in driver.init(**options)["left_out"]
+            driver.commit()
+            for _ in range(10):
+                driver.event("heartbeat_timeout", 1)
+            driver.event("read", 1, read=1)
+            (read,) = driver.event("heartbeat_timeout", 1)["key_value"]["reads"]
+            assert read["lease"] == lease

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.aio.driver import ROOT, driving
+from tests.aio.test_threads import driving_threads
 
 THREADED = ROOT / "tests/peers/threaded_raft/adapter.py"
 TRANSPORTS = "Stubs Lines OneAtATime BusyLoop XmlRpc Http Flask LoopInThread Uvicorn Grpc Script"
@@ -22,3 +23,47 @@ def test_a_command_is_committed_and_survives_a_restart(tmp_path, transport):
         driver.event("heartbeat_timeout", 1)
         driver.settle()
         assert driver.states[2]["commit_index"] == 1
+
+
+def test_a_grpc_server_may_start_late_and_a_failed_call_has_its_real_type(tmp_path):
+    pytest.importorskip("grpc")
+    source = """
+    import grpc
+    class Mine(Grpc):
+        def listen(self):
+            time.sleep(0.1)
+            super().listen()
+        def propose(self, command):
+            if command != "v9":
+                return
+            call = grpc.insecure_channel("127.0.0.1:9002").unary_unary("/Raft/ping")
+            try:
+                call.future({}).result(0)
+            except grpc.FutureTimeoutError:
+                try:
+                    call({})
+                except grpc._channel._InactiveRpcError as error:
+                    self.node.term = error.code().value[0]
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        driver.event("propose", 1, command="v9")
+        assert driver.event("request_timeout", 1)["state"]["current_term"] == 14
+        driver.event("election_timeout", 3)
+        assert driver.deliver(3, 2)["messages"][0]["fields"]["vote_granted"]
+
+
+def test_the_trial_waits_for_a_candidate_that_counts_its_votes_late(tmp_path):
+    source = """
+    count = Node.count_votes
+    def count_later(self):
+        def run():
+            with self.lock:
+                if self.role == "candidate":
+                    count(self)
+                    self.log.append({"term": self.term, "command": None})
+        threading.Timer(0.29, run).start()
+    Node.count_votes, Mine = count_later, Calls
+    """
+    with driving_threads(tmp_path, source) as driver:
+        assert driver.init()["features"] == ["noop"]

@@ -54,6 +54,7 @@ HARMLESS = [
     "spawn(lambda: (_ for _ in ()).throw(ConnectionResetError))",
     "ThreadPoolExecutor().submit(lambda: {}[0]).exception()",
     "A.acquire(); threading.Timer(0.01, getattr(A, 're' + 'lease')).start(); A.acquire()",
+    "spawn(first_reader).join(); threading.Timer(0.01, A.release).start(); nest(A, B)",
     "spawn(catch_everything); spawn(exit_at_the_end); spawn(input)",
 ]
 
@@ -77,6 +78,10 @@ def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
         A.acquire()
         if releases:
             A.release()
+    def first_reader():
+        B.acquire()
+        A.acquire()
+        B.release()
     def catch_everything():
         while True:
             try:

@@ -28,6 +28,8 @@ class Calls:
         self._outbox, self._decoder = outbox, decoder
         self._open: dict[str, tuple[int, asyncio.Future[Any]]] = {}
         self.handle: Callable[..., Awaitable[Any]] = outbox.server.handle
+        self.is_served = False
+        """Whether a gRPC server has started."""
 
     def send(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> Message:
         """Send a request."""

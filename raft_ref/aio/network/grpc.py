@@ -45,16 +45,12 @@ def stub_error(timeout: float | None) -> Exception:
     """The `CallFailed` of a stub. If the Raft uses gRPC, its ``except RpcError`` catches it too."""
     if (aio := sys.modules.get("grpc.aio")) is None:
         return CallFailed()
-    return _error(_also_call_failed(aio.AioRpcError), _no_reply(timeout))
+    return _error(_also_call_failed(aio.AioRpcError), Status.without_reply(timeout))
 
 
 @cache
 def _also_call_failed(kind: type) -> type:
     return type(kind.__name__, (kind, CallFailed), {})
-
-
-def _no_reply(timeout: float | None) -> Status:
-    return Status("UNAVAILABLE" if timeout is None else "DEADLINE_EXCEEDED", "no reply")
 
 
 def _error(kind: Callable[..., Exception], status: Status) -> Exception:
@@ -131,7 +127,7 @@ class _Call:
             response = yield from self._reply.__await__()
             status = Status.decode(response)
         except TimeoutError:
-            response, status = None, _no_reply(self._timeout)
+            response, status = None, Status.without_reply(self._timeout)
         if status:
             raise _error(sys.modules["grpc"].aio.AioRpcError, status) from CallFailed()
         return response

@@ -34,6 +34,11 @@ class Status(NamedTuple):
         return f"{_STATUS}{(*self,)!r}"
 
     @staticmethod
+    def without_reply(timeout: float | None) -> Status:
+        """The status of a call with this ``timeout`` that gets no reply."""
+        return Status("UNAVAILABLE" if timeout is None else "DEADLINE_EXCEEDED", "no reply")
+
+    @staticmethod
     def decode(reply: object) -> Status | None:
         """The inverse of `encode`; None for any other reply."""
         if isinstance(reply, str) and reply.startswith(_STATUS):
@@ -130,6 +135,10 @@ class Server:
         """Return the port, which is never opened."""
         return int(address.rpartition(":")[2])
 
+    async def start(self) -> None:
+        """Begin to take calls."""
+        running().network.calls.is_served = True
+
     async def wait_for_termination(self, timeout: float | None = None) -> bool:
         """Wait for ever, or until the ``timeout``."""
         await (asyncio.Event().wait() if timeout is None else asyncio.sleep(timeout))
@@ -168,4 +177,4 @@ class Server:
         return next(filter(None, (service.service(details) for service in self._services)), None)
 
     add_secure_port = add_insecure_port
-    start = stop = nothing
+    stop = nothing

@@ -52,7 +52,7 @@ class Network:
         elif endpoint := self._endpoints.get(port):
             reader = endpoint.get_protocol()
         else:
-            return False
+            return self.calls.is_served
         return bool(getattr(reader, "is_served", True))
 
     def host(self) -> str:

@@ -7,16 +7,18 @@ unary calls are carried.
 from __future__ import annotations
 
 import sys
+import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from functools import cache, partial
+from functools import partial
+from importlib import import_module
 from typing import Any, NoReturn, Self
 
 from raft_ref.aio.errors import CallFailed, refuse_here
 from raft_ref.aio.loop import running
 from raft_ref.aio.network.grpc_server import Server, Status, metadata_argument
 from raft_ref.aio.sandbox.patching import when_imported, wrap
-from raft_ref.aio.threads.scheduler import notify, scheduler
+from raft_ref.aio.threads.scheduler import scheduler
 
 
 def install() -> None:
@@ -25,6 +27,7 @@ def install() -> None:
 
 
 def _patch(grpc: Any) -> None:
+    import_module("grpc._channel")  # as the first real channel would
     for name in "insecure_channel", "secure_channel":
         wrap(grpc, name, lambda _, target, *__, **___: _Channel(target))
     wrap(grpc, "server", lambda _, *args, **options: _Server(*args, **options))
@@ -36,16 +39,33 @@ def _refuse(*_: object, **__: object) -> NoReturn:
     refuse_here("uses gRPC's streams or interceptors", advice)
 
 
-@cache
-def _error_type() -> Any:
-    class RpcError(sys.modules["grpc"].RpcError):  # type: ignore[misc]
-        def code(self) -> Any:
-            return sys.modules["grpc"].StatusCode[self.args[0]]
+def _error(status: Status) -> Any:
+    """The exception of gRPC's own, since many Rafts catch it by its private name."""
+    grpc = sys.modules["grpc"]
+    state = grpc._channel._RPCState(
+        (), (), status.metadata, grpc.StatusCode[status.code], status.details
+    )
+    return grpc._channel._InactiveRpcError(state)
 
-        def details(self) -> Any:
-            return self.args[1]
 
-    return RpcError
+class _Future(Future[Any]):
+    """The result of ``stub.Method.future()``."""
+
+    def result(self, timeout: float | None = None) -> Any:
+        self.exception(timeout)
+        return super().result()
+
+    def exception(self, timeout: float | None = None) -> Any:
+        try:
+            return super().exception(timeout)
+        except TimeoutError as error:
+            raise sys.modules["grpc"].FutureTimeoutError from error
+
+    def code(self) -> Any:
+        return (self.exception() or _error(Status("OK"))).code()
+
+    def details(self) -> Any:
+        return (self.exception() or _error(Status("OK"))).details()
 
 
 class _Call:
@@ -65,25 +85,24 @@ class _Call:
         try:
             result = scheduler().result(future, timeout)
         except TimeoutError as error:
-            code = "UNAVAILABLE" if timeout is None else "DEADLINE_EXCEEDED"
-            raise _error_type()(code, "no reply") from error
+            raise _error(Status.without_reply(timeout)) from error
         if status := Status.decode(result):
-            raise _error_type()(*status) from CallFailed()
+            raise _error(status) from CallFailed()
         return result
 
     def with_call(self, *args: Any, **options: Any) -> tuple[Any, Any]:
-        return self(*args, **options), _error_type()("OK", "")
+        return self(*args, **options), _error(Status("OK"))
 
     def future(self, *args: Any, **options: Any) -> Future[Any]:
         def work() -> None:
             try:
                 result = self(*args, **options)
-            except _error_type() as error:
+            except sys.modules["grpc"].RpcError as error:
                 future.set_exception(error)
             else:
                 future.set_result(result)
 
-        future = Future[Any]()
+        future = _Future()
         future.set_running_or_notify_cancel()
         scheduler().start(work, None)
         return future
@@ -119,20 +138,20 @@ class _Server(Server):
         if interceptors:
             _refuse()
         super().__init__(None, handlers)
-        self._pool, self._is_stopped, self._waiters = thread_pool, False, list[Any]()
+        self._pool, self._stopped = thread_pool, threading.Event()
 
     def start(self) -> None:  # type: ignore[override]
-        pass
+        running().network.calls.is_served = True
 
-    def stop(self, grace: object = None) -> None:  # type: ignore[override]
-        self._is_stopped = True
-        notify(self._waiters)
+    def stop(self, grace: object = None) -> threading.Event:  # type: ignore[override]
+        self._stopped.set()
+        return self._stopped
 
     def wait_for_termination(self, timeout: float | None = None) -> bool:  # type: ignore[override]
-        return not scheduler().wait_until(lambda: self._is_stopped, self._waiters, timeout)
+        return not self._stopped.wait(timeout)
 
     async def _invoke(self, handler: Callable[[], Any]) -> Any:
-        if self._is_stopped:
+        if self._stopped.is_set():
             return Status("UNAVAILABLE", "the server has stopped").encode()
         result = await scheduler().call(lambda: self._pool.submit(handler).result())
         return Status("INTERNAL", "no response").encode() if result is None else result

@@ -7,11 +7,14 @@ order of their arrival.
 from __future__ import annotations
 
 import _thread
+import dis
 import gc
 import sys
 import threading
 import traceback
-from types import FrameType
+from functools import cache
+from itertools import pairwise
+from types import CodeType, FrameType
 from typing import Any
 
 from raft_ref.aio.errors import is_ours
@@ -65,9 +68,25 @@ def _acquire(_: Any, lock: Any, blocking: bool = True, timeout: float = -1) -> b
         raise ValueError("a timeout must not be negative, and needs a blocking call")
     caller = sys._getframe(2)
     code = caller.f_code
-    is_section = "release" in code.co_names or code.co_name in ("_acquire_restore", "__enter__")
+    is_section = code.co_name in ("_acquire_restore", "__enter__") or _releases(
+        code, caller.f_lasti
+    )
     seconds = 0 if not blocking else None if timeout == -1 else timeout
     return _take(lock, seconds, caller, is_section=is_section or type(lock) is _REENTRANT)
+
+
+@cache
+def _releases(code: CodeType, offset: int) -> bool:
+    """Whether a function also releases the lock that it acquires at ``offset``. If not, another
+    thread may do so, as the last reader does in a readers-writer lock."""
+    loads = (each for each in dis.get_instructions(code) if each.opname.startswith("LOAD"))
+    calls = [
+        (owner.argrepr.rpartition(", ")[2], each)
+        for owner, each in pairwise(loads)
+        if each.opname in ("LOAD_ATTR", "LOAD_METHOD")
+    ]
+    acquired = [name for name, it in calls if it.argval == "acquire" and it.offset < offset]
+    return any(it.argval == "release" and [name] == acquired[-1:] for name, it in calls)
 
 
 def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bool) -> bool:

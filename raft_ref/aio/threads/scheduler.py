@@ -15,7 +15,6 @@ from typing import Any, NoReturn
 
 from raft_ref.aio.errors import (
     Refused,
-    calling_place,
     is_mistake,
     is_ours,
     note_denial,
@@ -321,7 +320,8 @@ def _deadlock(chain: list[Thread], last: Thread) -> Deadlock:
         summary = "a thread waits for a lock that it holds itself"
     else:
         summary = f"{len(chain) - chain.index(last)} threads wait for each other"
-    error = Deadlock(f"{summary}, at {calling_place()}")
+    where = "".join(f", at {place(each)}" for each in [*chain[0].frames()][-1:])
+    error = Deadlock(summary + where)
     for number, thread in enumerate(chain, 1):
         lines = (f"\n  {place(each)}: `{source_line(each)}`" for each in thread.frames())
         error.add_note(f"Thread {number} waits in:{''.join(lines)}")

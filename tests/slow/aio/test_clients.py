@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.aio.test_clients import STORE
+from tests.aio.test_clients import STORE, THREADED_STORE
+from tests.slow.aio import test_threads
 from tests.slow.aio.test_checks import check
 
 BUGS = [
@@ -52,6 +53,14 @@ def test_a_planted_bug_is_found(tmp_path, bug):
     result = check(tmp_path, f"../{STORE.name}/check.py {bug}")
     assert result.returncode == 1, result.stdout + result.stderr
     assert "SAFETY BUG" in result.stdout or "SNAPSHOT-" in result.stdout or "CRASH" in result.stdout
+
+
+@pytest.mark.parametrize("bug", ["", "read-before-apply", "applied-before-stored"])
+def test_a_store_with_threads_fails_only_with_a_bug(tmp_path, bug):
+    flags = f"--stop-at-first --option bug={bug}" if bug else ""
+    result = test_threads.check(tmp_path, flags, THREADED_STORE)
+    assert result.returncode == bool(bug), result.stdout + result.stderr
+    assert ("LinearizableReads" in result.stdout.partition("\n")[0]) == bool(bug)
 
 
 @pytest.mark.parametrize("style", STYLES)

@@ -1,0 +1,108 @@
+"""Runs a cluster of spare servers without faults, for `calibration` and `client_trial`."""
+
+from __future__ import annotations
+
+from collections import deque
+
+from raft_ref.adapter import Unsupported
+from raft_ref.aio import timers
+from raft_ref.aio.machine import Machine, deliver
+from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE_REPLY, Message
+from raft_ref.aio.process import Process
+from raft_ref.aio.states import Snapshot
+
+ROUNDS = 3
+_MOST_DELIVERIES = 200
+
+
+def refuse_unreadable(process: Process, kind: str) -> None:
+    """Raise `Unsupported` if the server has sent something unknown in place of ``kind``."""
+    written = process.network.streams.written
+    unknown = [each.fields["content"] for each in process.sent if each.kind == OTHER]
+    unknown += [f"{each.unsent!r:.200}" for each in written]
+    if unknown:
+        error = process.network.decoder.error
+        advice = "return them from decode(self, data), as a dict; None if the data are incomplete"
+        if not written and all("call" in each.packet for each in process.sent):
+            advice = "put them into a dict where you call or answer self.call() or self.send()"
+        raise Unsupported(
+            f"the kit recognizes no {kind} in {unknown[-1]}: name its fields in field_names, or "
+            f"{advice}{f'. decode() raises {error!r}' if error else ''}"
+        )
+
+
+class NewSleeps(Exception):
+    """A handler sleeps at sites that were taken for timers so far."""
+
+
+def elect(cluster: dict[int, Machine]) -> Machine | None:
+    """Return the first server that wins an election. The others may have to time out before."""
+    for machine in [*cluster.values()] * 2:
+        machine.run(timers.election_timeout)
+        if is_elected(cluster, machine):
+            return machine
+    return None
+
+
+def is_elected(cluster: dict[int, Machine], candidate: Machine) -> bool:
+    """Return whether a server that has begun an election wins it."""
+    process = candidate.process
+    exchange(cluster, candidate)
+    if process.state.role == "candidate":
+        candidate.run(timers.await_poll)
+        if candidate.process.state.role == "leader":
+            process.traits.polled.add(VOTE_REPLY)
+        elif _has_majority(cluster, candidate):
+            candidate.run(timers.election_timeout)  # it may count its votes after a long sleep
+    return process.state.role == "leader"
+
+
+def _has_majority(cluster: dict[int, Machine], candidate: Machine) -> bool:
+    votes = [each.process.state[:2] for each in cluster.values()]
+    return 2 * votes.count((candidate.process.state.current_term, candidate.node)) > len(cluster)
+
+
+def exchange(cluster: dict[int, Machine], first: Machine) -> None:
+    """Deliver the messages of ``first``, and all that follow from them."""
+    in_flight, traits = deque(_take_messages(first)), first.setup.traits
+    for _ in range(_MOST_DELIVERIES):
+        if not in_flight:
+            return
+        source, message = in_flight.popleft()
+        receiver = cluster[message.peer]
+        before, traits.sleeps.begun = receiver.process.state, []
+        receiver.run(deliver, source, message.payload())
+        sent = _take_messages(receiver)
+        if message.kind in REQUESTS and not any(each.request for _, each in sent):
+            sent += _late_messages(receiver, before)
+            if any(each.request for _, each in sent):
+                traits.polled.add(message.kind)
+            elif message.kind != APPEND or message.fields["entries"]:
+                receiver.process.sent = [each for _, each in sent]
+                refuse_unreadable(receiver.process, f"{message.kind}Reply")
+        in_flight += sent
+
+
+def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Message]]:
+    """Wait for the reply to a request, and learn why it is late."""
+    traits, sent = receiver.setup.traits, []
+    for _ in range(ROUNDS):
+        if traits.sleeps.unclassified():
+            raise NewSleeps
+        state = receiver.process.state
+        receiver.run(timers.await_poll)
+        sent += _take_messages(receiver)
+        if any(each.request for _, each in sent):
+            traits.answers_late |= state.persistent != before.persistent
+            break
+        if receiver.process.state is state:
+            break
+    return sent
+
+
+def _take_messages(machine: Machine) -> list[tuple[int, Message]]:
+    machine.run(Process.finish_jobs)
+    steps = machine.process.steps.finished
+    sent = [(machine.node, each) for step in steps for each in step.messages]
+    steps.clear()
+    return sent
