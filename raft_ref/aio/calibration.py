@@ -114,6 +114,7 @@ def _replicate(setup: Setup) -> None:
         cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
         stack.callback(_note_storage, cluster, traits)
         if leader := elect(cluster):
+            traits.lacks_vote |= not traits.shows_vote
             _commit(cluster, leader)
             _note_storage(cluster, traits)
             _crash_after_a_command(leader)

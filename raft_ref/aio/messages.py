@@ -321,7 +321,7 @@ class MessageReader:
             content.require(APPEND, "prev_log_index", "prev_log_term", "leader_commit")
         if self._traits.is_learning:
             state, learn = self._states.read(), self._traits.learn_offset
-            if content.has("leader_commit"):
+            if entries and content.has("leader_commit"):  # a heartbeat may have only a default
                 learn("leader_commit", state.commit_index - fields["leader_commit"])
             if entries and entries[0] in state.log and content.has("prev_log_index"):
                 previous = state.snapshot_index + state.log.index(entries[0])
@@ -334,7 +334,7 @@ class MessageReader:
             "prev_log_index": index,
             "prev_log_term": max(fields["prev_log_term"] or 0, 0) if index else 0,
             "entries": entries,
-            "leader_commit": self._index(content, "leader_commit"),
+            "leader_commit": self._index(content, "leader_commit", "commit_index"),
         }
 
     def _complete_append(self, fields: Json, entries: list[Json]) -> None:

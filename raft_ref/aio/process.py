@@ -97,6 +97,8 @@ class Process:
     def start(self, before: Snapshot) -> None:
         """Run until the server has a state, and listens if it ever does. ``before`` is its state
         before the crash."""
+        if self.traits.lacks_vote and before.voted_for:
+            self.outbox.states.cast_vote = before.current_term, before.voted_for
         main = self._uncaught.main = self.loop.create_task(self._call(self.server.start))
         problem = ""
         for _ in range(_MOST_STARTUP_TURNS):

@@ -91,6 +91,8 @@ class StateReader:
         self._deletes = defines(server, "client_delete")
         self._raw: tuple[Any, ...] = ()
         self._last = INITIAL
+        self.cast_vote: tuple[int, int] | None = None
+        """If the Raft `Traits.lacks_vote`: the term and the candidate of its last vote."""
         self._known: dict[Hashable, Json] = {}
         """The translated entries, by their content. Each event reads the whole log again."""
         self._names = {str(server.node_id(each)): each for each in server.servers}
@@ -110,6 +112,8 @@ class StateReader:
             log = [log[index] for index in sorted(log, key=int)]
         if not self._raw and self._traits.is_learning and term == -1:
             self._traits.offsets["term"] = 1
+        if self._traits.lacks_vote and vote is None:
+            vote = self._inferred_vote(int(term) + self.term_offset, role)
         raw = term, vote, role, [*log], commit, included
         if raw == self._raw and not thoroughly:
             return self._last
@@ -141,6 +145,14 @@ class StateReader:
         )
         self._raw, self._last = raw, self._last if state == self._last else state
         return self._last
+
+    def _inferred_vote(self, term: int, role: Any) -> Any:
+        if self.cast_vote and self.cast_vote[0] > term:  # a crash has lost the term
+            self.cast_vote = None
+        if (self.cast_vote or [None])[0] != term and _role(role) == "leader":
+            self.cast_vote = term, self._server.id
+        vote = self.cast_vote
+        return self._server.node_id(vote[1]) if vote and vote[0] == term else None
 
     def _after_snapshot(
         self, raw: list[Any], included: Any, first_index: int | None
@@ -228,6 +240,7 @@ class StateReader:
         number = self.number(vote)
         if number is None and vote not in ("", -1, 0, "-1", "None"):
             refuse(f"the vote {vote!r} names no server: return the Raft's names from node_id()")
+        self._traits.shows_vote |= self._traits.is_learning and number is not None
         return number
 
     def number(self, name: Any) -> int | None:

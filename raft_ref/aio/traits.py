@@ -39,6 +39,11 @@ class Traits:
     switch_points: dict[Site, int] = field(default_factory=dict)
     """The lines at which the trial's threads could have been preempted, numbered."""
     points_at_locks: list[int] = field(default_factory=list)
+    passes_locks: set[Site] = field(default_factory=set)
+    """The lines that acquire a lock which another thread may release."""
+    shows_vote: bool = False
+    lacks_vote: bool = False
+    """Whether it has no votedFor, as when it votes only as its term rises."""
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""

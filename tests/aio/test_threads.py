@@ -114,6 +114,40 @@ def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
             assert driver.event("restart", 1)["state"]["current_term"] == 1
 
 
+def test_a_lock_may_be_passed_to_another_thread(tmp_path):
+    source = """
+    class Mine(Calls):
+        busy = threading.Lock()
+        def propose(self, command):
+            self.busy.acquire()
+            if self.node.role != "leader":
+                return self.busy.release()
+            super().propose(command)
+            threading.Timer(0.01, self.busy.release).start()
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+        driver.event("propose", 1, command="v2"), driver.event("propose", 1, command="v3")
+        driver.event("heartbeat_timeout", 1), driver.settle()
+        assert len(driver.states[1]["log"]) == 3
+
+
+def test_the_votes_of_a_raft_without_voted_for_are_those_that_it_sends(tmp_path):
+    source = """
+    class Mine(Calls):
+        def state(self):
+            return super().state()._replace(voted_for=None)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        assert driver.event("election_timeout", 1)["state"]["voted_for"] == 1
+        assert driver.deliver(1, 2)["state"]["voted_for"] == 1
+        assert driver.event("restart", 2)["state"]["voted_for"] == 1
+        state = driver.event("election_timeout", 2)["state"]
+        assert (state["current_term"], state["voted_for"], state["role"]) == (2, 2, "candidate")
+
+
 def test_a_thread_that_an_import_starts_is_refused(tmp_path):
     source = """
     def tick():

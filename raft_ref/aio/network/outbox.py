@@ -10,7 +10,7 @@ from zlib import crc32
 from raft_ref.adapter import Json
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.loop import VirtualLoop
-from raft_ref.aio.messages import Message, MessageReader
+from raft_ref.aio.messages import VOTE, VOTE_REPLY, Message, MessageReader
 from raft_ref.aio.server import Server
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.traits import Traits
@@ -52,8 +52,17 @@ class Outbox:
         """Send ``packet``, whose content is ``body``."""
         message = self.messages.describe(to, body, channel)
         message.packet = packet
+        if self.traits.lacks_vote:
+            self._note_vote(message)
         self._on_send(message)
         return message
+
+    def _note_vote(self, message: Message) -> None:
+        term, last = message.fields.get("term", 0), self.states.cast_vote or (0, 0)
+        if message.kind == VOTE and term > last[0]:
+            self.states.cast_vote = term, self.server.id
+        elif message.kind == VOTE_REPLY and message.agrees and term >= last[0]:
+            self.states.cast_vote = term, message.peer
 
     def token(self, message: Message) -> str:
         """A new name for the call or connection that ``message`` opens. Only equal messages share

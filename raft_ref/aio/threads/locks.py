@@ -19,6 +19,7 @@ from typing import Any
 
 from raft_ref.aio.errors import is_ours
 from raft_ref.aio.sandbox.patching import replace_methods
+from raft_ref.aio.sleeps import Site
 from raft_ref.aio.threads.scheduler import Thread, scheduler
 
 _REENTRANT = _thread.RLock
@@ -30,12 +31,14 @@ _WAIT_FOR_CONDITION = threading.Condition.wait.__code__
 class _Held:
     """The state of a lock that is held. The ``owner`` is None for the event loop."""
 
-    __slots__ = "count", "is_section", "lent", "owner", "waiters"
+    __slots__ = "count", "is_section", "lent", "owner", "site", "waiters"
 
     def __init__(self, owner: Thread | None, is_section: bool) -> None:
         self.owner, self.count, self.lent = owner, 1, 0
         self.is_section = is_section
         """Whether the owner will release it. Otherwise it is a signal, as in a `Condition`."""
+        self.site: Site | None = None
+        """The call of ``acquire`` that has taken it."""
         self.waiters: list[Thread] = []
 
 
@@ -67,12 +70,17 @@ def _acquire(_: Any, lock: Any, blocking: bool = True, timeout: float = -1) -> b
     if timeout != -1 and (timeout < 0 or not blocking):
         raise ValueError("a timeout must not be negative, and needs a blocking call")
     caller = sys._getframe(2)
-    code = caller.f_code
-    is_section = code.co_name in ("_acquire_restore", "__enter__") or _releases(
-        code, caller.f_lasti
+    code, threads = caller.f_code, scheduler()
+    site = code.co_filename, caller.f_lineno
+    is_section = (
+        type(lock) is _REENTRANT
+        or code.co_name in ("_acquire_restore", "__enter__")
+        or (_releases(code, caller.f_lasti) and site not in threads.traits.passes_locks)
     )
     seconds = 0 if not blocking else None if timeout == -1 else timeout
-    return _take(lock, seconds, caller, is_section=is_section or type(lock) is _REENTRANT)
+    if is_taken := _take(lock, seconds, caller, is_section=is_section):
+        threads.locks[lock].site = site
+    return is_taken
 
 
 @cache
@@ -154,6 +162,9 @@ def _release(real: Any, lock: Any, *exception: object) -> None:
     else:
         if held.owner and held.is_section:
             held.owner.sections -= 1
+            if threads.traits.is_learning and held.site and held.owner is not threads.loop.thread:
+                threads.traits.passes_locks.add(held.site)
+        held.site = None
         if held.waiters:
             held.owner, held.count, held.is_section = held.waiters.pop(0), 0, False
             held.owner.wake()

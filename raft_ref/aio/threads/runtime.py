@@ -29,7 +29,7 @@ class Threads(Scheduler):
 
     def __init__(self, loop: VirtualLoop, server: Server, traits: Traits, state: Observed) -> None:
         super().__init__(loop)
-        self._traits, self._state = traits, state
+        self.traits, self._state = traits, state
         self.preemption = Preemption(loop, traits, state)
         methods = (getattr(server, name, None) for name in _OBSERVERS)
         self.observers = {getattr(each, "__code__", None) for each in methods}
@@ -51,7 +51,7 @@ class Threads(Scheduler):
     ) -> Thread:
         """Start a thread that calls ``function``, which goes on to the user's ``entry``."""
         thread = self._create(function, entry, face)
-        self._traits.uses_threads |= self._traits.is_learning
+        self.traits.uses_threads |= self.traits.is_learning
         if not self.preemption.delays(thread):
             self.loop.call_soon(thread.resume)
         return thread
@@ -114,7 +114,7 @@ class Threads(Scheduler):
         """Let the running thread sleep."""
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
-        is_short = seconds <= self._traits.sleeps.longest
+        is_short = seconds <= self.traits.sleeps.longest
         if not seconds:
             self.give_way(thread)
         elif is_short and thread.sections and self._state.has_changed():
@@ -134,7 +134,7 @@ class Threads(Scheduler):
     def give_way(self, thread: Thread) -> None:
         """Let the running thread wait until anything else has happened."""
         self._pollers.append(thread)
-        interval = min(self._traits.election_timeout / _POLLS_PER_TIMEOUT, _LONGEST_POLL)
+        interval = min(self.traits.election_timeout / _POLLS_PER_TIMEOUT, _LONGEST_POLL)
         thread.wait(self.loop.now + interval)
         if thread in self._pollers:
             self._pollers.remove(thread)
