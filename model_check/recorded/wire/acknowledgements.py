@@ -126,6 +126,8 @@ class ServerActivity:
     last_call: TappedCall | None = None
     started: int = 0
     """The line of its latest start."""
+    starts: list[int] = field(default_factory=list)
+    """The lines of all its starts."""
     snapshot: TappedCall | None = None
     """The last snapshot that has reached it."""
     accepted: TappedReply | None = None
@@ -178,6 +180,7 @@ class AcknowledgementChecks:
         """Record the start of a server, and the entries that must have survived on its disk."""
         server, state = start.server, self.servers[start.server]
         state.started, state.furthest = start.line, None
+        state.starts.append(start.line)
         state.asked.clear()
         terms = {state.acknowledged_term, self._knowledge.known[server].led} - {NO_TERM}
         state.before_start = {

@@ -99,8 +99,8 @@ class CastVote(NamedTuple):
 class ElectionChecks:
     """Checks terms, votes and the right to lead.
 
-    If the wire ``is_one_way``, a candidate with an asynchronous disk may ask for votes at once, as
-    in etcd raft: it counts its own vote only when that is stored.
+    A candidate with an asynchronous disk may ask for votes at once, as in etcd raft: it counts its
+    own vote only when that is stored.
     """
 
     def __init__(
@@ -148,7 +148,7 @@ class ElectionChecks:
             sends = line, f"it sends in term {term}"
             self._report_lost_term(server, terms.before_start, sends, key="earlier-term/request")
         if term > terms.durable.term:
-            may_be_unstored = self._is_one_way and terms.has_async_disk and request.kind == "vote"
+            may_be_unstored = terms.has_async_disk and request.kind == "vote"
             if may_be_unstored:
                 terms.unstored.append(term)
             terms.show(term, line, needs_storage=not may_be_unstored)

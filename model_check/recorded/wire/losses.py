@@ -172,6 +172,9 @@ class LossChecks:
         if stale and claim.line < stale.line <= required.since:
             # The server accepted the entry from a stale leader after this claim: nothing was lost.
             return
+        starts = self._acks.servers[server].starts
+        if request.sender == server and any(claim.line < it < required.since for it in starts):
+            return  # a crash has ended this election, and the server took the entry afterwards
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
         if request.sender == server:
             votes = "pre-votes" if request.kind == "pre-vote" else "votes"

@@ -55,7 +55,8 @@ class MessageReader:
         self.is_one_way = False
         """Whether some message is a one-way message of etcd raft or raft-rs."""
         self.campaigns: dict[tuple[ServerLabel, int], TappedRequest] = {}
-        """By server and term, the first RequestVote."""
+        """By server and term, the first RequestVote of the life that leads, or else the last."""
+        self._led: set[tuple[ServerLabel, int]] = set()
         self.transfers: set[tuple[ServerLabel, int]] = set()
         """The candidate and term of each election that is marked as a leadership transfer."""
         self.snapshots: dict[EntryIndexTerm, tuple[MemberChange, int]] = {}
@@ -213,13 +214,17 @@ class MessageReader:
         )
         signs = self.origin_evidence
         if kind in LEADER_REQUESTS:
+            self._led.add((sender, term))
             signs.request(request)
             # The first few entries show whether the log begins with a dummy entry.
             if runs and (index <= 1 or not signs.has_plain_entries) and kind == "append":
                 signs.entries(request, islice(self.entries.of(request), 3))
         elif kind == "vote":
             signs.request(request)
-            self.campaigns.setdefault((sender, term), request)
+            first = self.campaigns.setdefault((sender, term), request)
+            # A crash may end an election before its term is stored.
+            if first.life != request.life and (sender, term) not in self._led:
+                self.campaigns[sender, term] = request
         return request
 
     def _parse_one_way(
