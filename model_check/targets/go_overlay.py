@@ -34,6 +34,7 @@ KIT = Path(kits.__file__).with_name("goroutines")
 """The folder of the kit for Rafts with goroutines."""
 RELEASES = ("1.26", "1.27")
 """The releases of Go with which the patches are tested."""
+TESTED_TOOLCHAIN = "go1.27.3"
 SUPPORTED = " or ".join(RELEASES)
 _CONSTRAINT = re.compile(r"^(//go:build .*?)\braftref\b", re.MULTILINE)
 
@@ -45,7 +46,7 @@ class UnsupportedGo(TargetError):
         super().__init__(
             f"raft-ref cannot run goroutines in virtual time with Go {release}: {problem}. "
             f"Use Go {SUPPORTED}, for example by setting "
-            f"GOTOOLCHAIN=go{RELEASES[-1]}.0, or look for a newer raft-ref"
+            f"GOTOOLCHAIN={TESTED_TOOLCHAIN}, or look for a newer raft-ref"
         )
 
 

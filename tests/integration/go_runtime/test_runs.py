@@ -85,6 +85,13 @@ def test_time_passes_beside_a_busy_loop(loop, world):
     assert seen["Busy"].startswith("main.") == (loop != "sleep")
 
 
+def test_loops_that_wait_for_variables_run_and_repeat(world):
+    first, *others = (world("waits", "all", "patient", *it) for it in ((), ("split",), ("output",)))
+    assert (len(first["Sent"]), first["Ending"]) == (50, None)
+    assert first["Busy"].startswith("main.waits")
+    assert all(each["Sent"] == first["Sent"] for each in others)
+
+
 def test_a_long_computation_is_no_busy_loop(world):
     seen = world("long computation")
     assert (times(seen), seen["Busy"]) == ([1], "")
@@ -99,14 +106,16 @@ def test_a_long_computation_is_no_busy_loop(world):
         ("recursion", "fatal", "stack overflow", "func recurse"),
         ("log.Fatal", "exit", "no peer", "log.Fatal("),
         ("refusal", "refused", "not here", "link.Fail("),
-        ("spin", "spin", "without ever blocking", "flag"),
+        ("empty loop", "spin", "without ever blocking", "without an exit"),
+        ("locked count", "spin", "without ever blocking", "turns++"),
+        ("count", "unsure", "without ever blocking", "turns++"),
         ("memory", "memory", "out of memory", "append(kept"),
         ("list", "memory", "out of memory", "&cell{head}"),
         ("goroutines", "memory", "out of memory", "waitForEver"),
     ],
 )
 def test_the_world_learns_how_and_where_a_process_ends(scenario, kind, message, place, world):
-    seen = world(scenario, *(() if kind == "spin" else ["patient"]))
+    seen = world(scenario, *(() if "count" in scenario else ["patient"]))
     ending = seen["Ending"]
     assert (said(seen), ending["Kind"]) == (["last"], kind)
     assert ending["Message"].endswith(message)

@@ -46,6 +46,7 @@ var scenarios = map[string]func(){
 	"race":       race,
 	"garbage":    garbage,
 	"observe":    observe,
+	"waits":      waits,
 
 	"busy lock":   func() { var mu sync.Mutex; busy(func() { mu.Lock(); mu.Unlock() }) },
 	"busy clock":  func() { busy(func() { time.Now() }) },
@@ -71,12 +72,14 @@ var scenarios = map[string]func(){
 	"refusal":   func() { end(func() { link.Fail("not here") }) },
 	"return":    func() {},
 	"recursion": func() { end(func() { recurse() }) },
-	"spin": func() {
+	"empty loop": func() {
 		end(func() {
-			for flag := new(atomic.Bool); !flag.Load(); {
+			for { // without an exit
 			}
 		})
 	},
+	"count":        func() { end(count) },
+	"locked count": func() { end(func() { new(sync.Mutex).Lock(); count() }) },
 	"list": func() {
 		type cell struct{ next *cell }
 		var head *cell
@@ -105,6 +108,36 @@ var scenarios = map[string]func(){
 func waitForEver() { select {} }
 
 func recurse() int { return recurse() + 1 }
+
+func count() {
+	for turns := 1; turns != 0; turns++ {
+	}
+}
+
+// waits passes a number through a chain of loops that wait for variables.
+func waits() {
+	var first atomic.Int32
+	second := new(int32)
+	go func() {
+		for seen := int32(0); ; seen++ {
+			for *second == seen {
+			}
+			say(seen, rand.Int())
+		}
+	}()
+	go func() {
+		for {
+			if first.Load() > *second {
+				*second++
+			}
+		}
+	}()
+	for range 50 {
+		time.Sleep(10 * time.Millisecond)
+		first.Add(1)
+	}
+	waitForEver()
+}
 
 func chain() { go chain() }
 

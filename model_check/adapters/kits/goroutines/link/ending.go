@@ -20,7 +20,8 @@ const (
 	Panic     Kind = "panic"
 	Fatal     Kind = "fatal"      // a fatal error of the runtime, or a signal
 	Exit      Kind = "exit"       // os.Exit, log.Fatal, or the return of main
-	Spin      Kind = "spin"       // the limit scheduler.Settings.Spin
+	Spin      Kind = "spin"       // `for {}`, or the limit scheduler.Settings.Spin while it holds a lock
+	Unsure    Kind = "unsure"     // that limit without a lock: the loop may only wait for another goroutine
 	Memory    Kind = "memory"     // the limit scheduler.Settings.Memory
 	Refused   Kind = "refused"    // Fail
 	NotLinked Kind = "not linked" // the program has never answered
@@ -93,6 +94,9 @@ func parseEnding(printed, report string) Ending {
 		ending.Code, _ = strconv.Atoi(code)
 	} else if strings.HasPrefix(head, "SIGVTALRM") {
 		ending.Kind, ending.Message = Spin, "a goroutine computes without ever blocking"
+		if before, found := strings.CutSuffix(printed, mayWait); found {
+			ending.Kind, ending.Output = Unsure, before+report
+		}
 	} else if index := strings.LastIndex(printed, "fatal error: "); index >= 0 && !strings.HasPrefix(head, "SIG") {
 		ending.Message, _, _ = strings.Cut(printed[index+len("fatal error: "):], "\n")
 		if strings.HasPrefix(ending.Message, "out of memory") {

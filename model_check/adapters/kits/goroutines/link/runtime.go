@@ -6,6 +6,8 @@ package link
 
 import "runtime"
 
+const mayWait = runtime.RaftrefMayWait
+
 var (
 	output     = &runtime.RaftrefOutput
 	beforeInit = &runtime.RaftrefBeforeInit

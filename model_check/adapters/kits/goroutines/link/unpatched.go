@@ -4,6 +4,8 @@
 
 package link
 
+const mayWait = unpatched
+
 var (
 	output = new(struct {
 		Link   int

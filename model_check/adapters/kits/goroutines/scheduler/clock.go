@@ -52,9 +52,34 @@ func KeepTime() {
 // Settle returns when all goroutines but the driver are blocked.
 func Settle() {
 	waitIdle()
+	runWaiters()
 	if collect() {
 		waitIdle()
 	}
+}
+
+// polled is the number of switches when the waiters had last seen all changes.
+var polled uint64
+
+// runWaiters runs the goroutines that wait for a variable in a loop, if others have run meanwhile.
+// The runtime parks each again once it is back in such a loop.
+func runWaiters() {
+	if *switches == polled || waiters() == 0 {
+		return
+	}
+	if polled == 0 {
+		onBusy(usersFrame(firstWait[:]))
+	}
+	// One waiter may set the variable of another, which then needs a second round. The rest of a
+	// longer chain goes on after the next switch.
+	for rounds := 0; rounds < min(waiters(), 2); rounds++ {
+		expected := *switches + uint64(waiters())
+		wakeWaiters()
+		if waitIdle(); *switches != expected {
+			rounds = -1
+		}
+	}
+	polled = *switches
 }
 
 // NextTimer returns the time at which a goroutine next wakes by itself, or Never.

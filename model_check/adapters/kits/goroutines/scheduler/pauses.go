@@ -100,7 +100,7 @@ func Quietly(f func()) {
 // taken one, it ends as by runtime.Goexit. If it blocks otherwise, it goes on later. Only the driver
 // may call Observe.
 func Observe(f func()) (done bool) {
-	saved := *streams
+	saved, count := *streams, *switches
 	go func() {
 		g := self()
 		g.Quiet, g.Observes = true, true
@@ -108,7 +108,7 @@ func Observe(f func()) (done bool) {
 		done = true
 	}()
 	waitIdle()
-	*streams = saved
+	*streams, *switches = saved, count
 	return done
 }
 

@@ -27,6 +27,8 @@ var (
 	memoryLimit = &runtime.RaftrefMemoryLimit
 	pointHook   = &runtime.RaftrefHook
 	mainHook    = &runtime.RaftrefMain
+	switches    = &runtime.RaftrefSwitches
+	firstWait   = &runtime.RaftrefFirstWait
 )
 
 func self() *goroutine            { return runtime.RaftrefSelf() }
@@ -35,5 +37,7 @@ func now() int64                  { return runtime.RaftrefNow() }
 func advance(to int64)            { runtime.RaftrefAdvance(to) }
 func waitIdle()                   { runtime.RaftrefWaitIdle() }
 func nextTimer() (int64, bool)    { return runtime.RaftrefNextTimer() }
+func waiters() int                { return runtime.RaftrefWaiters() }
+func wakeWaiters()                { runtime.RaftrefWakeWaiters() }
 func limitSpin(limit int64)       { runtime.RaftrefLimitSpin(limit) }
 func isStandard(path string) bool { return runtime.RaftrefIsStandard(path) }

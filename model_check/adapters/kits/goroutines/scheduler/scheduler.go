@@ -37,7 +37,7 @@ func Seed(seed uint64) {
 }
 
 // Control applies the settings, but for the limits, to a process that runs the user's code. It calls
-// busy for the first busy loop.
+// busy for the first busy loop that passes points, and for the first that passes none.
 func Control(settings Settings, busy func(Frame)) {
 	seed := settings.Seed
 	Seed(draw(&seed))

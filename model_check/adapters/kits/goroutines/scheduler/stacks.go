@@ -5,6 +5,7 @@ package scheduler
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -81,6 +82,12 @@ const pointDepth = 5
 func isUsersPoint() bool {
 	var counters [1]uintptr
 	return runtime.Callers(pointDepth, counters[:]) == 1 && siteAt(counters[0]).isUsers
+}
+
+// usersFrame returns the user's innermost call in a result of runtime.Callers, or else the first.
+func usersFrame(counters []uintptr) Frame {
+	index := slices.IndexFunc(counters, func(counter uintptr) bool { return counter != 0 && siteAt(counter).isUsers })
+	return siteAt(counters[max(index, 0)]).Frame
 }
 
 // busyFrame returns the user's innermost call, and whether the goroutine may sleep at the current

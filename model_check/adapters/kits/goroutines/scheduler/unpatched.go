@@ -32,6 +32,8 @@ var (
 	memoryLimit = new(uint64)
 	pointHook   = new(func(int, *goroutine))
 	mainHook    = new(func(func()))
+	switches    = new(uint64)
+	firstWait   = new([16]uintptr)
 	start       = time.Now()
 )
 
@@ -43,5 +45,7 @@ func now() int64               { return int64(time.Since(start)) }
 func advance(int64)            { panic(unpatched) }
 func waitIdle()                { panic(unpatched) }
 func nextTimer() (int64, bool) { panic(unpatched) }
+func waiters() int             { return 0 }
+func wakeWaiters()             {}
 func limitSpin(int64)          { panic(unpatched) }
 func isStandard(string) bool   { return false }

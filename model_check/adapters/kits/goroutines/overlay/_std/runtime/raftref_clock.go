@@ -31,8 +31,9 @@ func RaftrefAdvance(now int64) { faketime = max(faketime, now+RaftrefEpoch) }
 // RaftrefWaitIdle returns when all other goroutines are blocked. From the first call on, the caller
 // alone moves the clock.
 func RaftrefWaitIdle() {
-	raftrefDriven = true
+	raftrefDriven, getg().raftref.drives = true, true
 	raftrefDriver.set(getg())
+	raftrefBeginSpin()
 	gopark(nil, nil, waitReasonSleep, traceBlockSleep, 1)
 }
 
@@ -49,7 +50,7 @@ func RaftrefNextTimer() (int64, bool) {
 // raftrefIdle is called when no goroutine can run. It returns the driver, or else whether it has
 // moved the clock to the timer at next.
 func raftrefIdle(next int64) (driver *g, moved bool) {
-	raftrefSpin.ticks = 0
+	raftrefSpin.ticks, raftrefSpin.samples = 0, 0
 	if driver = raftrefDriver.ptr(); driver != nil {
 		raftrefDriver = 0
 		casgstatus(driver, _Gwaiting, _Grunnable)

@@ -18,6 +18,9 @@ type RaftrefGoroutine struct {
 	Turns    int32  // the number of points that it has passed since it last waited for the clock
 	Limit    int32  // the number of turns after which it must sleep, or 0 for the default
 	Instant  uint32 // the instant of its latest turn
+
+	drives bool // it moves the clock
+	waits  bool // it is being preempted in a loop that only waits
 }
 
 // RaftrefHook is called at each point, on the goroutine that passes it.
@@ -36,6 +39,7 @@ func RaftrefHold(change int32) {
 func RaftrefPoint(kind int) bool {
 	gp := getg()
 	state, mp := &gp.raftref, gp.m
+	raftrefSteps++
 	if RaftrefHook == nil || state.Quiet {
 		return state.Observes && state.Locks == 0
 	}

@@ -140,24 +140,6 @@ func raftrefPrint(p unsafe.Pointer, n int32) int32 {
 	return n
 }
 
-// raftrefSpin counts the ticks of processor time since all goroutines were last blocked.
-var raftrefSpin struct{ ticks, limit int64 }
-
-// RaftrefLimitSpin ends the process once it computes for so many nanoseconds without a break.
-func RaftrefLimitSpin(limit int64) {
-	const microseconds = 100_000
-	raftrefSpin.limit = limit/(1000*microseconds) + 1
-	var timer itimerval
-	timer.it_interval.set_usec(microseconds)
-	timer.it_value = timer.it_interval
-	setitimer(_ITIMER_VIRTUAL, &timer, nil)
-}
-
-func raftrefSpins() bool {
-	raftrefSpin.ticks++
-	return raftrefSpin.limit != 0 && raftrefSpin.ticks >= raftrefSpin.limit
-}
-
 func raftrefOverLimit(pages uintptr) bool {
 	needed := gcController.mappedReady.Load() + uint64(pages)*pageSize
 	return RaftrefMemoryLimit != 0 && needed > RaftrefMemoryLimit
