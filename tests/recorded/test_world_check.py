@@ -101,6 +101,16 @@ def test_runs_that_show_nothing_are_inconclusive(notes, reason, world, answer):
     assert reason in flat(answer(4, "adapter test"))
 
 
+def test_a_pass_shows_the_warnings_of_its_runs(world, answer):
+    world(other=healthy().given(warnings={"exit": "a server exits: no peer"}))
+    assert "warning in 3 runs, a server exits: no peer" in flat(answer(0, CONFORM))
+
+
+def test_a_loop_that_may_only_wait_soon_ends_the_check(world, answer):
+    world(other=healthy().note("failure", server=2, kind="unsure").given())
+    assert "1 of the runs cannot be judged" in flat(answer(4, CONFORM))
+
+
 def test_the_adapter_is_tested_without_faults(answer):
     assert answer(0, "adapter test").startswith("passed: the adapter runs the Raft")
 

@@ -57,12 +57,22 @@ BROKEN_STATES = {
         leading().restart(1).state(2, term=1, role="leader"),
         # It stays leader in a term that another has won, and adds an entry of its own.
         leading().state(2, term=2, role="leader").state(1, term=2).state(1, log="1:v0001 2"),
+        leading()
+        .state(2, term=2, role="leader", log="1:v0001 2:v0002")
+        .restart(2)
+        .state(1, term=2, log="1:v0001 2:v0003"),
+        leading().state(2, term=0, role="follower").state(2, term=1, role="leader"),
+        leading().state(2, term=0, role="other").state(2, term=1, vote=2, role="leader"),
     ],
     "LeaderAppendOnly/changed-entry": [
         leading("1:v0001 1:v0002").state(1, log="1:v0001"),
         leading("1:v0001 1:v0002").state(1, log="1:v0001 1:v0003"),
     ],
-    "LogMatching/same-index": [leading().state(2, log="1:v0002")],
+    "LogMatching/same-index": [
+        leading().state(2, log="1:v0002"),
+        leading().state(2, log="1"),  # the command was lost on its way
+        leading("1:v0001 1:v0002").state(1, log="1 1").state(2, log="1:v0003"),
+    ],
     "LogMatching/previous-entry": [WorldNotes().state(1, log="1 3").state(2, log="2 3")],
     "LeaderCompleteness/missing-entry": [
         leading().state(2, term=2, role="leader", log=""),
@@ -93,6 +103,20 @@ LEGAL_STATES = {
     .state(1, term=2)
     .state(1, log="1:v0001 2", commit=2)
     .state(1, role="follower"),
+    "a lagging role, with an entry whose leader is sampled late": leading()
+    .state(2, term=2, role="leader", log="1:v0001")
+    .state(1, term=2, log="1:v0001 2:v0002")
+    .state(2, log="1:v0001 2:v0002"),
+    "an election and a later term between two samples": WorldNotes()
+    .state(1, term=1, vote=1, role="candidate")
+    .state(1, term=2, vote=None, role="leader")
+    .state(2, term=2, vote=2, role="leader"),
+    "commands that are dropped from memory": leading("1:v0001 1:v0002 1:v0003", 2)
+    .state(1, log="1 1 1:v0003")
+    .state(2, commit=3, log="1:v0001 1 1:v0003"),
+    "a result that is stored in its entry": leading("1:v0001 1", 2)
+    .state(2, log="1:v0001 1")
+    .state(1, log="1:v0001 1:v0001"),
     "a leader that resumes its term": leading().restart(1).state(1, term=1, role="leader"),
     "a step down and a truncation in one sample": leading("1:v0001 1").state(
         1, term=2, role="follower", log="1:v0001 2"
@@ -217,6 +241,18 @@ def test_a_gap_needs_proof_that_no_snapshot_explains_it(words, found, tmp_path):
     assert found(elected_late.apply(2, words[1])) == []
 
 
+@pytest.mark.parametrize(("fields", "keys"), [({}, [SKIPS]), ({"Snapshot": "YQ=="}, [])])
+def test_a_snapshot_may_come_with_entries(fields, keys, found):
+    script = led()
+    script.offer(0, 1, 1, (2, 1), **fields)
+    assert found(WorldNotes(script).apply(1, "a b c").apply(2, "a c")) == keys
+
+
+def test_a_compacted_log_shows_snapshots_whatever_their_name(found):
+    run = applying("a b c", "a c").state(2, log="1 1 1").state(2, log="1", first=3)
+    assert found(run, NO_SNAPSHOTS) == []
+
+
 def test_no_snapshot_has_an_entry_that_nobody_has_applied_yet(found):
     assert found(applying("1:a 3:c", "1:a 2:b 3:c")) == [SKIPS]
 
@@ -301,6 +337,42 @@ def test_a_stall_shows_a_goroutine_that_waits_for_a_lock(tmp_path):
     run = WorldNotes().note("stall", key="no-commit", text="nothing commits", stacks=stacks)
     (stall,) = run.judged(tmp_path).found
     assert (stall.rule, stall.server, stall.evidence.stack[0].place) == ("Progress", 3, "node.go:9")
+
+
+def test_a_stall_names_a_goroutine_that_spins(tmp_path):
+    blocked, spinning = (STACK.replace("running", why) for why in ("sync.Mutex.Lock", "preempted"))
+    stacks = {"3": f"{blocked % 9}\n{spinning % 4}"}
+    run = WorldNotes().note("stall", key="behind", text="it lags", stacks=stacks)
+    (stall,) = run.judged(tmp_path).found
+    assert stall.summary == "it lags; a goroutine of server 3 spins in send"
+    assert [frame.place for frame in stall.evidence.stack] == ["node.go:4", "node.go:9"]
+
+
+def test_a_loop_that_may_only_wait_is_no_finding(tmp_path):
+    judged = healthy().note("failure", server=2, kind="unsure", stack=STACK % 5).judged(tmp_path)
+    (reason,) = judged.reasons
+    assert not judged.found
+    assert "send (node.go:5)" in reason
+    assert "runtime.Gosched()" in reason
+
+
+@pytest.mark.parametrize(("has_led", "rules"), [(False, set()), (True, {"RESTART-TERM"})])
+def test_a_candidate_may_ask_for_votes_while_it_stores_its_term(has_led, rules, found):
+    script = led()
+    script.restart(2, async_disk=True)
+    script.append(0, 2, 1, (0, 0), [1, 1])
+    if has_led:
+        script.vote(2, 1, 2, (2, 1))
+        script.offer(2, 1, 2, (2, 1))
+    else:
+        script.stand(2, 1, 2, (2, 1))
+    script.restart(2, async_disk=True)
+    if not has_led:  # it goes on in term 1, and then wins term 2 with a longer log
+        script.append(0, 2, 1, (2, 1), [1])
+        script.offer(0, 2, 1, (3, 1), [], 3)
+    script.vote(2, 1, 2, (2 if has_led else 3, 1))
+    script.offer(2, 1, 2, (2 if has_led else 3, 1))
+    assert {key.partition("/")[0] for key in found(WorldNotes(script))} == rules
 
 
 def early_commit():

@@ -89,7 +89,8 @@ class ThreadedSearch:
     fail_on: FailOn = "any"
     """The mildest consequence that fails the check."""
     may_end_early: bool = False
-    """Whether to stop at a finding once stalls have made the world's runs much longer."""
+    """Whether to stop at a finding, or at a run without a verdict, once stalls and limits have made
+    the world's runs much longer."""
     shortens: bool = True
     """Whether to look for simpler examples."""
     is_calm: bool = False
@@ -172,7 +173,8 @@ def search_runs(
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
                     is_slow = search.may_end_early and 2 * scope.excess_cost > search.runs
-                    if _add_run(run, search, tally, comparison, is_slow=is_slow):
+                    has_failed = _add_run(run, search, tally, comparison, is_slow=is_slow)
+                    if has_failed or (is_slow and run.inconclusive_reason):
                         break
                 else:
                     if comparison:

@@ -3,6 +3,7 @@ package probe
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/gob"
 	"encoding/json"
 	"fmt"
@@ -40,6 +41,9 @@ func TestValuesAreFoundInAnyEncoding(t *testing.T) {
 	for _, command := range []any{"a=v0017", gobbed.Bytes(), nested, &Operation{"a", "v0017"}, map[string]string{"a": "v0017"}} {
 		expect(t, "v0017 .", inspect.Values(command), ".")
 	}
+	for _, prefix := range []string{"", "put-", "/k/", "k_"} {
+		expect(t, "v0017 .", inspect.Values(prefix+base64.URLEncoding.EncodeToString([]byte("\xfb\xffa=v0017"))), ".")
+	}
 	expect(t, "v0002,v0001 .", inspect.Values([]any{"v0002", []byte("v0001"), "v0002"}), ".")
 	for _, command := range []any{nil, 17, "v001", "no-op", make(chan int)} {
 		expect(t, " .", inspect.Values(command), ".")
@@ -76,7 +80,7 @@ func TestRoles(t *testing.T) {
 	stored.Store("FOLLOWER")
 	for role, wanted := range map[any]string{
 		state(0): "leader", state(1): "pre-candidate", state(2): "other", true: "leader", false: "other",
-		"Candidate": "candidate", "Learner": "other", &stored: "follower",
+		"Candidate": "candidate", "Learner": "other", "NODE_LEADER": "leader", "NoLeader": "other", &stored: "follower",
 	} {
 		got, err := inspect.Role(role)
 		expect(t, wanted+" <nil>", got, err)

@@ -1,6 +1,7 @@
 package goroutines
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 
@@ -51,6 +52,7 @@ type sampler struct {
 	log, applied inspect.List
 	reported     sample
 	last         *sample
+	tornCommit   *int64
 }
 
 func startSampling(server *Server, raft Raft) {
@@ -71,9 +73,16 @@ func (s *sampler) takeSample() {
 	s.last, reading = next, next
 	hasReturned := scheduler.Observe(func() { s.read(next) })
 	reading = nil
-	if hasReturned && !next.isTorn && !isHeld() {
+	switch {
+	case !hasReturned || isHeld():
+	case !next.isTorn:
 		s.reportState(next)
 		s.reportApplied(next.applied)
+	default:
+		if commit := *cmp.Or(next.commit, new(int64)); s.tornCommit == nil || *s.tornCommit != commit {
+			s.tornCommit = &commit
+			report(protocol.Report{TornCommit: &commit})
+		}
 	}
 }
 
@@ -127,6 +136,12 @@ func (s *sampler) readLog(state State, into *sample) (err error) {
 	}
 	if state.FirstIndex != nil {
 		into.hasLog, into.first = true, integer("State.FirstIndex", state.FirstIndex)
+		// A log that is allocated in advance ends with unused places.
+		if count := len(into.log); count > 1 && into.log[count-1] == (protocol.Entry{}) && into.log[count-2] == (protocol.Entry{}) {
+			for len(into.log) > 0 && into.log[len(into.log)-1] == (protocol.Entry{}) {
+				into.log = into.log[:len(into.log)-1]
+			}
+		}
 	} else if len(into.log) > 0 {
 		into.hasLog = true
 		into.first, err = inspect.FirstIndex(state.Log)
@@ -156,7 +171,8 @@ func (s *sampler) reportState(next *sample) {
 		}
 	}
 	change.LosesLog, last.hasLog = last.hasLog && !next.hasLog, next.hasLog
-	if change != (protocol.Change{}) {
+	if change != (protocol.Change{}) || s.tornCommit != nil {
+		s.tornCommit = nil
 		report(protocol.Report{Change: &change})
 	}
 }

@@ -53,6 +53,8 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
         if not outcome.replay:
             yield from (("not judged", *_wordings(it)) for it in checks_left_out(outcome))
             yield from (("left out", *_wordings(it)) for it in scope.faults_left_out)
+        warnings = scope.warnings.values()
+        yield from (("warning", f"in {count(runs, 'run')}, {text}") for text, runs in warnings)
     elif outcome.wire_doubt:
         yield "hint", f"the messages were not judged in full, since {outcome.wire_doubt}"
     if scope.deviations:

@@ -32,11 +32,13 @@ _FOREIGN = re.compile(
 them."""
 _BLOCKED = re.compile(r"goroutine \d+ [^\[\n]*\[(?:sync\.(?:RW)?Mutex|semacquire|chan send)")
 """Matches the head of a goroutine that waits for something which should soon be free."""
-LIMITS = "spin", "memory"
+_SPINNING = re.compile(r"goroutine \d+ [^\[\n]*\[preempted")
+"""Matches the head of a goroutine in a loop that changes nothing."""
+LIMITS = "spin", "memory", "unsure"
 """The kinds of failures at which the kit stops a server."""
 _WORDS = {
     "panic": "panics",
-    "exit": "keeps exiting",
+    "exit": "exits, and does not come back",
     "start": "cannot start again",
     "spin": "has a goroutine that runs without end",
     "memory": "uses ever more memory",
@@ -70,13 +72,25 @@ def _function_name(symbol: str) -> str:
 def failure_findings(notes: Iterable[Note]) -> Iterator[RunFinding]:
     """Yield a finding for each failure and stall, and each violation that the world has seen."""
     for note in notes:
-        if type(note) is FailureNote:
+        if type(note) is FailureNote and note.kind != "unsure":
             yield _failure(note)
         elif type(note) is StallNote:
             yield _stall(note)
         elif type(note) is FindingNote:
             moment = Moment(note.t, note.line, None, note.summary)
             yield observed_finding(note.rule, note.key, moment)
+
+
+def unsure_loops(notes: Iterable[Note]) -> Iterator[str]:
+    """Yield the reason why a run has no verdict, if a loop that may be legal has ended it."""
+    for note in notes:
+        if type(note) is FailureNote and note.kind == "unsure":
+            stack = " < ".join(f"{it.function} ({it.place})" for it in own_frames(note.stack))
+            yield (
+                f"a goroutine of server {note.server} computes for seconds without a lock or a "
+                f"channel, in {stack or 'a library'}: the loop is endless, or it waits for another "
+                "goroutine. If it waits, call runtime.Gosched() in it"
+            )
 
 
 def _failure(note: FailureNote) -> RunFinding:
@@ -95,15 +109,20 @@ def _failure(note: FailureNote) -> RunFinding:
 
 def _stall(note: StallNote) -> RunFinding:
     """Return a stall. Its frames are no stack, but the places at which the goroutines of one server
-    wait for a lock or a receiver. One of them may hold what the others wait for."""
+    spin, or wait for a lock or a receiver. One of them may hold what the others wait for."""
     server, blocked = next(iter(note.servers or ()), None), dict[tuple[str, str], str]()
+    text = note.text
     for name, dump in (note.stacks or {}).items():
-        for stack in filter(_BLOCKED.match, map(str.strip, dump.split("\n\n"))):
+        stacks = [stack.strip() for stack in dump.split("\n\n")]
+        spinning = [*filter(_SPINNING.match, stacks)]
+        for stack in (*spinning, *filter(_BLOCKED.match, stacks)):
             for frame in own_frames(stack)[:1]:
                 blocked.setdefault((frame.function, frame.place), stack)
+        for frame in own_frames("\n\n".join(spinning))[:1]:
+            text += f"; a goroutine of server {name} spins in {frame.function}"
         if blocked:
             server = int(name)
             break
-    finding = observed_finding(PROGRESS, note.key, Moment(note.t, note.line, server, note.text))
+    finding = observed_finding(PROGRESS, note.key, Moment(note.t, note.line, server, text))
     places = [StackFrame(*place) for place in blocked]
     return replace(finding, evidence=Crash(places, "\n\n".join(blocked.values())))

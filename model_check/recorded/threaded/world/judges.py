@@ -16,7 +16,7 @@ from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
-from model_check.recorded.threaded.world.failures import LIMITS, failure_findings
+from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
 from model_check.recorded.threaded.world.messages import JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
@@ -59,6 +59,7 @@ class WorldRun:
     has: frozenset[str] = frozenset()
     """The optional functions that the adapter has."""
     left_out: Sequence[LeftOut] = ()
+    warnings: Mapping[str, str] = field(default_factory=dict)
     wire_obstacle: str = ""
     """The reason why the messages were not checked."""
     deviations: frozenset[str] = frozenset()
@@ -108,12 +109,13 @@ def judge_run(
     applied = AppliedJudge(
         [*notes_of(AppliedNote, notes)],
         states.lives,
-        may_snapshot=harness.may_snapshot
-        and (messages.may_have_snapshots or bool(world.undecoded)),
+        may_snapshot=states.has_compaction
+        or (harness.may_snapshot and (messages.may_have_snapshots or bool(world.undecoded))),
     )
     all_applied = [pair for segment in applied.segments for pair in segment.values]
     whole: list[ValueOrder] = [segment.values for segment in applied.whole_segments]
-    whole += (life.committed for life in states.lives.values() if not life.is_compacted)
+    if not states.alters_entries:
+        whole += (life.committed for life in states.lives.values() if not life.is_compacted)
     # Unlike messages, states show whether a leader that lacks an entry is still there.
     superseded = {"LeaderCompleteness"}.intersection(states.properties)
     found = [finding for finding in messages.findings if finding.rule not in superseded]
@@ -129,6 +131,7 @@ def judge_run(
         found += wrong_reads(history, operations, notes)
         reasons += ["its history is too hard to check"] * (verdict_of(history) == "undecided")
     found += failure_findings(notes)
+    reasons += unsure_loops(notes)
     acknowledged = {note.value for note in notes_of(AcknowledgedNote, notes)}
     committed = {value for order in (*whole, all_applied) for value, _ in order}
     committed |= {value for life in states.lives.values() for value, _ in life.committed}
@@ -154,6 +157,7 @@ def judge_run(
         checks=frozenset(name for name, applies in checks.items() if applies),
         has=frozenset(world.has or ()),
         left_out=world.left_out or (),
+        warnings=world.warnings,
         wire_obstacle=messages.obstacle,
         deviations=messages.deviations,
         has_unjudged_gap=applied.has_unjudged_gap,

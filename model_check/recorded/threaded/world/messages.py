@@ -26,6 +26,8 @@ _WHOEVER_VOTES = frozenset(
     {"ElectionSafety", "LogMatching", "LeaderCompleteness", "LEADER-APPEND-ONLY", "APPEND-TRUTHFUL"}
 )
 """The rules that hold even if servers join with empty disks, and quorums are unknown."""
+_SNAPSHOT_WORDS = b"snap", b"include", b"compact", b"checkpoint"
+"""Parts of the names of fields by which an AppendEntries may bring a snapshot along."""
 NO_MESSAGES = "only those of net/rpc, of gRPC and of JSON over HTTP can be decoded"
 
 
@@ -42,7 +44,7 @@ class JudgedMessages:
     deviations: frozenset[str] = frozenset()
     """The allowed deviations that the run has needed."""
     may_have_snapshots: bool = True
-    """Whether some request is a snapshot, is of no known kind, or was not decoded at all."""
+    """Whether some request has a snapshot, is of no known kind, or was not decoded at all."""
 
 
 def judge_messages(
@@ -50,7 +52,8 @@ def judge_messages(
 ) -> JudgedMessages:
     """Check the file ``wire``, with the ``allowed`` deviations and without the ``unchecked``
     rules."""
-    if not re.search(rb'"e": ?"(?:send|gap)"', wire.read_bytes()):
+    text = wire.read_bytes().lower()
+    if not re.search(rb'"e": ?"(?:send|gap)"', text):
         return JudgedMessages(obstacle=NO_MESSAGES)
     allowance = Allowance(allowed)
     recording, verdict = read_and_check_wire(wire, allowance=allowance)
@@ -81,7 +84,8 @@ def judge_messages(
         leaders=leaders,
         reached=dict(verdict.reached),
         deviations=frozenset(allowance.used),
-        may_have_snapshots=bool(recording.gap or kinds & {"other", "snapshot"}),
+        may_have_snapshots=bool(recording.gap or kinds & {"other", "snapshot"})
+        or any(word in text for word in _SNAPSHOT_WORDS),
     )
 
 

@@ -48,6 +48,8 @@ class WorldNote(Note, kw_only=True):
     left_out: list[LeftOut] | None = None
     undecoded: str = ""
     """The reason why some connections were not recorded."""
+    warnings: dict[str, str] = {}
+    """By kind, an oddity that is no violation, such as a busy loop."""
 
 
 class ItemNote(Note, kw_only=True):
@@ -98,6 +100,7 @@ class StateNote(ServerNote, kw_only=True):
     """The parts of a server's state that have changed since its last sample."""
 
     term: int | UnsetType = UNSET
+    vote: int | str | UnsetType | None = UNSET
     role: str | UnsetType = UNSET
     commit: int | UnsetType = UNSET
     log: LogChange | UnsetType | None = UNSET
@@ -122,7 +125,8 @@ class AcknowledgedNote(ServerNote, kw_only=True):
 class FailureNote(ServerNote, kw_only=True):
     """A server fails, which ends the run."""
 
-    kind: Literal["panic", "exit", "spin", "memory", "start"]
+    kind: Literal["panic", "exit", "spin", "memory", "start", "unsure"]
+    """``unsure`` is a loop that the kit can neither run nor tell from a wait."""
     message: str = ""
     stack: str = ""
 

@@ -36,6 +36,8 @@ class CheckScope:
     excess_cost: int = 0
     """The `WorldRun.cost` of all runs beyond that of as many usual ones."""
     differences: list[Difference] = field(default_factory=list)
+    warnings: dict[str, tuple[str, int]] = field(default_factory=dict)
+    """By kind, the first text of a warning, and the number of runs that have one."""
     _left_out: Counter[LeftOut] = field(default_factory=Counter)
     _wire_obstacles: Counter[str] = field(default_factory=Counter)
     _unjudged_gaps: int = 0
@@ -51,6 +53,9 @@ class CheckScope:
         self.repeated += run.is_repeated
         self.excess_cost += run.cost - 1
         self.differences += filter(None, [run.difference])
+        for kind, text in run.warnings.items():
+            first, runs = self.warnings.get(kind, (text, 0))
+            self.warnings[kind] = first, runs + 1
         self._left_out.update({*run.left_out})
         self._wire_obstacles.update(filter(None, [run.wire_obstacle]))
         self._unjudged_gaps += run.has_unjudged_gap

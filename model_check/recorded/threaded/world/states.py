@@ -6,8 +6,9 @@ memory, so each check allows for these differences:
 - Any part may be missing, and many steps may lie between two samples.
 - A restart loses what was not stored, so a log is compared only with those of running servers.
 - The first entry of a compacted log may be a placeholder, and is ignored.
-- A server may adopt a term before another goroutine ends its leadership. So a leader that moves
-  straight into a later term leads that term only once it creates an entry in it.
+- A server may adopt a term before another goroutine ends its leadership. So a leader that may have
+  won an earlier term leads its present term only once its vote or a new entry shows that.
+- A Raft may drop the command of an entry from memory, or add a result to it.
 - A follower's commit index may exceed its log, and its term may be older than its commits.
 """
 
@@ -15,6 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import NamedTuple
 
 from msgspec import UNSET
@@ -30,6 +32,13 @@ from model_check.recorded.threaded.world.notes import (
     notes_of,
     values_in,
 )
+from model_check.recorded.threaded.world.samples import (
+    IndexedEntry,
+    alters_entries,
+    entries_of_leaders,
+    numbering,
+    with_first_values,
+)
 from model_check.targets.errors import TargetError
 
 
@@ -39,6 +48,7 @@ class ReportedLife:
 
     server: int
     term: int | None = None
+    vote: int | str | None = None
     role: str = ""
     commit: int | None = None
     log: dict[int, ReportedEntry] = field(default_factory=dict)
@@ -85,10 +95,14 @@ class StateJudge:
         self._findings: dict[str, RunFinding] = {}
         self._running: dict[int, ReportedLife] = {}
         self._highest_term = 0
-        self._origin, self._commit_excess = _numbering(notes)
+        self._origin, self._commit_excess = numbering(notes)
         changes = (note.log for note in notes_of(StateNote, notes) if note.log)
-        self._has_compaction = any(change.first > self._origin for change in changes)
-        for note in notes:
+        self.has_compaction = any(change.first > self._origin for change in changes)
+        """Whether some log has lacked its beginning."""
+        self.alters_entries = alters_entries(notes)
+        """Whether the values in a log may be others than those that were committed."""
+        self._notes = with_first_values(notes) if self.alters_entries else notes
+        for note in self._notes:
             if type(note) is StateNote:
                 self._take(note)
             elif type(note) is LifeNote:
@@ -113,9 +127,12 @@ class StateJudge:
         if (life := self.lives.get(note.life_id)) is None:
             life = self.lives[note.life_id] = ReportedLife(note.server)
         self._running[note.server] = life
-        was_leader = life.role == "leader"
+        was_leader, earliest = life.role == "leader", life.term
+        if earliest is not None and life.role == "follower":
+            earliest += 1
         if note.term is not UNSET:
             life.term, self._highest_term = note.term, max(self._highest_term, note.term)
+        life.vote = life.vote if note.vote is UNSET else note.vote
         life.role = life.role if note.role is UNSET else note.role
         life.commit = life.commit if note.commit is UNSET else note.commit - self._commit_excess
         if life.role != "leader" or life.term != life.leads:
@@ -126,7 +143,9 @@ class StateJudge:
             life.log, life.has_log = {}, False
         # Before its start, a server's role may be the zero value of a type that lists leader first.
         is_new_leader = life.role == "leader" and life.leads is None and (life.term or 0) > 0
-        if is_new_leader and (not was_leader or self._creates_entry(life, added)):
+        # Since the last sample, it can have won no term before the earliest.
+        has_won = life.vote == life.server or earliest is None or earliest >= (life.term or 0)
+        if is_new_leader and ((has_won and not was_leader) or self._creates_entry(life, added)):
             life.leaderships.append([note.t, note.t])
             self._elect(life, note)
         elif life.leads is not None and life.has_log and not had_log:
@@ -166,13 +185,18 @@ class StateJudge:
         return [index for index in new if index in log and old.get(index) != log[index]]
 
     def _creates_entry(self, life: ReportedLife, added: Iterable[int]) -> bool:
-        """Return whether ``life`` has added an entry of its term that no other server has had."""
-        others = [other for other in self.lives.values() if other is not life]
-        return any(
-            life.log[index][0] == life.term
-            and all(index not in other.log and not other.is_compacted for other in others)
-            for index in added
+        """Return whether ``life`` has added an entry of its term that no other server ever has as
+        the leader of that term. That leader's sample with the entry may come later."""
+        own = {(index, life.log[index]) for index in added if life.log[index][0] == life.term}
+        return bool(own) and all(
+            own.isdisjoint(entries)
+            for server, entries in self._leaders[life.term].items()
+            if server != life.server
         )
+
+    @cached_property
+    def _leaders(self) -> dict[int | None, dict[int, set[IndexedEntry]]]:
+        return entries_of_leaders(self._notes)
 
     def _elect(self, life: ReportedLife, note: StateNote) -> None:
         assert life.term is not None
@@ -245,7 +269,7 @@ class StateJudge:
         if log.get(index) == commit.entry or (commit.entry[0] <= 0 and not commit.entry[1]):
             return
         # An empty log does not show where it ends, so it may stand for a snapshot of all entries.
-        is_compacted = life.is_compacted or (not log and self._has_compaction)
+        is_compacted = life.is_compacted or (not log and self.has_compaction)
         if is_compacted and index < next(iter(log), index + 1):
             return
         self._report(
@@ -294,24 +318,3 @@ def _moment(note: StateNote, text: str) -> Moment:
 def _commit_moment(index: int, commit: _Commit) -> Moment:
     entry = entry_text(commit.entry)
     return _moment(commit.note, f"server {commit.note.server} commits {entry} at index {index}")
-
-
-def _numbering(notes: Iterable[Note]) -> tuple[int, int]:
-    """Return the first index of a log that was never compacted, and by how much a reported commit
-    index exceeds the index of the last committed entry.
-
-    Some Rafts number their entries from 0, and count the committed ones. Their first commit index
-    is then 0, although the log is empty.
-    """
-    origin, commit, is_empty = None, None, False
-    for note in notes:
-        if type(note) is StateNote and note.life <= 1:
-            if commit is None and note.commit is not UNSET:
-                commit = note.commit
-            if note.log and note.log.add:
-                origin, (term, value) = note.log.first, note.log.add[0]
-                is_empty = note.log.start == origin and (term > 0 or bool(value))
-                break
-    if origin is None:
-        return 1, 0
-    return origin, int(is_empty and origin == 0 and commit == 0)

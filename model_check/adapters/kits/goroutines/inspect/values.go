@@ -59,7 +59,7 @@ func Role(role any) (string, error) {
 		return protocol.Follower, nil
 	case strings.Contains(name, "pre") && (strings.Contains(name, "candidat") || strings.Contains(name, "vot")):
 		return protocol.PreCandidate, nil
-	case strings.Contains(name, "pre") || strings.Contains(name, "no"): // as in "NotLeader"
+	case slices.ContainsFunc(negations, func(word string) bool { return strings.Contains(name, word) }):
 	case name == "c" || strings.Contains(name, "candidat"):
 		return protocol.Candidate, nil
 	case name == "l" || strings.Contains(name, "leader"):
@@ -67,6 +67,9 @@ func Role(role any) (string, error) {
 	}
 	return protocol.Other, nil
 }
+
+// negations are parts of names such as "NotLeader". "NodeLeader" has none.
+var negations = []string{"pre", "not", "non", "nol", "no ", "no_", "no-", "less"}
 
 // Vote returns the id that a number or a name stands for, the name itself if it fits no server, or
 // protocol.NoVote.
@@ -164,30 +167,30 @@ func holdsNoCommand(kind reflect.Type) bool {
 	return path == "time" || path == "sync" || path == "context" || strings.Contains(path, "protobuf/internal")
 }
 
-// scan adds the values in a text, or else those in its Base64, as JSON writes bytes.
+// scan adds the values in a text, and those in its Base64, as JSON writes bytes.
 func (s *valueSearch) scan(text string) {
-	if s.scanPlain(text) {
-		return
-	}
+	s.scanPlain(text)
 	isForeign := func(r rune) bool {
-		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '+' && r != '/'
+		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("+/-_", r)
 	}
 	for word := range strings.FieldsFuncSeq(text, isForeign) {
-		if len(word) > protocol.ValueLength {
-			decoded, _ := base64.RawStdEncoding.DecodeString(word)
+		// A prefix such as "put-" or "/kv/" may shift the groups of four letters.
+		word = fromURLAlphabet.Replace(word)
+		for shift := 0; shift < 4 && len(word)-shift > protocol.ValueLength; shift++ {
+			decoded, _ := base64.RawStdEncoding.DecodeString(word[shift:])
 			s.scanPlain(string(decoded))
 		}
 	}
 }
 
-func (s *valueSearch) scanPlain(text string) (hasValue bool) {
+var fromURLAlphabet = strings.NewReplacer("-", "+", "_", "/")
+
+func (s *valueSearch) scanPlain(text string) {
 	for i := range len(text) {
 		if protocol.BeginsWithValue(text[i:]) {
-			hasValue = true
 			if value := text[i : i+protocol.ValueLength]; !slices.Contains(s.found, value) {
 				s.found = append(s.found, value)
 			}
 		}
 	}
-	return hasValue
 }

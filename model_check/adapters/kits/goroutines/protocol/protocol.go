@@ -62,6 +62,9 @@ type Report struct {
 	Answer      *Answer      `json:",omitempty"`
 	Change      *Change      `json:",omitempty"`
 	Applied     *Application `json:",omitempty"`
+	// TornCommit is the commit index in a sample that is dropped, since some mutex is held. A mutex may
+	// guard something else for good, and so must not make the server seem stuck. A Change ends that.
+	TornCommit *int64 `json:",omitempty"`
 }
 
 // MostServers is the size of the largest cluster, with its spares.

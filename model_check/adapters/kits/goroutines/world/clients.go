@@ -37,6 +37,7 @@ func (op *operation) hasSucceeded() bool { return op.answer != nil && !op.answer
 // clients has the calls of a run. A call's ID is its index.
 type clients struct {
 	operations []*operation
+	submitted  map[string]bool
 	lastMoment int64
 }
 
@@ -44,6 +45,12 @@ type clients struct {
 func (c *clients) moment() float64 {
 	c.lastMoment = max(c.lastMoment+1, 1e6*int64(steering.Lines()))
 	return float64(c.lastMoment) / 1e6
+}
+
+// submittedOf returns those of the joined values that a client has submitted. Any other is a chance
+// match, as in a random id.
+func (c *clients) submittedOf(values string) string {
+	return strings.Join(slices.DeleteFunc(strings.Split(values, ","), func(value string) bool { return !c.submitted[value] }), ",")
 }
 
 func callText(it *item) string {
@@ -88,7 +95,7 @@ func (w *world) call(it *item) *operation {
 	send(s.life.process, protocol.Request{
 		Kind: it.Kind, ID: len(w.operations), Key: it.Key, Value: it.Value, Member: it.Member, Timeout: callTimeout * w.unit,
 	})
-	w.operations = append(w.operations, op)
+	w.operations, w.submitted[it.Value] = append(w.operations, op), true
 	s.life.operations = append(s.life.operations, op)
 	return op
 }

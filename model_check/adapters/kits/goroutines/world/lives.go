@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,6 +160,9 @@ func (w *world) start(s *server) {
 			Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: fmt.Sprint("server", s.id), Memory: clusterMemory / uint64(len(w.servers)),
 		},
 		Ended: func(ending link.Ending) { w.ended(s, ending) },
+		Busy: func(frame scheduler.Frame) {
+			w.warn("busy", "a goroutine spins in %s (%s:%d). raft-ref has let time pass meanwhile", path.Base(frame.Function), path.Base(frame.File), frame.Line)
+		},
 	}
 	if w.spectra != nil {
 		options.Exchanged = func() { w.spectra.noteStep(s.id) }
@@ -214,6 +218,8 @@ func (w *world) ended(s *server, ending link.Ending) {
 		w.refuse("%s", refusalText(ending))
 	case ending.Kind == link.Exit:
 		w.exited(s, ending)
+	case ending.Kind == link.Unsure:
+		w.fail(s, "unsure", ending)
 	case !s.life.isStarted && !w.hasInjected:
 		w.refuse("server %d does not start, although there is no fault: %s", s.id, endingText(ending))
 	case ending.Kind == link.Spin:
@@ -234,6 +240,9 @@ func (w *world) exited(s *server, ending link.Ending) {
 	}
 	w.stop(s, "exit")
 	noteEvent(object{"server": s.id}, "server %d ends: %s", s.id, ending.Message)
+	if kind == "exit" && s.status < leaving {
+		w.warn("exit", "a server exits by itself, which counts as a crash: %s", ending.Message)
+	}
 	s.exits++
 	switch {
 	case s.status == removed:
@@ -252,7 +261,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 	}
 }
 
-// fail ends the run with a finding about one server.
+// fail ends the run because of one server.
 func (w *world) fail(s *server, kind string, ending link.Ending) {
 	w.noteLife(s, "failure")
 	var stack strings.Builder

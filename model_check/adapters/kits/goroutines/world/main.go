@@ -73,6 +73,8 @@ type world struct {
 	// planner is nil in a replay, and once the faults have ended.
 	planner    *planner
 	conditions map[string]bool
+	// warnings has the first text of each kind.
+	warnings map[string]string
 }
 
 func main() {
@@ -83,7 +85,8 @@ func main() {
 	link.World(seed)
 	steering.Buffer()
 	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, has: map[string]bool{}, conditions: map[string]bool{}}
-	w.weather, w.spectra = map[string]*item{}, openSpectra()
+	w.submitted = map[string]bool{}
+	w.weather, w.warnings, w.spectra = map[string]*item{}, map[string]string{}, openSpectra()
 	if strings.Contains(w.command[0], "/") { // each server has another working directory
 		w.command[0], _ = filepath.Abs(w.command[0])
 	}

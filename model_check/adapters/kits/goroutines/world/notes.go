@@ -56,6 +56,13 @@ func (w *world) noteCondition(name string) {
 	}
 }
 
+// warn keeps an oddity that is no violation, but that a pass must not hide.
+func (w *world) warn(kind, format string, values ...any) {
+	if w.warnings[kind] == "" {
+		w.warnings[kind] = fmt.Sprintf(format, values...)
+	}
+}
+
 // An omission is a fault or a check that a run has gone without.
 type omission struct {
 	What string `json:"what"`
@@ -79,7 +86,7 @@ func (w *world) noteWorld() {
 	}
 	note("world", object{
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
-		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(),
+		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 	})
 }
 

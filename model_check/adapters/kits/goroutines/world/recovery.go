@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -67,7 +68,7 @@ func (r *recovery) rest() bool {
 	leaders := r.those(func(s *server) bool { return s.isUp() && s.life.role == protocol.Leader })
 	standing := func() []*server {
 		return r.those(func(s *server) bool {
-			return s.mustRun() && s.isUp() && strings.HasSuffix(s.life.role, protocol.Candidate) && s.life.roleSince <= began
+			return s.mustRun() && s.isUp() && strings.HasSuffix(s.life.role, protocol.Candidate) && s.life.roleSince <= began && s.life.tornCommit == nil
 		})
 	}
 	isDeposed := func() bool { return !leaders[0].isUp() || leaders[0].life.roleSince > began }
@@ -219,7 +220,7 @@ func (r *recovery) awaitMembers() bool {
 		case r.showsApplied:
 			return !s.life.appliedProbe
 		}
-		return r.showsCommit && s.life.commit < commit
+		return r.showsCommit && *cmp.Or(s.life.tornCommit, &s.life.commit) < commit
 	}
 	haveCaughtUp := func() bool { return len(r.those(isBehind)) == 0 }
 	if r.await(r.unit/2, haveCaughtUp) || r.persistDespiteRemoval(r.probe, haveCaughtUp) {

@@ -13,8 +13,10 @@ type view struct {
 	role      string
 	roleSince time.Duration
 	commit    int64
-	first     int64
-	log       []protocol.Entry
+	// tornCommit is the commit index in a sample that was dropped, unless a whole one has followed.
+	tornCommit *int64
+	first      int64
+	log        []protocol.Entry
 	// appliedProbe and committedProbe tell that it has got as far as a write of the fault-free phase.
 	appliedProbe, committedProbe bool
 }
@@ -43,6 +45,8 @@ func (w *world) receive(s *server, report protocol.Report) {
 		w.answered(s, report.Answer)
 	case report.Change != nil:
 		w.changed(s, report.Change)
+	case report.TornCommit != nil:
+		s.life.tornCommit = report.TornCommit
 	case report.Applied != nil:
 		w.applied(s, report.Applied)
 	}
@@ -58,6 +62,9 @@ func (w *world) started(s *server, started *protocol.Started) {
 // changed notes the parts of a state that have changed. A log of null is not known.
 func (w *world) changed(s *server, change *protocol.Change) {
 	l, fields := s.life, object{"server": s.id, "life": s.lives}
+	if l.tornCommit = nil; *change == (protocol.Change{}) {
+		return
+	}
 	if change.Term != nil {
 		fields["term"] = *change.Term
 	}
@@ -76,6 +83,8 @@ func (w *world) changed(s *server, change *protocol.Change) {
 	if log := change.Log; log != nil {
 		added := make([][2]any, len(log.Add))
 		for i, entry := range log.Add {
+			entry.Values = w.submittedOf(entry.Values)
+			log.Add[i] = entry
 			added[i] = [2]any{entry.Term, orNull(entry.Values)}
 			w.showsLogValues = w.showsLogValues || entry.Values != ""
 		}
@@ -106,6 +115,7 @@ func (w *world) changed(s *server, change *protocol.Change) {
 
 func (w *world) applied(s *server, applied *protocol.Application) {
 	fields := object{"server": s.id, "life": s.lives}
+	applied.Values = w.submittedOf(applied.Values)
 	if applied.IsRestore {
 		fields["restore"] = true
 	} else {
@@ -113,6 +123,9 @@ func (w *world) applied(s *server, applied *protocol.Application) {
 	}
 	if applied.Index != nil {
 		fields["index"] = *applied.Index
+	}
+	if applied.Values == "" && applied.Index == nil && !applied.IsRestore {
+		return
 	}
 	note("applied", fields)
 	w.has[protocol.Applied] = true
