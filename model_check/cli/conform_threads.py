@@ -93,7 +93,9 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     verdict: SelfTestVerdict = "passed" if outcome.status == "passed" else "inconclusive"
     reason = "the adapter runs the Raft, which commits commands"
     if verdict != "passed":
-        reason = f"even without faults, {verdict_reason(outcome)}"
+        reason = f"even without faults, {verdict_reason(outcome)}".replace(
+            "does not recover from its faults", "makes no progress"
+        )
     rows = [row for row in verdict_rows(outcome) if row[0] not in _OF_FAULTS]
     report = SelfTestReport(
         verdict=verdict,

@@ -375,6 +375,16 @@ def test_a_candidate_may_ask_for_votes_while_it_stores_its_term(has_led, rules, 
     assert {key.partition("/")[0] for key in found(WorldNotes(script))} == rules
 
 
+def test_a_story_calls_no_sender_a_leader_unless_its_states_do(tmp_path):
+    script = led()
+    script.offer(2, 1, 2)
+    run = WorldNotes(script).state(0, term=1, role="leader").state(2, term=2, role="follower")
+    judged = run.judged(tmp_path)
+    texts = [event.text for event in judged.world.events]
+    assert texts == ["server 0 becomes leader of term 1", "server 2 sends entries in term 2"]
+    assert judged.reached["leaders"] == 1
+
+
 def early_commit():
     script = Script()
     script.vote(0, 1, 1)

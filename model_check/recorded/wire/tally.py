@@ -118,7 +118,7 @@ class VoteTally:
         leads = request.line, f"it acts as the leader of term {term}"
         campaign, grants = self.campaigns.get((server, term)), self._grants[server, term]
         latest = self._latest_grant.get(server)
-        other = (latest, "the last vote that it got is of another term") if latest else None
+        other = (latest, f"its latest vote, which is not for term {term}") if latest else None
         if campaign is None:
             summary = f"server {server} acts as the leader of term {term}, but never stood in it"
             start = other or (started, "it starts")
@@ -137,7 +137,8 @@ class VoteTally:
         self._findings.add(
             "ELECT-QUORUM",
             request.line,
-            f"server {server} leads term {term} with {len(votes)} of {len(voters.everyone)} votes"
+            f"server {server} acts as the leader of term {term} with "
+            f"{len(votes)} of {len(voters.everyone)} votes"
             + (", its own included" if server in votes else "")
             + (", in a joint configuration" if voters.outgoing else ""),
             leads,

@@ -7,6 +7,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,8 +52,9 @@ func main() {
 
 // A wrapper hides a node behind what Field must see through.
 type wrapper struct {
-	groups map[uint64]any
-	commit atomic.Int64
+	groups    map[uint64]any
+	commit    atomic.Int64
+	unrelated sync.Mutex
 }
 
 func start(s *goroutines.Server) (goroutines.Raft, error) {
@@ -93,6 +95,10 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 			Term: field("term"), Role: field("role"), Commit: goroutines.Field(wrapped, "commit"), Log: field("log"), FirstIndex: 0,
 		}
 		switch chosen {
+		case "stays-candidate":
+			if node.role == "follower" && node.term > 0 {
+				state.Role = "candidate"
+			}
 		case "role-number":
 			state.Role = 2
 		case "no-first-index":
@@ -104,6 +110,13 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 	}
 	if strings.HasPrefix(chosen, "torn") {
 		go tearState(node)
+	}
+
+	if chosen == "restores" {
+		time.AfterFunc(time.Millisecond, s.Restore)
+	}
+	if chosen == "held-mutex" {
+		time.AfterFunc(time.Second, wrapped.unrelated.Lock)
 	}
 
 	raft := goroutines.Raft{Write: write, State: state}

@@ -69,8 +69,15 @@ def test_its_schedule_repeats_a_run_and_any_part_is_legal(run, seed):
     assert len(part.world.schedule.items) == len(schedule.items[::2])
 
 
-def test_a_calm_run_has_only_clients(run):
-    assert kinds_of(run("", is_calm=True)) == {"write"}
+@pytest.mark.parametrize("seed", range(2))
+def test_a_calm_run_has_only_clients(run, seed):
+    assert kinds_of(run("restores", seed, is_calm=True)) == {"write"}
+
+
+def test_a_candidate_that_follows_gets_only_a_warning(run):
+    made = run("stays-candidate", is_calm=True)
+    assert is_clean(made)
+    assert [*made.world.warnings] == ["candidate"]
 
 
 @pytest.mark.parametrize("case", ["torn-by-lock", "torn-by-field"])
@@ -99,6 +106,7 @@ def test_reading_states_does_not_change_a_run(run, crashing_seed):
         "from-zero",
         "local",
         "exits-twice",
+        "held-mutex",
         "arguments",
     ],
 )

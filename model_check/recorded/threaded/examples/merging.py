@@ -14,6 +14,8 @@ from model_check.recorded.threaded.causes import FindingGroup
 
 _CRASHES = "power", "kill"
 """The kinds of faults that test what a server has stored, the hardest first."""
+_UNELECTED = {"APPEND-LEADER", "ELECT-QUORUM"}
+"""A server that sends entries without an election breaks the second if it is a candidate."""
 
 
 def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
@@ -32,6 +34,8 @@ def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
 def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
     if first.exceeded or second.exceeded:
         return False
+    if {first.finding.rule, second.finding.rule} == _UNELECTED:
+        return True
     is_of_storage = all(map(_concerns_storage, (first, second)))
     if is_of_storage and "" != _crash(first) == _crash(second):
         return True

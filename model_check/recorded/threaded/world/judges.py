@@ -144,7 +144,7 @@ def judge_run(
         "messages": not messages.obstacle,
     }
     reached = {
-        "leaders": len(states.elections.keys() | messages.leaders.keys()),
+        "leaders": len(states.elections or messages.leaders),
         "committed entries": len(committed | acknowledged)
         or max(messages.reached.get("committed entries", 0), 0),
         "acknowledged writes": len(acknowledged),
@@ -208,14 +208,13 @@ def _events(
 ) -> list[StoryEvent]:
     """Return the events of a run. Its elections are those that states or messages show."""
     lines = ended.wire.read_bytes().splitlines() if messages.leaders else []
-    leaders = {
-        term: (_decoded(lines[line - 1].decode()).get("t", 0), line, server)
-        for term, (line, server) in messages.leaders.items()
-    }
+    # If states show leaders, a sender that they do not show may have had another role.
+    does = "sends entries in" if states.elections else "becomes leader of"
+    moments = {}
+    for term, (line, server) in messages.leaders.items():
+        time = _decoded(lines[line - 1].decode()).get("t", 0)
+        moments[term] = Moment(time, line, int(server), f"server {server} {does} term {term}")
     for term, note in states.elections.items():
-        leaders[term] = note.t, note.line, str(note.server)
-    moments = {
-        term: Moment(time, line, int(server), f"server {server} becomes leader of term {term}")
-        for term, (time, line, server) in leaders.items()
-    }
+        text = f"server {note.server} becomes leader of term {term}"
+        moments[term] = Moment(note.t, note.line, note.server, text)
     return [*events_of(notes, moments)]

@@ -109,7 +109,7 @@ func loadRemoved() {
 }
 
 func refuseChange(name string) {
-	advice := "The file is unchanged. If it is left from a real run, move it away; otherwise give the server a copy in its own directory"
+	advice := "The file is unchanged. If it is left from a real run, move it away. Or begin the adapter's start with os.Chdir(s.Dir), or with os.Remove of the file, which only hides it from that server"
 	if isShared(name) {
 		advice = "Nothing is changed. A server can write only ordinary files, of which it gets private ones"
 	}

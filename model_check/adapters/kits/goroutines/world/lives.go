@@ -161,7 +161,7 @@ func (w *world) start(s *server) {
 		},
 		Ended: func(ending link.Ending) { w.ended(s, ending) },
 		Busy: func(frame scheduler.Frame) {
-			w.warn("busy", "a goroutine spins in %s (%s:%d). raft-ref has let time pass meanwhile", path.Base(frame.Function), path.Base(frame.File), frame.Line)
+			w.warn("busy", "a goroutine spins in %s. raft-ref has let time pass meanwhile", frameText(frame))
 		},
 	}
 	if w.spectra != nil {
@@ -284,14 +284,20 @@ func lastOutput(ending link.Ending) string {
 
 // refusalText returns the message of an ending, with the first calls in the user's code.
 func refusalText(ending link.Ending) string {
-	text, count := ending.Message, 0
+	var calls []string
 	for _, frame := range ending.Stack {
-		if frame.IsUsers() && count < 4 {
-			text += fmt.Sprintf("\n  %s:%d in %s", frame.File, frame.Line, frame.Function)
-			count++
+		if frame.IsUsers() && len(calls) < 4 {
+			calls = append(calls, frameText(frame))
 		}
 	}
-	return text
+	if len(calls) == 0 {
+		return ending.Message
+	}
+	return fmt.Sprintf("%s.\nStack: %s", strings.TrimSuffix(ending.Message, "."), strings.Join(calls, " < "))
+}
+
+func frameText(frame scheduler.Frame) string {
+	return fmt.Sprintf("%s (%s:%d)", path.Base(frame.Function), path.Base(frame.File), frame.Line)
 }
 
 func endingText(ending link.Ending) string {

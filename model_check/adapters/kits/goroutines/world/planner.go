@@ -229,6 +229,9 @@ func (p *planner) freeze(s *server) {
 
 // inject adds an item to the schedule. It comes after all that happens at this instant, as in a replay.
 func (p *planner) inject(delay time.Duration, it item) {
+	if _, isCall := callTexts[it.Kind]; p.phases == 0 && !isCall { // some aims need no phase
+		return
+	}
 	it.At = now() + delay + 1
 	p.w.schedule(it)
 }

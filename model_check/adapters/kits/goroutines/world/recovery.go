@@ -74,12 +74,25 @@ func (r *recovery) rest() bool {
 	isDeposed := func() bool { return !leaders[0].isUp() || leaders[0].life.roleSince > began }
 	// A leader may have missed a change of the members, and so may not know all of them.
 	if len(leaders) != 1 || r.conditions[membershipChange] ||
-		r.await(r.patience(), func() bool { return isDeposed() || len(standing()) == 0 }) {
+		r.await(r.patience(), func() bool { return isDeposed() || len(standing()) == 0 || r.candidatesFollow }) {
+		r.warnOfCandidates(standing())
 		return true
 	}
 	s := standing()[0]
-	r.stall("ignores-leader", []*server{s}, "server %d is still a %s, although server %d has led all the time", s.id, s.life.role, leaders[0].id)
+	role := s.life.role
+	// If it takes the next command as a candidate, only the name of its role is wrong.
+	if r.probe(0); r.await(callTimeout*r.unit, func() bool { return r.candidatesFollow }) {
+		r.warnOfCandidates(standing())
+		return true
+	}
+	r.stall("ignores-leader", []*server{s}, "server %d is still a %s, although server %d has led all the time", s.id, role, leaders[0].id)
 	return false
+}
+
+func (r *recovery) warnOfCandidates(standing []*server) {
+	if len(standing) > 0 && r.candidatesFollow {
+		r.warn("candidate", "a server follows a leader, but keeps the role %s (§5.2)", standing[0].life.role)
+	}
 }
 
 // blockedStart returns the stack of the goroutine that runs a server's start function.

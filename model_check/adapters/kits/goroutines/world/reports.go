@@ -33,6 +33,8 @@ type progress struct {
 	// wasTooSlow is set if the planner has given up on a cluster that did not begin to work.
 	wasTooSlow       bool
 	isProgressHidden bool
+	// candidatesFollow is set once a server has learnt of a commit without ceasing to be a candidate.
+	candidatesFollow bool
 	// hasDecoded is set once a message of Raft was decoded.
 	hasDecoded bool
 }
@@ -97,6 +99,9 @@ func (w *world) changed(s *server, change *protocol.Change) {
 	}
 	isNewCommit := false
 	if change.Commit != nil {
+		if *change.Commit > l.commit && change.Role == "" && change.Term == nil && strings.HasSuffix(l.role, protocol.Candidate) {
+			w.candidatesFollow = true
+		}
 		fields["commit"], l.commit = *change.Commit, *change.Commit
 		isNewCommit = w.showsCommit && l.commit > w.highestCommit
 		if isNewCommit || !w.showsCommit {
