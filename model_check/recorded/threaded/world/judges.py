@@ -40,6 +40,8 @@ from raft_ref.files.text import abridged
 
 _USUAL_LENGTH = 30
 """The length of a run in election timeouts."""
+_USUAL_PACKETS = 1_000
+"""The number of packets that cost as much as a usual run."""
 _COST_OF_STALL, _COST_OF_LIMIT = 8, 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _CHECKS_BY_KEY = {
@@ -69,7 +71,7 @@ class WorldRun:
     difference: Difference | None = None
     servers: int = 0
     cost: int = 1
-    """The number of usual runs that are as long. The world waits long before it reports a stall."""
+    """The number of usual runs that take as long. The world waits long before it reports a stall."""
     schedule: RunSchedule | None = None
     events: Sequence[StoryEvent] = ()
     records: Sequence[Record] = field(default=(), repr=False)
@@ -184,7 +186,8 @@ def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
     if any(note.kind in LIMITS for note in notes_of(FailureNote, notes)):
         return _COST_OF_LIMIT
     least = _COST_OF_STALL if any(notes_of(StallNote, notes)) else 1
-    return max(int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH), least)
+    length = int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH)
+    return max(length, world.late_packets // _USUAL_PACKETS, least)
 
 
 def _decoded(text: str) -> Any:

@@ -50,6 +50,8 @@ class WorldNote(Note, kw_only=True):
     """The reason why some connections were not recorded."""
     warnings: dict[str, str] = {}
     """By kind, an oddity that is no violation, such as a busy loop."""
+    late_packets: int = 0
+    """The number of packets after the faults have ended."""
 
 
 class ItemNote(Note, kw_only=True):

@@ -19,7 +19,10 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 	for _, id := range s.Members {
 		members = append(members, server(id))
 	}
-	store := &Store{dir: s.Dir}
+	store := &Store{dir: s.Dir, snapshotInterval: 5 * timeout}
+	if s.Options["bug"] == "rare-snapshots" {
+		store.snapshotInterval = 0
+	}
 	restores := 0
 	store.onRestore = func(index uint64) error {
 		s.RestoreAt(index)

@@ -26,6 +26,9 @@ type Store struct {
 	dir       string
 	onApply   func(index uint64, operation Operation)
 	onRestore func(index uint64) error
+	// The library's known bugs conflicting-snapshot and compacted-follower make a follower refuse
+	// entries until it gets a later snapshot. So the leader must take snapshots by itself.
+	snapshotInterval time.Duration
 
 	mu    sync.Mutex
 	state state
@@ -43,6 +46,9 @@ func (s *Store) Open(self raft.Server, members []raft.Server) error {
 	config.LocalID, config.LogLevel = self.ID, "warn"
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout/2
 	config.TrailingLogs = 4
+	if s.snapshotInterval > 0 {
+		config.SnapshotInterval, config.SnapshotThreshold = s.snapshotInterval, 4
+	}
 	logs, err := raftboltdb.NewBoltStore(filepath.Join(s.dir, "raft.db"))
 	if err != nil {
 		return err

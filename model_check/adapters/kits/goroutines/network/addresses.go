@@ -161,6 +161,12 @@ func (n *Network) Unreached() (addresses []string) {
 	return addresses
 }
 
+// HasFailedToDial reports whether a server's latest connection to another has never carried data.
+func (n *Network) HasFailedToDial(from, to int) bool {
+	c := n.host(from).latest[n.host(to)]
+	return c != nil && !c.hasData
+}
+
 // NotRedialled returns the pairs of running servers whose connection has broken, unless any server has
 // ever dialled again after that. Such a Raft leaves it to its caller to connect the servers.
 func (n *Network) NotRedialled() (pairs []string) {

@@ -30,6 +30,7 @@ type connection struct {
 	segmentSize      int
 	stream           Stream
 	isBroken         bool // by a fault, once it was established
+	hasData          bool
 }
 
 type endpointState byte
@@ -134,6 +135,7 @@ func (e *endpoint) output(f frame) {
 // write sends bytes. If they fill several segments, the receiver may read the first ones alone.
 func (e *endpoint) write(data []byte) {
 	first, isVote := &segment{kind: payload, frame: frame{kind: dataFrame, data: data}}, false
+	e.hasData = true
 	if e.stream == nil && e.Tap != nil && e.host != e.peer.host {
 		e.stream = e.Tap.Open(e.dialer.host.server, e.acceptor.host.server)
 	}

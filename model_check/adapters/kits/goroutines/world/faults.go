@@ -119,6 +119,7 @@ func (w *world) isBlocked(from, to int) bool {
 // delay draws the travel time of a packet.
 func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 	w.planner.seePacket(packet)
+	w.countPacket(packet)
 	var rates steering.MessageFaults
 	if it := w.weather[delays]; it != nil {
 		rates = *it.Delays
@@ -127,9 +128,14 @@ func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 	if packet.IsReply {
 		late = rates.LateReply
 	}
-	// A round trip without faults must be much shorter than an election timeout.
-	const usualUnit = 200 * time.Millisecond
-	delay := diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote)
+	return w.scaled(diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote))
+}
+
+// usualUnit is the shortest election timeout that is much longer than a round trip without faults.
+const usualUnit = 200 * time.Millisecond
+
+// scaled shortens a delay of the network if the election timeout is less than usualUnit.
+func (w *world) scaled(delay time.Duration) time.Duration {
 	return time.Duration(float64(delay) * min(1, float64(w.unit)/float64(usualUnit)))
 }
 

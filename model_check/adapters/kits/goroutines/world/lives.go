@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,9 +89,13 @@ func (w *world) storesState() bool {
 	return w.ForceRestarts || slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Stores() })
 }
 
-// environment returns the variables of a server. Those of raft-ref differ between runs of one seed.
+// ignoredVariable matches raft-ref's variables, which differ between runs of one seed, and those by
+// which the caller's environment would change Go's runtime or its libraries. Config.Env may set them.
+var ignoredVariable = regexp.MustCompile(`^(RAFT_REF_LAB_\w*|GODEBUG|GOGC|GOMEMLIMIT|GOMAXPROCS|GOTRACEBACK|GRPC_\w*|TZ|(?i:\w*_proxy))=`)
+
+// environment returns the variables of a server.
 func environment() []string {
-	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "RAFT_REF_LAB_") })
+	return append(slices.DeleteFunc(os.Environ(), ignoredVariable.MatchString), "GOGC=off", "TZ=UTC")
 }
 
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {

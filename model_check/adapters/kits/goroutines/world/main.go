@@ -26,7 +26,7 @@
 //	lives.go     starts and ends processes; reports.go takes what they report
 //	schedule.go  the items; faults.go, clients.go and members.go carry them out
 //	planner.go   chooses items by the seed, with workload.go; aims.go by what moments.go sees
-//	recovery.go  the fault-free phase
+//	recovery.go  the fault-free phase; traffic.go ends a costly one early
 //	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
 package main
 
@@ -68,6 +68,9 @@ type world struct {
 	faults
 	clients
 	progress
+	// latePackets counts the packets of the fault-free phase, and traffic those of its current step.
+	latePackets int
+	traffic     traffic
 	// pendingChange is the change of the members whose outcome is not known, if any.
 	pendingChange *item
 	// planner is nil in a replay, and once the faults have ended.
@@ -143,6 +146,7 @@ func (w *world) startCluster() {
 
 // finish ends a run that can be judged.
 func (w *world) finish() {
+	w.spectra.flush()
 	w.noteWorld()
 	w.noteHistory()
 	steering.Note("done", "")

@@ -10,6 +10,7 @@
 //	failure, stall    a server panics or cannot start; the cluster does not recover
 //	finding           another violation
 //	condition         the first fault of a kind that helps to tell bugs apart
+//	cut               the reason why the run cannot be judged in full, as a plain text
 //	refused           a mistake in the setup, as a JSON string
 //	recovered, world, done  the end of the run
 
@@ -87,6 +88,7 @@ func (w *world) noteWorld() {
 	note("world", object{
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
+		"late_packets": w.latePackets,
 	})
 }
 

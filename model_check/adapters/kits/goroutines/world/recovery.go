@@ -25,6 +25,9 @@ type recovery struct {
 	probes []*operation
 	// commitBefore is the highest commit index at the end of the faults.
 	commitBefore int64
+	began        time.Duration
+	// retries says why the latest step was given up before the end of the patience, if it was.
+	retries string
 }
 
 // patience returns the time that a cluster gets for each step of its recovery. After failed dials,
@@ -34,7 +37,8 @@ func (w *world) patience() time.Duration { return max(100*w.unit, 150*time.Secon
 // awaitRecovery checks that the cluster commits again, that all members catch up, and that it still
 // has all values. It notes a stall if not.
 func (w *world) awaitRecovery() {
-	r := &recovery{world: w, commitBefore: w.highestCommit}
+	r := &recovery{world: w, commitBefore: w.highestCommit, began: now()}
+	w.traffic = newTraffic()
 	r.awaitStarts()
 	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.compareMachines() {
 		steering.Note("recovered", "")
@@ -42,6 +46,25 @@ func (w *world) awaitRecovery() {
 			steering.Note("cut", fmt.Sprintf("it has no faults, since the cluster has committed nothing in its first %v", w.patience()))
 		}
 	}
+}
+
+// await is the world's, within the limit on work. Beyond that, the run ends without a verdict on its
+// recovery.
+func (r *recovery) await(patience time.Duration, holds func() bool) bool {
+	return r.world.await(patience, func() bool {
+		if r.spectra != nil && now()-r.began > 10*r.unit {
+			r.spectra.keepsLast = true
+		}
+		if holds() {
+			return true
+		}
+		if r.latePackets > mostPackets {
+			const format = "its progress is not judged: the cluster has sent over %d packets in the %v after the faults, and may yet recover"
+			steering.Note("cut", fmt.Sprintf(format, mostPackets, rounded(now()-r.began)))
+			r.finish()
+		}
+		return false
+	})
 }
 
 // mustRun reports whether the cluster counts on a server.
@@ -107,18 +130,39 @@ func blockedStart(s *server) string {
 	return ""
 }
 
-// persist repeats an attempt, less and less often, until its goal is reached.
-func (r *recovery) persist(patience time.Duration, attempt func(round int), isReached func() bool) bool {
-	pause := r.unit / 2
+// persist repeats an attempt, less and less often, until its goal is reached. It gives up early if
+// the stalled servers, which may be nil, only retry.
+func (r *recovery) persist(patience time.Duration, attempt func(round int), isReached func() bool, stalled func() []*server) bool {
+	pause, reached := r.unit/2, ""
+	r.traffic, r.retries = newTraffic(), ""
 	for end, round := now()+patience, 0; !isReached(); round++ {
 		if now() >= end {
 			return false
+		}
+		if stalled != nil {
+			if standing := commitIndexes(stalled()); standing != reached { // they may only be slow
+				r.traffic, reached = newTraffic(), standing
+			} else if sender, receiver := r.retrying(stalled()); sender != nil {
+				r.retries = fmt.Sprintf("; server %d has answered about %d requests of server %d in vain",
+					receiver.id, r.traffic.exchanges(sender, receiver)/100*100, sender.id)
+				return false
+			}
 		}
 		attempt(round)
 		r.await(pause, isReached)
 		pause = min(pause*5/4, r.patience()/20)
 	}
 	return true
+}
+
+// commitIndexes returns a text that changes whenever one of the servers commits or restarts.
+func commitIndexes(servers []*server) (text string) {
+	for _, s := range servers {
+		if s.isUp() {
+			text += fmt.Sprintln(s.id, s.lives, s.life.commit)
+		}
+	}
+	return text
 }
 
 // targets returns the servers that a round of calls goes to: the leader, and now and then all.
@@ -183,10 +227,10 @@ func (r *recovery) isCommitted() bool {
 
 func (r *recovery) awaitCommit() bool {
 	// The first applied command may still come. If not, the probes serve only the recorded messages.
-	if r.isProgressHidden = !r.persist(15*r.unit, r.probe, r.canShowCommit); r.isProgressHidden {
+	if r.isProgressHidden = !r.persist(15*r.unit, r.probe, r.canShowCommit, nil); r.isProgressHidden {
 		return false
 	}
-	if r.persistDespiteRemoval(r.probe, r.isCommitted) {
+	if r.persistDespiteRemoval(r.probe, r.isCommitted, func() []*server { return r.those((*server).mustRun) }) {
 		return true
 	}
 	for _, s := range r.servers {
@@ -208,15 +252,15 @@ func (w *world) canShowCommit() bool {
 // persistDespiteRemoval is persist for a cluster from which servers may have been removed. Such a
 // server may disrupt the others by its elections. But they may also need its vote, until they learn
 // that the removal is committed. So both are tried.
-func (r *recovery) persistDespiteRemoval(attempt func(int), isReached func() bool) bool {
-	if r.persist(r.patience(), attempt, isReached) {
+func (r *recovery) persistDespiteRemoval(attempt func(int), isReached func() bool, stalled func() []*server) bool {
+	if r.persist(r.patience(), attempt, isReached, stalled) {
 		return true
 	}
 	outsiders := r.those(func(s *server) bool { return s.status == leaving || s.status == removed })
 	for _, s := range outsiders {
 		r.retire(s)
 	}
-	return len(outsiders) > 0 && r.persist(r.patience(), attempt, isReached)
+	return len(outsiders) > 0 && r.persist(r.patience(), attempt, isReached, stalled)
 }
 
 // awaitMembers waits until each member has got as far as a probe, by the best evidence that it gives.
@@ -236,7 +280,7 @@ func (r *recovery) awaitMembers() bool {
 		return r.showsCommit && *cmp.Or(s.life.tornCommit, &s.life.commit) < commit
 	}
 	haveCaughtUp := func() bool { return len(r.those(isBehind)) == 0 }
-	if r.await(r.unit/2, haveCaughtUp) || r.persistDespiteRemoval(r.probe, haveCaughtUp) {
+	if r.await(r.unit/2, haveCaughtUp) || r.persistDespiteRemoval(r.probe, haveCaughtUp, func() []*server { return r.those(isBehind) }) {
 		return true
 	}
 	behind := r.those(isBehind)
@@ -282,7 +326,7 @@ func (r *recovery) readBack() bool {
 			r.probe(round)
 		}
 	}
-	if r.persistDespiteRemoval(read, func() bool { return len(unread()) == 0 }) {
+	if r.persistDespiteRemoval(read, func() bool { return len(unread()) == 0 }, nil) {
 		return true
 	}
 	r.stall("no-read", r.those((*server).isUp), "the cluster commits, but has answered no read of %s%s", unread()[0], r.lastErrors(protocol.Read))
@@ -317,7 +361,7 @@ func (r *recovery) compareMachines() bool {
 		return a == nil && !slices.ContainsFunc(reads, func(op *operation) bool { return op.answer == nil })
 	}
 	readAll(0)
-	if r.persist(r.patience(), readAll, areEqual) {
+	if r.persist(r.patience(), readAll, areEqual, nil) {
 		return true
 	}
 	if a, b := difference(); a != nil {
@@ -347,13 +391,17 @@ func (r *recovery) lastErrors(kinds ...string) (text string) {
 
 // stall notes that the cluster has not recovered, with the goroutines of the servers concerned.
 func (r *recovery) stall(key string, concerned []*server, format string, values ...any) {
-	text := fmt.Sprintf("%v after the faults have ended, ", r.patience())
-	if !r.hasInjected {
-		text = fmt.Sprintf("in %v without any fault, ", r.patience())
+	waited := r.patience()
+	if r.retries != "" {
+		waited = rounded(now() - r.began)
 	}
-	text += fmt.Sprintf(format, values...)
+	text := fmt.Sprintf("%v after the faults have ended, ", waited)
+	if !r.hasInjected {
+		text = fmt.Sprintf("in %v without any fault, ", waited)
+	}
+	text += fmt.Sprintf(format, values...) + r.retries
 	// A cluster that commits on all its members has the connections that it needs.
-	mayLackLinks := key != "no-read"
+	mayLackLinks := key != "no-read" && r.retries == ""
 	if unreached := r.network.Unreached(); mayLackLinks && len(unreached) > 0 {
 		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
 	}

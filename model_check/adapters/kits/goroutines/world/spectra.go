@@ -9,7 +9,21 @@ import (
 )
 
 // spectra has a byte for each block of the Raft's code, which a server sets when it executes the block.
-type spectra struct{ hits, none []byte }
+type spectra struct {
+	hits, none []byte
+	// keepsLast is set during a long wait, of which only the last steps are noted. They are in last.
+	keepsLast bool
+	last      []step
+}
+
+const lastSteps = 500
+
+// A step is a server's work until it is idle again.
+type step struct {
+	At     float64 `json:"t"`
+	Server int     `json:"server"`
+	Blocks []int   `json:"blocks"`
+}
 
 // openSpectra maps the file of the probes. It returns nil unless raft-ref wants spectra.
 func openSpectra() *spectra {
@@ -21,7 +35,7 @@ func openSpectra() *spectra {
 	if err != nil {
 		giveUp("cannot map the file of the probes: %v", err)
 	}
-	return &spectra{hits, make([]byte, len(hits))}
+	return &spectra{hits: hits, none: make([]byte, len(hits))}
 }
 
 func mapFile(path string) ([]byte, error) {
@@ -49,5 +63,19 @@ func (s *spectra) noteStep(id int) {
 		}
 	}
 	clear(s.hits)
-	note("spectrum", object{"server": id, "blocks": blocks})
+	s.last = append(s.last[max(0, len(s.last)-lastSteps+1):], step{milliseconds(now()), id, blocks})
+	if !s.keepsLast {
+		s.flush()
+	}
+}
+
+// flush notes the steps that are held back.
+func (s *spectra) flush() {
+	if s == nil {
+		return
+	}
+	for _, step := range s.last {
+		steering.Note("spectrum", asJSON(step))
+	}
+	s.last = nil
 }

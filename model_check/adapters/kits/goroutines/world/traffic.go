@@ -1,0 +1,78 @@
+// This file tells a cluster that retries in vain from one that waits for a back-off. The world's
+// patience is for the second. The first would fill all that time with work, and so is costly.
+
+package main
+
+import (
+	"slices"
+	"time"
+
+	"raftref/goroutines/network"
+)
+
+const (
+	// mostPackets limits the work of the fault-free phase. Usual heartbeats stay below it.
+	mostPackets = 200_000
+	// futileExchanges is more than a server needs to get each entry of a run by itself.
+	futileExchanges = 2_000
+	// usualRoundTrip is the mean without faults, at usualUnit or more.
+	usualRoundTrip = 5200 * time.Microsecond
+)
+
+// A route leads from one server to another.
+type route struct{ from, to int }
+
+// traffic counts the packets since some time.
+type traffic struct {
+	since time.Duration
+	// requests has the packets from the side that has dialled, and packets has all.
+	requests, packets map[route]int
+}
+
+func newTraffic() traffic { return traffic{now(), map[route]int{}, map[route]int{}} }
+
+func (w *world) countPacket(packet network.Packet) {
+	if w.traffic.packets == nil {
+		return
+	}
+	w.latePackets++
+	w.traffic.packets[route{packet.From, packet.To}]++
+	if !packet.IsReply {
+		w.traffic.requests[route{packet.From, packet.To}]++
+	}
+}
+
+// exchanges estimates the number of requests from sender that receiver has answered, on any connection.
+func (t traffic) exchanges(sender, receiver *server) int {
+	return min(t.requests[route{sender.id, receiver.id}], t.packets[route{receiver.id, sender.id}])
+}
+
+// retrying returns the server that retries in vain with the stalled servers, or nil if they may be
+// waiting for a back-off. One stalled server is enough only if the cluster works without it.
+func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
+	lasted := now() - r.traffic.since
+	// A back-off that doubles is at most as long as the failures before it.
+	if lasted < max(25*r.unit, r.began+10*r.unit) {
+		return nil, nil
+	}
+	members := r.those((*server).mustRun)
+	for _, sender := range r.those((*server).isReady) {
+		// The exchanges with a server that is not stalled show what heartbeats amount to.
+		least := max(futileExchanges, int(lasted/(2*r.scaled(usualRoundTrip))))
+		for _, s := range members {
+			if !slices.Contains(stalled, s) {
+				least = max(least, 2*r.traffic.exchanges(sender, s))
+			}
+		}
+		isRetried := func(s *server) bool {
+			return s.isReady() && r.traffic.exchanges(sender, s) >= least &&
+				!r.network.HasFailedToDial(sender.id, s.id) && !r.network.HasFailedToDial(s.id, sender.id)
+		}
+		receivers := slices.DeleteFunc(slices.Clone(stalled), func(s *server) bool { return s == sender })
+		isAnyQuiet := slices.ContainsFunc(receivers, func(s *server) bool { return !isRetried(s) })
+		if first := slices.IndexFunc(receivers, isRetried); first >= 0 && (len(stalled) < len(members) || !isAnyQuiet) {
+			return sender, receivers[first]
+		}
+	}
+	return nil, nil
+}
