@@ -1,17 +1,20 @@
 """An application of hashicorp/raft, with its TCP transport, bolt store and file snapshots."""
 
-import re
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 
 import pytest
 
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.threaded.examples.saved import read_saved
+from model_check.recorded.threaded.replay import replay_saved
 from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.search import WORLD_RUNS, seeds_from
+from model_check.recorded.threaded.search import WORLD_RUNS, ThreadedSearch, search_runs, seeds_from
 from tests.support.go_world import WorldBuilder
 
-COMPACTED_FOLLOWER = re.compile(r'failed to get (log entry|previous log).*"log not found"')
-"""The trace of the library's known bug ``compacted-follower``."""
+DETAILED = RunManner(is_detailed=True)
+OTHER_ENVIRONMENT = {"GODEBUG": "randautoseed=0", "TZ": "Asia/Tokyo", "PADDING": "x" * 50_000}
 
 
 @pytest.fixture(scope="module")
@@ -20,25 +23,54 @@ def harness(tmp_path_factory):
     return builder.module(Path(__file__).with_name("hashicorp_application"))
 
 
-def quick_runs(harness, directory, **options):
-    for seed in islice(seeds_from(0), WORLD_RUNS["quick"]):
-        run = run_and_check(
-            harness, seed, directory, frozenset(), options, RunManner(is_detailed=True)
-        )
-        yield run
-        run.discard()
+@pytest.fixture
+def quick(harness, tmp_path):
+    runs = WORLD_RUNS["quick"]
+    return ThreadedSearch(
+        harness=harness, unusual=frozenset(), runs=runs, shortens=False, keep=tmp_path
+    )
 
 
-def test_the_correct_application_shows_only_a_known_bug(harness, tmp_path):
-    # A sample, since a run with that bug retries at full speed, and takes about a minute.
-    for run in islice(quick_runs(harness, tmp_path), 30):
-        assert not run.inconclusive_reason
-        for found in (finding.signature for finding in run.findings):
-            assert (found.violates, found.key) == ("Progress", "behind"), run.seed
-            last_lines = run.files["harness"].read_text().splitlines()[-20:]
-            assert any(map(COMPACTED_FOLLOWER.search, last_lines)), run.seed
+def test_the_correct_application_conforms_and_repeats(quick):
+    result = search_runs(quick, Deadline(None))
+    found = [(it.worst.run.seed, it.worst.finding.summary) for it in result.causes]
+    assert (found, result.inconclusive_reasons) == ([], [])
+    assert result.reached["recoveries"] == quick.runs
+    assert {"reads", "applied entries", "state machines"} <= result.scope.checks.keys()
+    assert result.scope.repeated > 5
+    assert not result.scope.differences
 
 
-def test_a_restore_that_replaces_the_state_and_then_fails_is_found(harness, tmp_path):
-    runs = quick_runs(harness, tmp_path, bug="restore")
-    assert any(it.signature.violates == "StateMachineOrder" for run in runs for it in run.findings)
+def test_a_restore_that_replaces_the_state_and_then_fails_is_found_and_replayed(quick, monkeypatch):
+    search = replace(quick, options={"bug": "restore"}, stop_at_first=True)
+    (cause,) = search_runs(search, Deadline(None)).causes
+    assert cause.worst.finding.rule == "StateMachineOrder"
+    assert "after a snapshot" in cause.worst.finding.summary
+    for name, value in OTHER_ENVIRONMENT.items():
+        monkeypatch.setenv(name, value)
+    _, replay = replay_saved(read_saved(cause.worst.saved), search)
+    assert (replay.is_shown, replay.same_until) == (True, None)
+
+
+def test_a_snapshot_that_is_sent_for_ever_is_reported_early(harness, tmp_path):
+    options = {"bug": "rare-snapshots"}
+    runs = (
+        run_and_check(harness, seed, tmp_path, frozenset(), options, DETAILED)
+        for seed in islice(seeds_from(0), WORLD_RUNS["quick"])
+    )
+    run = next(run for run in runs if any("in vain" in it.summary for it in run.findings))
+    assert run.findings[0].time < 60_000
+    assert run.files["harness"].read_text().count("creating new snapshot") > 100
+    again = RunManner(run.world.schedule, is_detailed=True)
+    replayed = run_and_check(harness, run.seed, tmp_path, frozenset(), options, again)
+    assert replayed.world.records == run.world.records
+
+
+def test_servers_are_added_and_removed(harness, tmp_path, monkeypatch):
+    monkeypatch.setenv("CHANGES_MEMBERS", "1")
+    changes = set()
+    for seed in range(10):
+        run = run_and_check(harness, seed, tmp_path, frozenset(), manner=DETAILED)
+        assert (run.findings, run.inconclusive_reason, run.reached["recoveries"]) == ([], "", 1)
+        changes |= {event.text.partition(" has been ")[2] for event in run.world.events}
+    assert {"added", "removed"} <= changes

@@ -3,13 +3,22 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
 	"strconv"
 
 	"github.com/hashicorp/raft"
 	"raftref/goroutines"
 )
 
-func main() { goroutines.Main(goroutines.Config{ElectionTimeout: 2 * timeout}, start) }
+var changesMembers = os.Getenv("CHANGES_MEMBERS") != ""
+
+func main() {
+	config := goroutines.Config{ElectionTimeout: 2 * timeout}
+	if changesMembers {
+		config.Spares = 1
+	}
+	goroutines.Main(config, start)
+}
 
 func start(s *goroutines.Server) (goroutines.Raft, error) {
 	server := func(id int) raft.Server {
@@ -17,7 +26,9 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 	}
 	var members []raft.Server
 	for _, id := range s.Members {
-		members = append(members, server(id))
+		if !s.IsSpare {
+			members = append(members, server(id))
+		}
 	}
 	store := &Store{dir: s.Dir, snapshotInterval: 5 * timeout}
 	if s.Options["bug"] == "rare-snapshots" {
@@ -35,7 +46,7 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 		return nil
 	}
 	store.onApply = func(index uint64, operation Operation) { s.ApplyAt(index, operation) }
-	return goroutines.Raft{
+	api := goroutines.Raft{
 		Write: func(_ context.Context, c goroutines.Command) error {
 			_, err := store.Execute(Operation(c))
 			return err
@@ -48,5 +59,14 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 		Calls: map[string]func(context.Context) error{
 			"snapshot": func(context.Context) error { return store.Snapshot().Error() },
 		},
-	}, store.Open(server(s.ID), members)
+	}
+	if changesMembers {
+		api.AddServer = func(_ context.Context, id int) error {
+			return store.AddVoter(server(id).ID, server(id).Address, 0, timeout).Error()
+		}
+		api.RemoveServer = func(_ context.Context, id int) error {
+			return store.RemoveServer(server(id).ID, 0, timeout).Error()
+		}
+	}
+	return api, store.Open(server(s.ID), members)
 }
