@@ -71,7 +71,7 @@ class WorldRun:
     difference: Difference | None = None
     servers: int = 0
     cost: int = 1
-    """The number of usual runs that take as long. The world waits long before it reports a stall."""
+    """The number of usual runs that take as long. The world waits long to report a stall."""
     schedule: RunSchedule | None = None
     events: Sequence[StoryEvent] = ()
     records: Sequence[Record] = field(default=(), repr=False)
