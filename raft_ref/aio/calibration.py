@@ -17,7 +17,7 @@ from raft_ref.aio.sleeps import Site
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.trial import ROUNDS, NewSleeps, elect, exchange, refuse_unreadable
+from raft_ref.aio.trial import ROUNDS, NewSleeps, NewWarmUp, elect, exchange, refuse_unreadable
 
 _LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
 
@@ -30,12 +30,14 @@ def calibrate(setup: Setup) -> None:
     """
     isolated = -1
     while isolated < _isolated():  # again if a server may have seen data that is not its own
-        isolated, setup.traits = _isolated(), Traits()
+        isolated, setup.traits = _isolated(), Traits(warm_up=setup.traits.warm_up)
         try:
             _measure_timeouts(setup)
             _classify_sleeps(setup)
             if shows_clients(setup.server_type, setup.traits.clients):
                 try_clients(setup)
+        except NewWarmUp:
+            isolated = -1
         except Unsupported:
             if isolated == _isolated():
                 raise

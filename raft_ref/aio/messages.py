@@ -15,7 +15,7 @@ from raft_ref.adapter import Json
 from raft_ref.aio.errors import refuse
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.values import SCALARS, as_json, fields_of, first, normalized
+from raft_ref.aio.values import SCALARS, as_json, commands_in, fields_of, first, normalized
 
 VOTE, PRE_VOTE, APPEND, OTHER = "RequestVote", "raft.PreVote", "AppendEntries", "Other"
 SNAPSHOT = "raft.InstallSnapshot"
@@ -227,6 +227,8 @@ class MessageReader:
         self.unanswered: list[Message] = []
         self.arriving: Message | None = None
         """The message that the current event delivers."""
+        self.has_entries = False
+        """Whether entries or a snapshot have arrived."""
         self.terms: set[int | None] = set()
         """The terms of the messages that have arrived."""
 
@@ -234,6 +236,7 @@ class MessageReader:
         """Note that a message has reached the Raft."""
         message.channel, self.arriving = channel, message
         self.terms.add(message.fields.get("term"))
+        self.has_entries |= message.kind == SNAPSHOT or bool(message.fields.get("entries"))
         if message.kind in REQUESTS:
             self.unanswered = [*self.unanswered[-_MOST_UNANSWERED:], message]
 
@@ -315,6 +318,14 @@ class MessageReader:
         raw = fields.get("entries") or []
         entries = self._states.entries([raw] if fields_of(raw) else raw)
         content.require(APPEND, "term")
+        if "entries" not in fields and (commands := commands_in(content.body)):
+            # One entry may be spread over the request, or the entries may have an unusual name.
+            own = {each["command"]: each for each in self._states.read().log}
+            entries = [
+                own.get(each, {"term": fields["term"], "command": each})
+                for each in dict.fromkeys(commands)
+            ]
+            fields.setdefault("leader_commit", None)
         if entries and content.unknown.isdisjoint({int, float}):
             self._complete_append(fields, entries)
         if entries:

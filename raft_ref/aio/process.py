@@ -48,7 +48,7 @@ class Process:
         self, server: Server, files: Files, traits: Traits, tokens: Counter[str], now: float
     ) -> None:
         self.server, self.files, self.traits = server, files, traits
-        self.loop = VirtualLoop(now, traits.sleeps)
+        self.loop, self.began = VirtualLoop(now, traits.sleeps), now
         self.outbox = Outbox(server, self.loop, traits, tokens, self._on_send)
         self.network = self.loop.network = Network(self.outbox)
         self.threads = self.loop.threads = Threads(self.loop, server, traits, self)
@@ -110,7 +110,8 @@ class Process:
             except Exception as error:
                 problem = f"state() fails with {error!r}: it must return a State"
             else:
-                if self.network.is_listening() or not self.traits.listens:
+                is_listening = self.network.is_listening() or not self.traits.listens
+                if is_listening and not self._warms_up():
                     self._begin_steps(before)
                     return
                 problem = "the server does not listen at self.address(self.id)"
@@ -121,6 +122,10 @@ class Process:
             for frame in [*first.frames()][-1:]:
                 problem += f". start() still waits at {place(frame)}: `{source_line(frame)}`"
         refuse(f"after {type(self.server).__name__}.start(), {problem}")
+
+    def _warms_up(self) -> bool:
+        timer = self.loop.next_timer()
+        return bool(timer and timer.when < self.began + self.traits.warm_up and not self.sent)
 
     def _begin_steps(self, before: Snapshot) -> None:
         """An election that begins at once, as a sole voter's may, is a step after the start. So is

@@ -33,6 +33,8 @@ class Traits:
     """The offset to add to each kind of index, so that the first entry has index 1."""
     election_timeout: float = 60.0
     """The shortest time from a start to an election."""
+    warm_up: float = 0.0
+    """The time after a start in which it answers nothing."""
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
     uses_threads: bool = False

@@ -31,6 +31,10 @@ def refuse_unreadable(process: Process, kind: str) -> None:
         )
 
 
+class NewWarmUp(Exception):
+    """The trial must begin again, since each start now includes `Traits.warm_up`."""
+
+
 class NewSleeps(Exception):
     """A handler sleeps at sites that were taken for timers so far."""
 
@@ -80,7 +84,19 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> None:
             elif message.kind != APPEND or message.fields["entries"]:
                 receiver.process.sent = [each for _, each in sent]
                 refuse_unreadable(receiver.process, f"{message.kind}Reply")
+        _check_entries(receiver.process, before, message)
         in_flight += sent
+
+
+def _check_entries(receiver: Process, before: Snapshot, message: Message) -> None:
+    """Raise `Unsupported` if entries have reached a follower in a form that the kit overlooks."""
+    messages, state = receiver.outbox.messages, receiver.state
+    if state.last_index > before.last_index and state.role != "leader" and not messages.has_entries:
+        shown = message.fields.get("content", f"the last {message.kind}")
+        raise Unsupported(
+            f"a follower gains entries, but the kit sees none in {shown}: name their field, as in "
+            'field_names = {"yours": "entries"}, or return them from decode(self, data)'
+        )
 
 
 def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Message]]:
@@ -96,8 +112,24 @@ def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Messa
             traits.answers_late |= state.persistent != before.persistent
             break
         if receiver.process.state is state:
+            if state is receiver.process.first_state and not sent and not traits.warm_up:
+                receiver.run(_time_warm_up)
+                sent += _take_messages(receiver)
             break
     return sent
+
+
+def _time_warm_up(process: Process) -> None:
+    """Notice a new server that answers only after a sleep, in which it waits for its peers."""
+    loop, traits = process.loop, process.traits
+    while (timer := loop.next_timer()) and timer.when < process.began + traits.election_timeout:
+        loop.advance(timer.when)
+        process.finish_jobs()
+        if any(each.request for each in process.sent):
+            traits.warm_up = loop.now - process.began
+            raise NewWarmUp
+        if process.sent:
+            return
 
 
 def _take_messages(machine: Machine) -> list[tuple[int, Message]]:

@@ -51,6 +51,7 @@ FAILURES = {
 }
 HARMLESS = [
     "spawn(sys.exit)",
+    "assert spawn(input).isAlive()",
     "spawn(lambda: (_ for _ in ()).throw(ConnectionResetError))",
     "ThreadPoolExecutor().submit(lambda: {}[0]).exception()",
     "A.acquire(); threading.Timer(0.01, getattr(A, 're' + 'lease')).start(); A.acquire()",
@@ -66,6 +67,7 @@ def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
     from flask import Flask
     APP = Flask("shared")
     A, B = threading.Lock(), threading.Lock()
+    threading.Thread.isAlive = threading.Thread.is_alive
     def spawn(function):
         (thread := threading.Thread(target=function)).start()
         return thread
@@ -146,6 +148,44 @@ def test_the_votes_of_a_raft_without_voted_for_are_those_that_it_sends(tmp_path)
         assert driver.event("restart", 2)["state"]["voted_for"] == 1
         state = driver.event("election_timeout", 2)["state"]
         assert (state["current_term"], state["voted_for"], state["role"]) == (2, 2, "candidate")
+
+
+def test_a_start_includes_a_sleep_in_which_the_server_answers_nothing(tmp_path):
+    source = """
+    class Mine(Calls):
+        def start(self):
+            self.node = Node(self.id, self.peers, self.request)
+            self.is_up = threading.Event()
+            time.sleep(5)
+            self.node.start(), self.is_up.set()
+        def handle(self, method, **request):
+            self.is_up.wait()
+            return super().handle(method, **request)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        assert driver.deliver(1, 2)["messages"][0]["fields"]["vote_granted"]
+
+
+def test_entries_under_an_unusual_name_are_found_or_asked_for(tmp_path):
+    source = """
+    class Mine(Calls):
+        def request(self, peer, method, entries=(), **arguments):
+            hides = "hidden" in self.options
+            batch = repr(entries).encode().hex() if hides else entries
+            return self.call(peer, method, **arguments, **{"batch": batch} if entries else {})
+        def handle(self, method, batch=(), **request):
+            if method == "append_entries":
+                request["entries"] = eval(bytes.fromhex(batch)) if type(batch) is str else batch
+            return super().handle(method, **request)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        with pytest.raises(AdapterError, match=r'10: a follower gains entries.*"entries"'):
+            driver.init(hidden="")
+        driver.init()
+        sent = [each["fields"].get("entries") for each in driver.commit()]
+        assert [{"term": 1, "command": "v1"}] in sent
 
 
 def test_a_thread_that_an_import_starts_is_refused(tmp_path):

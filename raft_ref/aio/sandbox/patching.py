@@ -70,6 +70,11 @@ def set_attributes(owner: type, attributes: dict[str, Any]) -> None:
         gc.get_referents(vars(owner))[0].update(attributes)
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
     else:
+        new = {getattr(owner, name, None): value for name, value in attributes.items()}
+        for kind in owner, *owner.__subclasses__():  # as after ``Thread.isAlive = Thread.is_alive``
+            for alias, old in [*vars(kind).items()]:
+                if isinstance(old, FunctionType) and old in new:
+                    setattr(kind, alias, new[old])
         for name, value in attributes.items():
             setattr(owner, name, value)
 

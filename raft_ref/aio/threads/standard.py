@@ -23,7 +23,7 @@ from typing import Any, NoReturn
 
 from raft_ref.aio.errors import calling_place, is_installed, is_mistake, is_ours, refuse
 from raft_ref.aio.loop import current, running
-from raft_ref.aio.sandbox.patching import replace_in_servers, replace_methods, wrap
+from raft_ref.aio.sandbox.patching import replace_in_servers, replace_methods, set_attributes, wrap
 from raft_ref.aio.threads import local_data, locks
 from raft_ref.aio.threads.scheduler import Crash, Thread, notify, report, scheduler, wait_for_ever
 
@@ -118,7 +118,7 @@ def _replace_if_started(name: str, virtual: Callable[..., Any]) -> None:
         finally:
             current.loop = loop
 
-    setattr(threading.Thread, name, method)
+    set_attributes(threading.Thread, {name: method})
 
 
 def _join(thread: Thread, timeout: float | None = None) -> None:
