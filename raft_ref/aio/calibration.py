@@ -33,8 +33,9 @@ def calibrate(setup: Setup) -> None:
         isolated, setup.traits = _isolated(), Traits(warm_up=setup.traits.warm_up)
         try:
             _measure_timeouts(setup)
-            _classify_sleeps(setup)
-            if shows_clients(setup.server_type, setup.traits.clients):
+            if isolated == _isolated():
+                _classify_sleeps(setup)
+            if isolated == _isolated() and shows_clients(setup.server_type, setup.traits.clients):
                 try_clients(setup)
         except NewWarmUp:
             isolated = -1

@@ -20,7 +20,9 @@ from raft_ref.aio.trial import elect, exchange, is_elected
 
 _COMMANDS = "v1", "v3"
 """Both write the shared key."""
-_HEARTBEATS, _MOST_HEARTBEATS, _LONGEST_LEASE = 4, 40, 30
+_HEARTBEATS, _MOST_HEARTBEATS = 4, 40
+_LONGEST_LEASE, _COUNTED_LEASE = 30, 3
+"""In election timeouts: by the clock, and for a Raft that counts its ticks instead."""
 
 
 def try_clients(setup: Setup) -> None:
@@ -114,7 +116,8 @@ class _Trial:
                     "although the key has a value: raise an exception if the Raft refuses a read"
                 )
         if is_local:  # without a lease, that is a bug for the check to find
-            leader.run(client_events.late_read, 4, _LONGEST_LEASE)
+            leader.run(_outlast_any_lease)
+            leader.run(client_events.late_read, 4, _COUNTED_LEASE)
             self._traits.has_lease = not self._is_answered_locally(4)
         if self._traits.has_lease:
             self._time_takeover()
@@ -160,6 +163,11 @@ class _Trial:
 
     def _refuse(self, problem: str) -> NoReturn:
         raise Unsupported(f"{type(self._server).__name__}.{problem}")
+
+
+def _outlast_any_lease(process: Process) -> None:
+    process.loop.advance(process.loop.now + _LONGEST_LEASE * process.traits.election_timeout)
+    process.settle(on_timer=True)
 
 
 def _shown(process: Process) -> tuple[object, list[str]]:
