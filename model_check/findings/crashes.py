@@ -24,8 +24,14 @@ HANG_KEY, EXIT_KEY = "hang", "exit"
 
 
 def without_traceback(failure: str) -> str:
-    """Return ``failure`` without its Python traceback, whose paths are those of one machine."""
-    return re.split(r"\n.*Traceback \(most recent call last\):", failure)[0]
+    r"""Return ``failure`` without its Python traceback, whose paths are those of one machine.
+
+    >>> without_traceback("KeyError: 1\nOSError\n\nThe above exception was the direct cause")
+    'KeyError: 1'
+    """
+    # The first exception of a chain may have no frames, and so no heading.
+    chained = r"\n\n(The above exception was|During handling of)"
+    return re.split(rf"\n.*(Traceback \(most recent call last\):|{chained})", failure)[0]
 
 
 def failure_key(words: str) -> str:

@@ -39,6 +39,9 @@ class ClientReports:
         }
         if defines(server, "last_included"):
             is_checked["snapshots' contents (add applied_state)"] = defines(server, "applied_state")
+        if defines(server, "applied_state") and not traits.lists_commands:
+            is_checked["applying twice in a row (call report_applied)"] = traits.reports_applied
+            is_checked["deletions (add client_delete)"] = defines(server, "client_delete")
         if traits.has_lease:
             is_checked["elections during a lease"] = False
         return [part for part in is_checked if not is_checked[part]]

@@ -6,7 +6,7 @@ import importlib
 import inspect
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from types import ModuleType
 from typing import Any, ClassVar, NamedTuple
@@ -181,24 +181,32 @@ class AsyncioServer(Server):
 
     def stub(self, to: Any) -> Any:
         """An object on which every method is a `call` of that server."""
-        return _Stub(partial(self.call, to))
+        return Stub(partial(self._call_as_stub, to))
+
+    async def _call_as_stub(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        try:
+            return await self.call(to, method, *args, **kwargs)
+        except CallFailed:
+            raise running().network.stub_error(kwargs.get("timeout")) from None
 
     async def serve_asgi(self, app: Any) -> None:
         """Start an ASGI application, such as FastAPI's, at this server's address."""
         await running().network.serve_asgi(app, self.address(self.id)[1])
 
 
-class _Stub:
-    def __init__(self, call: Callable[..., Coroutine[Any, Any, Any]]) -> None:
+class Stub:
+    """An object whose methods pass their name and arguments to ``call``."""
+
+    def __init__(self, call: Callable[..., Any]) -> None:
         self._call = call
 
-    def __getattr__(self, method: str) -> Callable[..., Coroutine[Any, Any, Any]]:
+    def __getattr__(self, method: str) -> Callable[..., Any]:
         if method.startswith("__"):
             raise AttributeError(method)
-        return partial(self._invoke, method)
+        return partial(self._call, method)
 
-    async def _invoke(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
-        try:
-            return await self._call(method, *args, **kwargs)
-        except CallFailed:
-            raise running().network.stub_error(kwargs.get("timeout")) from None
+    def __enter__(self) -> Stub:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        pass

@@ -38,6 +38,14 @@ def test_a_pass_names_what_is_left_out(tmp_path):
     ]
 
 
+def test_a_dict_alone_leaves_out_what_it_hides(tmp_path):
+    with driving(tmp_path, STORE / "check.py", "Plain") as driver:
+        assert driver.init()["left_out"][1:3] == [
+            "applying twice in a row (call report_applied)",
+            "deletions (add client_delete)",
+        ]
+
+
 @pytest.mark.parametrize("view", ["KeyValue", "Sentinel", "Indexed"])
 def test_a_follower_catches_up_by_a_snapshot_in_chunks(tmp_path, view):
     with driving(tmp_path, STORE / "check.py", view, "chunk=10") as driver:

@@ -62,7 +62,7 @@ class StepFailed(Exception):
         places = re.findall(r'File "(.+)", line (\d+)', self.how)
         if not places:
             return self.description
-        return f"{without_traceback(self.how)} (at {':'.join(places[-1])})"
+        return f"{' '.join(without_traceback(self.how).split())} (at {':'.join(places[-1])})"
 
     def as_adapters_fault(self) -> AdapterFailed:
         """The exception to raise instead if the server only repeated what it had done before."""

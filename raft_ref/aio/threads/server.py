@@ -6,7 +6,6 @@ import os
 import sys
 import threading
 from abc import abstractmethod
-from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 from types import CodeType, ModuleType
@@ -14,7 +13,7 @@ from typing import Any
 
 from raft_ref.aio.errors import Refused, refuse
 from raft_ref.aio.loop import running
-from raft_ref.aio.server import Server
+from raft_ref.aio.server import Server, Stub
 from raft_ref.aio.threads.scheduler import scheduler
 
 
@@ -55,7 +54,7 @@ class ThreadedServer(Server):
     def stub(self, to: Any) -> Any:
         """An object on which every method is a `call` of that server. As with gRPC's stubs, an
         argument ``timeout`` limits the wait, and does not reach the handler."""
-        return _Stub(to)
+        return Stub(partial(_call_as_stub, to))
 
 
 def _run(script: CodeType, module: ModuleType) -> None:
@@ -82,24 +81,9 @@ def _compiled(path: str) -> CodeType:
     return compile(Path(path).read_bytes(), path, "exec", dont_inherit=True)
 
 
-class _Stub:
-    def __init__(self, to: Any) -> None:
-        self._to = to
-
-    def __getattr__(self, method: str) -> Callable[..., Any]:
-        if method.startswith("__"):
-            raise AttributeError(method)
-        return partial(self._invoke, method)
-
-    def _invoke(self, method: str, /, *args: Any, timeout: Any = None, **kwargs: Any) -> Any:
-        network = running().network
-        try:
-            return scheduler().result(network.calls.call(self._to, method, args, kwargs), timeout)
-        except TimeoutError:
-            raise network.stub_error(timeout) from None
-
-    def __enter__(self) -> _Stub:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        pass
+def _call_as_stub(to: Any, method: str, /, *args: Any, timeout: Any = None, **kwargs: Any) -> Any:
+    network = running().network
+    try:
+        return scheduler().result(network.calls.call(to, method, args, kwargs), timeout)
+    except TimeoutError:
+        raise network.stub_error(timeout) from None
