@@ -17,7 +17,15 @@ from raft_ref.aio.sleeps import Site
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.trial import ROUNDS, NewSleeps, NewWarmUp, elect, exchange, refuse_unreadable
+from raft_ref.aio.trial import (
+    ROUNDS,
+    NewSleeps,
+    NewWarmUp,
+    elect,
+    exchange,
+    refuse_unreadable,
+    spare_cluster,
+)
 
 _LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
 
@@ -68,6 +76,10 @@ def _measure_timeouts(setup: Setup) -> None:
         punctual = traits.election_timeout if punctual is None else punctual
         traits.reads_clock = times[node] <= 1.25 * punctual
         traits.election_timeout = max(min(punctual, *times.values()), 0.01)
+    else:  # each may wait until its peers have greeted it
+        with spare_cluster(setup) as cluster:
+            waits = [each.run(_time_to_election, _LONGEST_TIMEOUT) for each in cluster.values()]
+        traits.election_timeout = min(filter(None, waits), default=traits.election_timeout)
     traits.sleeps.longest = traits.election_timeout / 3
 
 
@@ -113,8 +125,7 @@ def _classify_sleeps(setup: Setup) -> None:
 
 def _replicate(setup: Setup) -> None:
     traits = setup.traits
-    with ExitStack() as stack:
-        cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
+    with spare_cluster(setup) as cluster, ExitStack() as stack:
         stack.callback(_note_storage, cluster, traits)
         if leader := elect(cluster):
             traits.lacks_vote |= not traits.shows_vote

@@ -7,16 +7,15 @@ so that a bug which concerns only the first entry is left to the check.
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import ExitStack
 from typing import NoReturn
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import client_events, timers
 from raft_ref.aio.clients import SHARED_KEY
-from raft_ref.aio.machine import Machine, Setup, spare_machine
+from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.process import Process
 from raft_ref.aio.server import defines
-from raft_ref.aio.trial import elect, exchange, is_elected
+from raft_ref.aio.trial import elect, exchange, is_elected, spare_cluster
 
 _COMMANDS = "v1", "v3"
 """Both write the shared key."""
@@ -31,8 +30,7 @@ def try_clients(setup: Setup) -> None:
     Raises:
         Unsupported: if the optional methods of the user's class do not fit the Raft.
     """
-    with ExitStack() as stack:
-        cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
+    with spare_cluster(setup) as cluster:
         if leader := elect(cluster):
             _Trial(cluster, leader).run()
 

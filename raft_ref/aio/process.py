@@ -138,6 +138,8 @@ class Process:
             first = Snapshot(*before[:2], "follower", log, base[0], *base)
         elif state[:2] == (before.current_term, self.server.id) and before.voted_for is None:
             first = state._replace(voted_for=None)
+        elif state.role == "candidate" and state.voted_for is None:  # its election is yet to begin
+            first = state._replace(role="pre_candidate")
         self.first_state = self.state = first
         self.steps = StepRecorder(self.server.id, first, self.outbox.messages)
         self.steps.has_threads = self.traits.uses_threads

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
-from raft_ref.aio.machine import Machine, deliver
+from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.states import Snapshot
@@ -37,6 +39,18 @@ class NewWarmUp(Exception):
 
 class NewSleeps(Exception):
     """A handler sleeps at sites that were taken for timers so far."""
+
+
+@contextmanager
+def spare_cluster(setup: Setup) -> Iterator[dict[int, Machine]]:
+    """Provide new servers, which have exchanged the messages of their starts."""
+    with ExitStack() as stack:
+        cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
+        for machine in cluster.values():
+            sent = [each for step in machine.process.steps.finished for each in step.messages]
+            if sent and all(each.kind == OTHER for each in sent):
+                exchange(cluster, machine)
+        yield cluster
 
 
 def elect(cluster: dict[int, Machine]) -> Machine | None:

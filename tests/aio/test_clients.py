@@ -1,7 +1,5 @@
 """What the kit reports of writes, reads, state machines and snapshots."""
 
-import subprocess
-import sys
 from textwrap import dedent
 
 import pytest
@@ -69,40 +67,27 @@ def test_a_follower_catches_up_by_a_snapshot_in_chunks(tmp_path, view):
         assert driver.deliver(3, 1)["key_value"]["reads"][0]["value"] == "v1"
 
 
-@pytest.mark.parametrize(
-    ("method", "advice"),
-    [
-        ("async def client_write(self, key, value): return {'ok': False}", "return True if"),
-        ("async def client_read(self, key): return None", "raise an exception if"),
-        ("async def client_read(self, key): return False, None", "return the value alone"),
-        ("def applied_state(self): return {'data': self.node.data}", "shows nothing"),
-        ("def entry(self, entry): return entry['term'], None", "no entry shows"),
-    ],
-)
-def test_a_class_that_misreads_its_raft_is_stopped(tmp_path, method, advice):
-    with (
-        driving_store(tmp_path, f"class Mine(KeyValue):\n    {method}") as driver,
-        pytest.raises(AdapterError, match=f"10: Mine.*{advice}"),
-    ):
-        driver.init()
+MISREADINGS = {
+    "async def client_write(self, key, value): return {'ok': False}": "return True if",
+    "async def client_read(self, key): return None": "raise an exception if",
+    "async def client_read(self, key): return False, None": "return the value alone",
+    "def applied_state(self): return {'data': self.node.data}": "shows nothing",
+    "def entry(self, entry): return entry['term'], None": "no entry shows",
+}
 
 
-def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
-    (schedule := tmp_path / "stale.txt").write_text(
-        "timeout 3\ntimeout 1\ntimeout 1\nsettle\nexpect leader 1\n"
-        "timeout 3\ntimeout 2\ntimeout 2\nsettle 2 3\nrequest 2 v1\n"
-        "settle 2 3\nread 1\ncustom 1 LateRead as read\n"
-    )
-
-    def replay(*settings):
-        command = [sys.executable, "-m", "model_check", "conform", "replay", schedule]
-        command += ["--", sys.executable, STORE / "check.py", *settings]
-        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)  # noqa: S603
-
-    stale = replay("reads=lease", "bug=lease-too-long")
-    assert stale.stdout.startswith("violates: LinearizableReads"), stale.stderr
-    assert "LateRead" in stale.stdout
-    assert replay("reads=lease").returncode == 0
+def test_a_class_that_misreads_its_raft_is_stopped(tmp_path):
+    source = """
+    class Mine(KeyValue):
+        async def start(self):
+            exec(self.options["method"], methods := {})
+            self.__class__ = type("Mine", (KeyValue,), methods)
+            await KeyValue.start(self)
+    """
+    with driving_store(tmp_path, source) as driver:
+        for method, advice in MISREADINGS.items():
+            with pytest.raises(AdapterError, match=f"10: Mine.*{advice}"):
+                driver.init(method=method)
 
 
 @pytest.mark.parametrize(

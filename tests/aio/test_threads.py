@@ -168,6 +168,27 @@ def test_a_start_includes_a_sleep_in_which_the_server_answers_nothing(tmp_path):
         assert driver.deliver(1, 2)["messages"][0]["fields"]["vote_granted"]
 
 
+def test_a_server_may_start_as_a_candidate_and_wait_for_greetings(tmp_path):
+    source = """
+    from raft_ref.aio.loop import running
+    class Mine(Calls):
+        def start(self):
+            self.node, greetings = Node(self.id, self.peers, self.request), threading.Semaphore(0)
+            self.node.role, self.node.hello = "candidate", greetings.release
+            for peer in self.peers:
+                self.send(peer, "hello")
+            for _ in self.peers:
+                greetings.acquire()
+            self.node.start()
+            print(running().threads.traits.election_timeout)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        assert driver.init(output="printed")["states"][0]["state"]["role"] == "follower"
+        driver.settle()
+        assert driver.event("election_timeout", 1)["state"]["current_term"] == 1
+    assert 0.3 < float((tmp_path / "printed").read_text().split()[0]) < 0.6
+
+
 def test_entries_under_an_unusual_name_are_found_or_asked_for(tmp_path):
     source = """
     class Mine(Calls):

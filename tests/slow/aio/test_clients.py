@@ -1,5 +1,8 @@
 """Whole checks of a key-value store: planted bugs are found, and correct styles conform."""
 
+import subprocess
+import sys
+
 import pytest
 
 from tests.aio.test_clients import STORE, THREADED_STORE
@@ -67,3 +70,21 @@ def test_a_store_with_threads_fails_only_with_a_bug(tmp_path, bug):
 def test_a_correct_style_conforms(tmp_path, style):
     result = check(tmp_path, f"../{STORE.name}/check.py {style}")
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
+    (schedule := tmp_path / "stale.txt").write_text(
+        "timeout 3\ntimeout 1\ntimeout 1\nsettle\nexpect leader 1\n"
+        "timeout 3\ntimeout 2\ntimeout 2\nsettle 2 3\nrequest 2 v1\n"
+        "settle 2 3\nread 1\ncustom 1 LateRead as read\n"
+    )
+
+    def replay(*settings):
+        command = [sys.executable, "-m", "model_check", "conform", "replay", schedule]
+        command += ["--", sys.executable, STORE / "check.py", *settings]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)  # noqa: S603
+
+    stale = replay("reads=lease", "bug=lease-too-long")
+    assert stale.stdout.startswith("violates: LinearizableReads"), stale.stderr
+    assert "LateRead" in stale.stdout
+    assert replay("reads=lease").returncode == 0
