@@ -20,7 +20,7 @@ from raft_ref.aio.traits import Traits
 from raft_ref.aio.trial import (
     ROUNDS,
     NewSleeps,
-    NewWarmUp,
+    NewTrait,
     elect,
     exchange,
     refuse_unreadable,
@@ -38,14 +38,15 @@ def calibrate(setup: Setup) -> None:
     """
     isolated = -1
     while isolated < _isolated():  # again if a server may have seen data that is not its own
-        isolated, setup.traits = _isolated(), Traits(warm_up=setup.traits.warm_up)
+        isolated, old = _isolated(), setup.traits
+        setup.traits = Traits(warm_up=old.warm_up, hides_entries=old.hides_entries)
         try:
             _measure_timeouts(setup)
             if isolated == _isolated():
                 _classify_sleeps(setup)
             if isolated == _isolated() and shows_clients(setup.server_type, setup.traits.clients):
                 try_clients(setup)
-        except NewWarmUp:
+        except NewTrait:
             isolated = -1
         except Unsupported:
             if isolated == _isolated():

@@ -318,13 +318,8 @@ class MessageReader:
         raw = fields.get("entries") or []
         entries = self._states.entries([raw] if fields_of(raw) else raw)
         content.require(APPEND, "term")
-        if "entries" not in fields and (commands := commands_in(content.body)):
-            # One entry may be spread over the request, or the entries may have an unusual name.
-            own = {each["command"]: each for each in self._states.read().log}
-            entries = [
-                own.get(each, {"term": fields["term"], "command": each})
-                for each in dict.fromkeys(commands)
-            ]
+        if "entries" not in fields and self._traits.hides_entries:
+            entries = self._hidden_entries(content)
             fields.setdefault("leader_commit", None)
         if entries and content.unknown.isdisjoint({int, float}):
             self._complete_append(fields, entries)
@@ -347,6 +342,14 @@ class MessageReader:
             "entries": entries,
             "leader_commit": self._index(content, "leader_commit", "commit_index"),
         }
+
+    def _hidden_entries(self, content: _Content) -> list[Json]:
+        """The entries whose commands a request has anywhere but in its path or method."""
+        parts = content.body if type(content.body) is list else [content.body]
+        commands = commands_in([each for each in parts if not isinstance(each, str)])
+        own = {each["command"]: each for each in self._states.read().log}
+        term = content.fields["term"]
+        return [own.get(it, {"term": term, "command": it}) for it in dict.fromkeys(commands)]
 
     def _complete_append(self, fields: Json, entries: list[Json]) -> None:
         """Add the fields that a simplified Raft leaves out, as when it sends its whole log."""

@@ -46,6 +46,8 @@ class Traits:
     shows_vote: bool = False
     lacks_vote: bool = False
     """Whether it has no votedFor, as when it votes only as its term rises."""
+    hides_entries: bool = False
+    """Whether an entry is spread over its request, or the entries have an unusual name."""
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""

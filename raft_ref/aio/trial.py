@@ -33,8 +33,8 @@ def refuse_unreadable(process: Process, kind: str) -> None:
         )
 
 
-class NewWarmUp(Exception):
-    """The trial must begin again, since each start now includes `Traits.warm_up`."""
+class NewTrait(Exception):
+    """The trial must begin again, with a `Traits.warm_up` or with `Traits.hides_entries`."""
 
 
 class NewSleeps(Exception):
@@ -103,9 +103,12 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> None:
 
 
 def _check_entries(receiver: Process, before: Snapshot, message: Message) -> None:
-    """Raise `Unsupported` if entries have reached a follower in a form that the kit overlooks."""
+    """Notice entries that have reached a follower in a form that the kit overlooks."""
     messages, state = receiver.outbox.messages, receiver.state
     if state.last_index > before.last_index and state.role != "leader" and not messages.has_entries:
+        if not receiver.traits.hides_entries:
+            receiver.traits.hides_entries = True
+            raise NewTrait
         shown = message.fields.get("content", f"the last {message.kind}")
         raise Unsupported(
             f"a follower gains entries, but the kit sees none in {shown}: name their field, as in "
@@ -141,7 +144,7 @@ def _time_warm_up(process: Process) -> None:
         process.finish_jobs()
         if any(each.request for each in process.sent):
             traits.warm_up = loop.now - process.began
-            raise NewWarmUp
+            raise NewTrait
         if process.sent:
             return
 

@@ -195,9 +195,9 @@ def test_entries_under_an_unusual_name_are_found_or_asked_for(tmp_path):
         def request(self, peer, method, entries=(), **arguments):
             hides = "hidden" in self.options
             batch = repr(entries).encode().hex() if hides else entries
-            return self.call(peer, method, **arguments, **{"batch": batch} if entries else {})
+            return self.call(peer, f"/v1/{method}", **arguments, **{"batch": batch} if entries else {})
         def handle(self, method, batch=(), **request):
-            if method == "append_entries":
+            if (method := method[4:]) == "append_entries":
                 request["entries"] = eval(bytes.fromhex(batch)) if type(batch) is str else batch
             return super().handle(method, **request)
     """
@@ -207,6 +207,7 @@ def test_entries_under_an_unusual_name_are_found_or_asked_for(tmp_path):
         driver.init()
         sent = [each["fields"].get("entries") for each in driver.commit()]
         assert [{"term": 1, "command": "v1"}] in sent
+        assert [] in sent
 
 
 def test_a_thread_that_an_import_starts_is_refused(tmp_path):
