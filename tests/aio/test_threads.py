@@ -195,7 +195,8 @@ def test_entries_under_an_unusual_name_are_found_or_asked_for(tmp_path):
         def request(self, peer, method, entries=(), **arguments):
             hides = "hidden" in self.options
             batch = repr(entries).encode().hex() if hides else entries
-            return self.call(peer, f"/v1/{method}", **arguments, **{"batch": batch} if entries else {})
+            arguments |= {"batch": batch} if entries else {}
+            return self.call(peer, f"/v1/{method}", **arguments)
         def handle(self, method, batch=(), **request):
             if (method := method[4:]) == "append_entries":
                 request["entries"] = eval(bytes.fromhex(batch)) if type(batch) is str else batch

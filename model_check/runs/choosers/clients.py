@@ -61,6 +61,16 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         if self._happens(0.3):
             yield from self._do(Do.COMPACT, new)
 
+    def overtaken_request(self, old: NodeId) -> ChosenMoves[MessageT]:
+        """A leader is amid a client's request, while it is replaced and learns of that."""
+        yield from self._pause(old, at_locks=True)
+        self._split([old])
+        yield from self._do(self._chance.choice((Do.PROPOSE, Do.PROPOSE, Do.READ)), old)
+        yield from self._replace_by(new := self._successor(old))
+        yield from self._write(new, self._chance.randint(0, 1))
+        self._cut = frozenset()
+        yield from self._do(Do.SYNC, new)
+
     def new_leader(self, old: NodeId) -> ChosenMoves[MessageT]:
         """A leader acknowledges a write, and is cut off before the others learn of the commit. Its
         successor gets reads at once, while its state machine or a follower may lag."""
@@ -215,13 +225,14 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
                 yield from self._hold_back_from(voter)
             yield from self._moves_of(Do.ELECT, node)
 
-    def _pause(self, node: NodeId) -> ChosenMoves[MessageT]:
+    def _pause(self, node: NodeId, *, at_locks: bool = False) -> ChosenMoves[MessageT]:
         """Leave the background work of ``node`` undone. A server with threads has such work only
-        after an event that arms it."""
-        self._paused_server = node
+        after an event that arms it: one with a number ``at_locks``, or else one without."""
+        self._paused_server, argument = node, "number" if at_locks else None
         for kind in self.run.servers.custom_events.values():
-            if kind.arms and not (kind.like or kind.argument or kind.listed_only):
-                yield from self.run.moves_for(node, kind.event())
+            if kind.arms and kind.argument == argument and not (kind.like or kind.listed_only):
+                number = self._chance.randint(0, kind.max) if at_locks else None
+                yield from self.run.moves_for(node, kind.event(number))
 
     def _hold_back_from(self, node: NodeId) -> ChosenMoves[MessageT]:
         return self._delay([sent for sent in self.run.deliverable() if sent.link[0] == node])

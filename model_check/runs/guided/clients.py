@@ -32,6 +32,8 @@ class ClientSearch(ContinuingSearch[MessageT]):
         scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
         scenes += kind.forwarded_write, kind.restarts, kind.lagging_follower
         scenes += [kind.slow_state_machine] * 2
+        if any(each.arms for each in self._servers.custom_events.values()):
+            scenes += [kind.overtaken_request] * 2
         if "snapshots" in self._servers.checks.checker.features:
             scenes += kind.lagging_follower, kind.late_snapshot
         while True:
