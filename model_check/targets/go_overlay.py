@@ -42,8 +42,10 @@ _CONSTRAINT = re.compile(r"^(//go:build .*?)\braftref\b", re.MULTILINE)
 class UnsupportedGo(TargetError):
     """The patches do not fit this release of Go."""
 
-    def __init__(self, release: str, problem: str) -> None:
-        super().__init__(
+    @classmethod
+    def of(cls, release: str, problem: str) -> UnsupportedGo:
+        """Return the error for a ``release``, with the remedy."""
+        return cls(
             f"raft-ref cannot run goroutines in virtual time with Go {release}: {problem}. "
             f"Use Go {SUPPORTED}, for example by setting "
             f"GOTOOLCHAIN={TESTED_TOOLCHAIN}, or look for a newer raft-ref"
@@ -104,7 +106,7 @@ def patched_sources(root: Path) -> dict[str, str]:
     """
     release = _release_of(root)
     if release not in RELEASES:
-        raise UnsupportedGo(release, "its patches of Go's runtime are not made for that release")
+        raise UnsupportedGo.of(release, "its patches of Go's runtime are not made for that release")
     texts: dict[str, str] = {}
     for subject in sorted((KIT / "overlay").glob("*.toml")):
         for patch in tomllib.loads(subject.read_text("utf-8"))["patch"]:
@@ -116,7 +118,7 @@ def patched_sources(root: Path) -> dict[str, str]:
                 texts[name] = _apply(patch, text)
             except (OSError, LookupError) as error:
                 problem = f"a patch in {subject.name} does not fit {root / 'src' / name} ({error})"
-                raise UnsupportedGo(release, problem) from None
+                raise UnsupportedGo.of(release, problem) from None
     added = KIT / "overlay" / "_std"
     for path in added.rglob("*.go"):
         texts[path.relative_to(added).as_posix()] = path.read_text("utf-8")

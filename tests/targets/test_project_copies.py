@@ -279,5 +279,6 @@ def test_old_copies_are_removed_unless_they_are_in_use(monkeypatch):
     monkeypatch.setattr(cache, "KEPT_COPIES", 1)
     used = built().parent
     (unused := used.with_name("unused-0") / "read-only").mkdir(parents=True, mode=0o500)
+    os.utime(unused.parent, (0, 0))  # the clock of files is coarse
     new = built().parent
     assert ({*used.parent.iterdir()}, unused.exists()) == ({used, new}, False)

@@ -9,6 +9,7 @@ import pytest
 
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.base import BuiltBase
+from model_check.targets.coverage.meter import hits_files
 from model_check.targets.errors import TargetError
 from model_check.targets.loaders.command import load_command
 from model_check.targets.loaders.project import load_project
@@ -75,7 +76,7 @@ def test_a_session_builds_a_project_once_however_often_it_is_loaded(session):
     assert Path("log").read_text() == "built\n"
 
 
-def test_any_target_with_threads_is_not_stepped_and_is_measured_by_a_script(session, monkeypatch):
+def test_any_target_with_threads_is_not_stepped_and_is_measured(session, monkeypatch):
     target, table = replace(project(), has_threads=True), ProbeTable({})
     with pytest.raises(TargetError, match=r"raft-ref\.toml owns its threads.*raft-ref conform$"):
         target.adapter(SETTINGS, session)
@@ -83,8 +84,8 @@ def test_any_target_with_threads_is_not_stepped_and_is_measured_by_a_script(sess
     monkeypatch.setattr(
         "model_check.targets.loaders.project.probed_project", lambda *_, **__: build
     )
-    (script,) = CoverageRecorder(target, SETTINGS, Path("cover.out"), session).command
-    assert Path(script).read_text().endswith('_KEPT=1 harness "$@"\n')
+    command = CoverageRecorder(target, SETTINGS, Path("cover.out"), session).command
+    assert (command[-1], [path.exists() for path in hits_files(command)]) == ("harness", [True])
 
 
 def test_a_file_that_both_builds_load_from_outside_is_no_change():

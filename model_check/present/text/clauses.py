@@ -136,8 +136,9 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
 def event_note(moment: AnyMoment) -> str:
     """Return the adapter's note ``NAME: TEXT`` that says what its event of that name has run."""
     custom = as_custom(moment.action.event) if isinstance(moment.action, Occur) else None
-    notes = moment.outcome.notes if moment.outcome else ()
-    return next((note for note in notes if custom and note.startswith(f"{custom.name}: ")), "")
+    if custom is None or moment.outcome is None:
+        return ""
+    return next((note for note in moment.outcome.notes if note.startswith(f"{custom.name}: ")), "")
 
 
 def _is_next_work(event: AnyEvent, moment: AnyMoment) -> bool:
