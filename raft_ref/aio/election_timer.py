@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 from raft_ref.aio import timers
 from raft_ref.aio.loop import INSTANT
 from raft_ref.aio.machine import Setup, deliver, spare_machine
-from raft_ref.aio.messages import REQUESTS
+from raft_ref.aio.messages import OTHER, REQUESTS
 from raft_ref.aio.process import Process
 from raft_ref.aio.states import Snapshot
 
@@ -31,6 +31,8 @@ def sample_timeouts(setup: Setup, node: int) -> list[float]:
     with suppress(Exception):
         for seed in range(_SAMPLES):
             with spare_machine(setup, node, seed) as machine:
+                if any(each.kind == OTHER for each in machine.process.sent):
+                    return []  # its timers may begin only when a peer has answered this greeting
                 start = machine.process.loop.now
                 for event in [timers.election_timeout, Process.finish_jobs] * 2:
                     machine.run(event)

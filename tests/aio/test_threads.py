@@ -52,6 +52,8 @@ FAILURES = {
 HARMLESS = [
     "spawn(sys.exit)",
     "assert spawn(input).isAlive()",
+    "close_during(lambda own: select.select([own], [], [], 0.01))",
+    "close_during(lambda own: own.recv(1))",
     "spawn(lambda: (_ for _ in ()).throw(ConnectionResetError))",
     "ThreadPoolExecutor().submit(lambda: {}[0]).exception()",
     "A.acquire(); threading.Timer(0.01, getattr(A, 're' + 'lease')).start(); A.acquire()",
@@ -62,7 +64,7 @@ HARMLESS = [
 
 def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
     source = """
-    import multiprocessing
+    import multiprocessing, select
     from concurrent.futures import ThreadPoolExecutor
     from flask import Flask
     APP = Flask("shared")
@@ -80,6 +82,9 @@ def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
         A.acquire()
         if releases:
             A.release()
+    def close_during(wait):
+        own, other = socket.socketpair()
+        spawn(lambda: wait(own)), time.sleep(0.001), own.close(), other.close()
     def first_reader():
         B.acquire()
         A.acquire()
@@ -184,6 +189,7 @@ def test_a_server_may_start_as_a_candidate_and_wait_for_greetings(tmp_path):
     """
     with driving_threads(tmp_path, source) as driver:
         assert driver.init(output="printed")["states"][0]["state"]["role"] == "follower"
+        assert not driver.init(output="printed").get("election_timeouts")
         driver.settle()
         assert driver.event("election_timeout", 1)["state"]["current_term"] == 1
     assert 0.3 < float((tmp_path / "printed").read_text().split()[0]) < 0.6

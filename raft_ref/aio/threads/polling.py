@@ -9,6 +9,7 @@ import errno
 import os
 import select
 import selectors
+from itertools import compress
 from typing import Any, Self
 
 from raft_ref.aio.files import Files
@@ -68,11 +69,16 @@ def _select(reading: Any, writing: Any, failing: Any, timeout: float | None = No
     if timeout is not None and timeout < 0:
         raise ValueError("timeout must be non-negative")
     files = [*((each, _READ) for each in reading), *((each, _WRITE) for each in writing)]
-    events = _wait([(_descriptor(file), kind) for file, kind in files], timeout)
-    if _INVALID in events:
+    threads, wanted = scheduler(), [(_descriptor(file), kind) for file, kind in files]
+    if any(_events(threads, *each) == _INVALID for each in wanted):
         raise OSError(errno.EBADF, os.strerror(errno.EBADF))
-    ready = [each for each, occurred in zip(files, events, strict=True) if occurred]
-    return *([file for file, kind in ready if kind == each] for each in (_READ, _WRITE)), []
+
+    def ready() -> list[tuple[Any, int]]:  # a file that is closed meanwhile ends no wait
+        events = (_events(threads, *each) & ~_INVALID for each in wanted)
+        return [*compress(files, events)]
+
+    threads.wait_until(ready, threads.readers, timeout)
+    return *([file for file, kind in ready() if kind == each] for each in (_READ, _WRITE)), []
 
 
 class _Poll:

@@ -176,7 +176,8 @@ class Socket(socket.socket):
         if end.error and not end.received:
             end.error = None
             raise CallFailed("timed out") if timeout else _error(errno.ECONNRESET)
-        return self._open_end()
+        # A blocking call outlasts a `close` by another thread, until the peer closes too.
+        return end if timeout is None else self._open_end()
 
     def recvfrom(self, bufsize: int, flags: int = 0) -> tuple[bytes, Any]:
         end = self._readable(flags)
