@@ -1,5 +1,6 @@
 """An application of hashicorp/raft, with its TCP transport, bolt store and file snapshots."""
 
+import re
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
@@ -14,6 +15,11 @@ from model_check.recorded.threaded.search import WORLD_RUNS, ThreadedSearch, sea
 from tests.support.go_world import WorldBuilder
 
 DETAILED = RunManner(is_detailed=True)
+SHORT_LOG = {"log": "short"}
+"""The option with which leaders send snapshots."""
+USELESS_SNAPSHOT = re.compile(r"snapshot: reaping snapshot")
+"""The trace of a follower that gets a snapshot again and again, as with the library's known bugs
+``compacted-follower``, ``conflicting-snapshot`` and ``unrestored-snapshot``."""
 OTHER_ENVIRONMENT = {"GODEBUG": "randautoseed=0", "TZ": "Asia/Tokyo", "PADDING": "x" * 50_000}
 
 
@@ -31,18 +37,8 @@ def quick(harness, tmp_path):
     )
 
 
-def test_the_correct_application_conforms_and_repeats(quick):
-    result = search_runs(quick, Deadline(None))
-    found = [(it.worst.run.seed, it.worst.finding.summary) for it in result.causes]
-    assert (found, result.inconclusive_reasons) == ([], [])
-    assert result.reached["recoveries"] == quick.runs
-    assert {"reads", "applied entries", "state machines"} <= result.scope.checks.keys()
-    assert result.scope.repeated > 5
-    assert not result.scope.differences
-
-
 def test_a_restore_that_replaces_the_state_and_then_fails_is_found_and_replayed(quick, monkeypatch):
-    search = replace(quick, options={"bug": "restore"}, stop_at_first=True)
+    search = replace(quick, options=SHORT_LOG | {"bug": "restore"}, stop_at_first=True)
     (cause,) = search_runs(search, Deadline(None)).causes
     assert cause.worst.finding.rule == "StateMachineOrder"
     assert "after a snapshot" in cause.worst.finding.summary
@@ -52,17 +48,19 @@ def test_a_restore_that_replaces_the_state_and_then_fails_is_found_and_replayed(
     assert (replay.is_shown, replay.same_until) == (True, None)
 
 
-def test_a_snapshot_that_is_sent_for_ever_is_reported_early(harness, tmp_path):
-    options = {"bug": "rare-snapshots"}
-    runs = (
-        run_and_check(harness, seed, tmp_path, frozenset(), options, DETAILED)
-        for seed in islice(seeds_from(0), WORLD_RUNS["quick"])
-    )
-    run = next(run for run in runs if any("in vain" in it.summary for it in run.findings))
-    assert run.findings[0].time < 60_000
-    assert run.files["harness"].read_text().count("creating new snapshot") > 100
+def test_a_correct_restore_shows_only_the_stalls_of_the_library(harness, tmp_path):
+    early = []
+    for seed in islice(seeds_from(0), 30):
+        run = run_and_check(harness, seed, tmp_path, frozenset(), SHORT_LOG, DETAILED)
+        assert not run.inconclusive_reason
+        for finding in run.findings:
+            assert finding.rule == "Progress", seed
+            last_lines = run.files["harness"].read_text().splitlines()[-20:]
+            assert any(map(USELESS_SNAPSHOT.search, last_lines)), seed
+            early += [run] * ("in vain" in finding.summary)
+    run, *_ = early
     again = RunManner(run.world.schedule, is_detailed=True)
-    replayed = run_and_check(harness, run.seed, tmp_path, frozenset(), options, again)
+    replayed = run_and_check(harness, run.seed, tmp_path, frozenset(), SHORT_LOG, again)
     assert replayed.world.records == run.world.records
 
 
@@ -74,3 +72,13 @@ def test_servers_are_added_and_removed(harness, tmp_path, monkeypatch):
         assert (run.findings, run.inconclusive_reason, run.reached["recoveries"]) == ([], "", 1)
         changes |= {event.text.partition(" has been ")[2] for event in run.world.events}
     assert {"added", "removed"} <= changes
+
+
+def test_with_the_default_log_it_conforms_and_repeats(quick):
+    result = search_runs(quick, Deadline(None))
+    found = [(it.worst.run.seed, it.worst.finding.summary) for it in result.causes]
+    assert (found, result.inconclusive_reasons) == ([], [])
+    assert result.reached["recoveries"] == quick.runs
+    assert {"reads", "applied entries", "state machines"} <= result.scope.checks.keys()
+    assert result.scope.repeated > 5
+    assert not result.scope.differences

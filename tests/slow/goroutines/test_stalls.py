@@ -13,11 +13,11 @@ var began = time.Now()
 
 func (n *Node) Ping(_ int, _ *int) error { return nil }
 
-// isDeaf reports whether this is one of the servers in DEAF, and still ignores entries.
+// isDeaf reports whether this is one of the servers in DEAF, and ignores entries now.
 func (n *Node) isDeaf() bool {
 	lasts, _ := time.ParseDuration(os.Getenv("DEAF_FOR"))
 	return bytes.Contains([]byte(os.Getenv("DEAF")), []byte{byte('0' + n.id)}) &&
-		time.Since(began) < lasts
+		time.Since(began) > time.Second && time.Since(began) < lasts
 }
 
 // ping calls a server at full speed, once for each time that PINGED has its id.
@@ -68,6 +68,17 @@ def test_a_member_that_is_retried_in_vain_is_reported_early(run):
     assert (finding.rule, finding.signature.key) == ("Progress", "behind")
     assert "server 3 has answered about" in finding.summary
     assert finding.time < 25_000
+
+
+def test_a_cluster_that_only_retries_is_reported_early(run):
+    (finding,) = run(deaf="23", deaf_for="1h", pinged="23").findings
+    assert (finding.rule, finding.signature.key) == ("Progress", "no-commit")
+    assert finding.time < 25_000
+
+
+def test_a_majority_that_needs_a_member_in_a_back_off_is_awaited(run):
+    made = run(deaf="23", deaf_for="30s", pinged="2")
+    assert (made.findings, made.inconclusive_reason, made.reached["recoveries"]) == ([], "", 1)
 
 
 def test_a_quiet_stall_gets_the_whole_patience(run):

@@ -30,10 +30,7 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 			members = append(members, server(id))
 		}
 	}
-	store := &Store{dir: s.Dir, snapshotInterval: 5 * timeout}
-	if s.Options["bug"] == "rare-snapshots" {
-		store.snapshotInterval = 0
-	}
+	store := &Store{dir: s.Dir, hasShortLog: s.Options["log"] == "short"}
 	restores := 0
 	store.onRestore = func(index uint64) error {
 		s.RestoreAt(index)

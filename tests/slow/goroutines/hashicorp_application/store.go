@@ -26,9 +26,8 @@ type Store struct {
 	dir       string
 	onApply   func(index uint64, operation Operation)
 	onRestore func(index uint64) error
-	// The library's known bugs conflicting-snapshot and compacted-follower make a follower refuse
-	// entries until it gets a later snapshot. So the leader must take snapshots by itself.
-	snapshotInterval time.Duration
+	// hasShortLog makes a snapshot compact the log. By default, the log keeps all entries of a run.
+	hasShortLog bool
 
 	mu    sync.Mutex
 	state state
@@ -45,9 +44,8 @@ func (s *Store) Open(self raft.Server, members []raft.Server) error {
 	config := raft.DefaultConfig()
 	config.LocalID, config.LogLevel = self.ID, "warn"
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout/2
-	config.TrailingLogs = 4
-	if s.snapshotInterval > 0 {
-		config.SnapshotInterval, config.SnapshotThreshold = s.snapshotInterval, 4
+	if s.hasShortLog {
+		config.TrailingLogs = 4
 	}
 	logs, err := raftboltdb.NewBoltStore(filepath.Join(s.dir, "raft.db"))
 	if err != nil {

@@ -135,21 +135,24 @@ func blockedStart(s *server) string {
 func (r *recovery) persist(patience time.Duration, attempt func(round int), isReached func() bool, stalled func() []*server) bool {
 	pause, reached := r.unit/2, ""
 	r.traffic, r.retries = newTraffic(), ""
+	isDecided := func() bool {
+		if isReached() || stalled == nil {
+			return isReached()
+		}
+		if indexes := commitIndexes(stalled()); indexes != reached { // they may only be slow
+			r.traffic, reached = newTraffic(), indexes
+		} else if sender, receiver := r.retrying(stalled()); sender != nil {
+			r.retries = fmt.Sprintf("; server %d has answered about %d requests of server %d in vain",
+				receiver.id, r.traffic.exchanges(sender, receiver)/100*100, sender.id)
+		}
+		return r.retries != ""
+	}
 	for end, round := now()+patience, 0; !isReached(); round++ {
-		if now() >= end {
+		if now() >= end || r.retries != "" {
 			return false
 		}
-		if stalled != nil {
-			if standing := commitIndexes(stalled()); standing != reached { // they may only be slow
-				r.traffic, reached = newTraffic(), standing
-			} else if sender, receiver := r.retrying(stalled()); sender != nil {
-				r.retries = fmt.Sprintf("; server %d has answered about %d requests of server %d in vain",
-					receiver.id, r.traffic.exchanges(sender, receiver)/100*100, sender.id)
-				return false
-			}
-		}
 		attempt(round)
-		r.await(pause, isReached)
+		r.await(pause, isDecided)
 		pause = min(pause*5/4, r.patience()/20)
 	}
 	return true
