@@ -114,6 +114,7 @@ def test_an_odd_but_correct_adapter_recovers(run, crashing_seed, case):
     made = run(case, crashing_seed)
     assert is_clean(made)
     assert made.reached["faults"] > 0
+    assert [*made.world.warnings] == ["lock"] * (case == "held-mutex")
 
 
 @pytest.mark.parametrize(

@@ -147,6 +147,9 @@ func (w *world) startCluster() {
 // finish ends a run that can be judged.
 func (w *world) finish() {
 	w.spectra.flush()
+	for _, s := range w.those((*server).isUp) {
+		w.warnOfLongLock(s.life)
+	}
 	w.noteWorld()
 	w.noteHistory()
 	steering.Note("done", "")

@@ -15,6 +15,7 @@ type view struct {
 	commit    int64
 	// tornCommit is the commit index in a sample that was dropped, unless a whole one has followed.
 	tornCommit *int64
+	tornSince  time.Duration
 	first      int64
 	log        []protocol.Entry
 	// appliedProbe and committedProbe tell that it has got as far as a write of the fault-free phase.
@@ -48,6 +49,9 @@ func (w *world) receive(s *server, report protocol.Report) {
 	case report.Change != nil:
 		w.changed(s, report.Change)
 	case report.TornCommit != nil:
+		if s.life.tornCommit == nil {
+			s.life.tornSince = now()
+		}
 		s.life.tornCommit = report.TornCommit
 	case report.Applied != nil:
 		w.applied(s, report.Applied)
@@ -64,6 +68,7 @@ func (w *world) started(s *server, started *protocol.Started) {
 // changed notes the parts of a state that have changed. A log of null is not known.
 func (w *world) changed(s *server, change *protocol.Change) {
 	l, fields := s.life, object{"server": s.id, "life": s.lives}
+	w.warnOfLongLock(l)
 	if l.tornCommit = nil; *change == (protocol.Change{}) {
 		return
 	}
@@ -116,6 +121,13 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		}
 	}
 	w.planner.seeChange(s, change, isNewCommit)
+}
+
+// warnOfLongLock warns if a life's samples have been dropped for longer than any fault explains.
+func (w *world) warnOfLongLock(l *life) {
+	if l.tornCommit != nil && now()-l.tornSince > 10*w.unit {
+		w.warn("lock", "states were not read for a long time, since a mutex on a path of goroutines.Field was held")
+	}
 }
 
 func (w *world) applied(s *server, applied *protocol.Application) {
