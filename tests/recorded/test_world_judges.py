@@ -6,6 +6,7 @@ import pytest
 
 from model_check.recorded.threaded.functions import has_snapshots
 from model_check.recorded.threaded.world.messages import doubted_rules
+from model_check.recorded.threaded.world.story import story_of
 from model_check.targets.errors import TargetError
 from spec.monitor.profiles import profile_named
 from tests.support.wire_scripts import Script, led
@@ -383,6 +384,16 @@ def test_a_story_calls_no_sender_a_leader_unless_its_states_do(tmp_path):
     texts = [event.text for event in judged.world.events]
     assert texts == ["server 0 becomes leader of term 1", "server 2 sends entries in term 2"]
     assert judged.reached["leaders"] == 1
+
+
+def test_a_story_keeps_the_last_crash_of_a_server_at_fault(tmp_path):
+    run = leading()
+    for text in "1 is killed", "1 loses power", "1 restarts", "3 is killed", "1 stands still":
+        run.item("kill", f"server {text}")
+    judged = run.restart(1).state(1, term=2, role="leader", log="").judged(tmp_path)
+    story = story_of(judged.found[0], judged.world.events)
+    kept = [event.text for event in story if event.is_decisive and event.kind == "fault"]
+    assert kept == ["server 1 loses power", "server 1 restarts"]
 
 
 def early_commit():

@@ -71,7 +71,7 @@ def test_what_is_not_simulated_is_refused(probe, scenario, expected):
     assert expected in first
 
 
-@pytest.mark.parametrize("protocol", [*PAIRED, *GUESSED, "length-prefix", "udp"])
+@pytest.mark.parametrize("protocol", [*PAIRED, *GUESSED, "length-prefix", "udp", "http-forwards"])
 def test_a_correct_raft_conforms_beside_its_clients(probe, protocol):
     for seed in range(4):
         verdict, printed = probe.judge(protocol, seed)

@@ -74,7 +74,8 @@ def told_cause(cause: Cause[FindingGroup], runs: int, *, is_brief: bool) -> Answ
     if others := others - {finding.rule}:
         seen += f"; also as {', '.join(sorted(others))}"
     rows: list[AnswerRow] = [
-        ("cause", finding.summary if finding.harm else ""),
+        # The run shows only the order of the two. Another bug may have done the harm.
+        ("earlier", finding.summary if finding.harm else ""),
         ("risk", "" if harm.rule in CONSEQUENCES else risk_of([finding.rule])),
         _rule_row(finding),
         ("or", finding.evidence.alternative if isinstance(finding.evidence, WireFinding) else ""),
@@ -85,8 +86,8 @@ def told_cause(cause: Cause[FindingGroup], runs: int, *, is_brief: bool) -> Answ
     return AnswerCause(
         severity=severity_of([finding.rule, harm.rule], unseen=UNSEEN_REASONS),
         title=harm.summary,
-        summary=f"{finding.rule}: {harm.summary}",
-        briefer=[f"a run {harm_words(finding)}", finding.rule],
+        summary=f"{finding.rule}: {finding.summary}",
+        briefer=[f"{finding.rule}, and then {harm.rule}" if finding.harm else finding.rule],
         rows=rows,
         steps=story_steps(whole_story(group)),
     )

@@ -63,7 +63,9 @@ class CheckScope:
     def obstacle(self, reached: Mapping[str, int]) -> str:
         """Return why these runs, which have ``reached`` such events, justify no pass."""
         if not self.checks:
-            return "no judge applies: give the adapter a State, Applied, or Write and Read"
+            whys = (f" (messages: {why})" for why, _ in self._wire_obstacles.most_common(1))
+            advice = "give the adapter a State, Applied, or Write and Read"
+            return f"no judge applies: {advice}{next(whys, '')}"
         if not reached.get("committed entries"):
             return (
                 "no run shows a committed command: if the Raft commits, give the adapter Write, "

@@ -14,6 +14,7 @@ EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "eviden
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
 _ENDING = re.compile(r" ends$| pass again ")
+_CRASH = re.compile(r" is killed$| loses power$| ends: ")
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
 _MOST_PROBES = 3
@@ -75,6 +76,13 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     # Who leads explains nearly every finding.
     for at in [at for at, event in enumerate(story) if event.kind == "election"][-2:]:
         story[at] = story[at]._replace(is_decisive=True)
+    # So does the last crash of each server that the findings name, with its restart.
+    for server in {moment.server for each in told for moment in each.moments}:
+        outage = re.compile(rf"server {server} (?:is killed|loses|restarts|ends)")
+        own = [at for at, it in enumerate(story) if it.kind == "fault" and outage.match(it.text)]
+        crashes = [at for at in own if _CRASH.search(story[at].text)]
+        for at in own[own.index(crashes[-1]) :] if crashes else ():
+            story[at] = story[at]._replace(is_decisive=True)
     for each in told:
         *earlier, last = each.moments
         story += (StoryEvent(moment.time, "evidence", moment.text) for moment in earlier)

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -44,12 +45,17 @@ func addRPC(name string, listen func(), dial func(network, address string) (*rpc
 func addHTTP(name string, c codec) {
 	addProtocol(name, func(r *Raft) {
 		http.Serve(listener(), http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-			c.encoder(w)(r.handle(path.Base(request.URL.Path), c.decoder(request.Body)))
+			if request.URL.Path != "/rpc/relay" {
+				c.encoder(w)(r.handle(path.Base(request.URL.Path), c.decoder(request.Body)))
+			}
 		}))
 	}, func(to int) caller {
 		return func(method string, args, reply any) error {
 			var body bytes.Buffer
 			c.encoder(&body)(args)
+			if name == "http-forwards" {
+				must(http.Post("http://"+at(to)+"/rpc/relay", "text/plain", strings.NewReader("SET a v0017"))).Body.Close()
+			}
 			// A reader of unknown length makes the body chunked.
 			response := must(http.Post("http://"+at(to)+"/election/"+method, "", io.MultiReader(&body)))
 			defer response.Body.Close()
@@ -286,6 +292,7 @@ func init() {
 	addRPC("rpc-http", func() { rpc.HandleHTTP(); http.Serve(listener(), nil) }, rpc.DialHTTP)
 	addRPC("jsonrpc", func() { serve(listener(), func(c net.Conn) { jsonrpc.ServeConn(c) }) }, jsonrpc.Dial)
 	addHTTP("http-json", jsons)
+	addHTTP("http-forwards", jsons)
 	addHTTP("http-gob", gobs)
 	addQuery()
 	addTagged()

@@ -10,6 +10,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"raftref/goroutines/protocol"
 )
 
 // An exchange is a request of HTTP/1 that awaits its response.
@@ -25,7 +27,8 @@ func (w *side) readHTTPRequest() {
 	e := &exchange{Request: request}
 	w.exchanges = append(w.exchanges, e)
 	name := methodOfPath(request.URL.Path)
-	isDecoded := w.readBody(request.Header, request.Body, request.URL.Path, true, func(m message) {
+	var start bodyStart
+	isDecoded := w.readBody(request.Header, io.TeeReader(request.Body, &start), request.URL.Path, true, func(m message) {
 		o, _ := m.value.(object)
 		if inner, ok := jsonRPCRequest(o); ok {
 			m, e.isJSONRPC = inner, true
@@ -40,9 +43,36 @@ func (w *side) readHTTPRequest() {
 		}
 		e.call = w.request(m)
 	})
-	if !isDecoded && !w.isClosed && !(clientMethod.matches(request.URL.Path) && kindOfName(name) == Other) {
+	isClients := clientMethod.matches(request.URL.Path) || start.isCommand()
+	if !isDecoded && !w.isClosed && !(isClients && kindOfName(name) == Other) {
 		w.miss("the body of " + request.Method + " " + request.URL.Path + " has an unknown encoding")
 	}
+}
+
+// longestCommand bounds a client's command as plain text.
+const longestCommand = 64
+
+// A bodyStart keeps the first bytes of a body.
+type bodyStart []byte
+
+func (b *bodyStart) Write(data []byte) (int, error) {
+	*b = append(*b, data[:min(len(data), longestCommand+1-len(*b))]...)
+	return len(data), nil
+}
+
+// isCommand reports whether the body is a short text with a client's value, such as "SET a v0017".
+// If a Raft wrote its entries so, its vote requests would still be missed.
+func (b bodyStart) isCommand() bool {
+	isBinary := func(char byte) bool { return char > '~' || char < ' ' && char != '\n' }
+	if len(b) > longestCommand || slices.ContainsFunc(b, isBinary) {
+		return false
+	}
+	for i := range b {
+		if protocol.BeginsWithValue(string(b[i:])) {
+			return true
+		}
+	}
+	return false
 }
 
 func (w *side) readHTTPResponse() {
