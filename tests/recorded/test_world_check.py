@@ -181,6 +181,14 @@ def test_the_signs_of_one_bug_are_one_cause_and_all_enter_the_baseline(world, re
     assert len(report(0, f"{CONFORM} --baseline known.toml")["baseline"]) == 3
 
 
+def test_a_crash_in_two_long_runs_does_not_make_them_one_cause(world, report):
+    runs = healthy().restart(2, "power").apply(2, "1:v0002"), forgetting()
+    for notes in runs * 8:
+        notes.item("partition", "a partition cuts off server 3")
+    world(*(notes.given() for notes in runs))
+    assert len(report(1)["causes"]) == 2
+
+
 def test_a_failed_check_does_not_wait_for_every_stall(world, report):
     stalled = healthy().note("stall", key="no-commit", text="nothing commits")
     world(*[stalled.given(t=150_000, election_timeout_ms=500)] * 3)

@@ -300,7 +300,26 @@ def test_a_stale_read_is_told_in_plain_words(tmp_path):
     assert (stale.rule, stale.server) == ("LinearizableReads", 2)
     assert [moment.text for moment in stale.moments] == [
         "server 1 acknowledges x=v0002",
-        "a read of x at server 2 returns v0001, although the value by then is v0002",
+        "a read of x at server 2 returns v0001, although v0002 is newer and was confirmed before",
+    ]
+
+
+def test_a_stale_read_is_not_blamed_on_a_concurrent_write(tmp_path):
+    run = healthy().write(1, "v0002").write(1, "v0003").read(2, "v0001")
+    *_, write, read = run._operations
+    read["invoked"] = write["invoked"] - 1e-7
+    (stale,) = run.judged(tmp_path).found
+    assert "although v0002 is newer" in stale.summary
+
+
+def test_a_deposed_leader_that_sends_entries_is_no_second_leader(found):
+    script = led()
+    script.vote(2, 1, 2, (2, 1))
+    script.offer(2, 1, 2, (2, 1))
+    script.offer(0, 1, 2, (2, 1))
+    assert "ElectionSafety" in " ".join(found(WorldNotes(script)))
+    assert found(WorldNotes(script).state(2, term=2, role="leader")) == [
+        "APPEND-LEADER/no-election"
     ]
 
 

@@ -8,16 +8,18 @@ import pytest
 from raft_ref.files import landlock
 from tests.integration.goroutine_files.programs import run
 
+STATE = "term=3"
+
 
 @pytest.fixture
 def real(tmp_path):
     """A file of the user's, which must stay as it is, and alone."""
     (path := tmp_path / "data" / "real").parent.mkdir()
-    path.write_text("mine")
+    path.write_text(STATE)
     before = path.stat()
     yield path
     assert path.stat().st_ctime_ns == before.st_ctime_ns
-    assert path.read_text() == "mine"
+    assert path.read_text() == STATE
     assert sorted(tmp_path.rglob("*")) == [path.parent, path]
 
 
@@ -39,12 +41,18 @@ def refusal(program, directory, *arguments):
 
 
 def test_a_server_reads_real_files(said, real):
-    assert said("read", real) == said("read", "data/real") == [["mine"], ["mine"]]
+    assert said("read", real) == said("read", "data/real") == [[STATE], [STATE]]
 
 
 @pytest.mark.parametrize("path", ["new", "data/real", "{}/fixed/raft-1/log", "data/../a/b"])
 def test_a_written_path_is_private_starts_empty_and_outlasts_a_life(said, real, tmp_path, path):
     assert said("append", path.format(tmp_path)) == [["x"], ["xx"]]
+
+
+def test_a_real_text_without_a_rafts_state_gets_a_private_copy(said, tmp_path):
+    (peers := tmp_path / "peers.txt").write_text("a:1")
+    assert said("extend", peers) == [["a:1x"], ["a:1xx"]]
+    assert peers.read_text() == "a:1"
 
 
 def test_a_removed_path_is_gone_only_for_the_server(said, real):

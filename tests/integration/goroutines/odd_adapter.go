@@ -116,7 +116,7 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 		time.AfterFunc(time.Millisecond, s.Restore)
 	}
 	if chosen == "held-mutex" {
-		time.AfterFunc(time.Second, wrapped.unrelated.Lock)
+		time.AfterFunc(time.Millisecond, wrapped.unrelated.Lock)
 	}
 
 	raft := goroutines.Raft{Write: write, State: state}

@@ -47,6 +47,7 @@ def test_random_calls_give_the_results_of_real_loopback(probe, seed):
         "full-buffer": ["9 s: written", "9 s: true"],
         "short-reads": ["1 s: true"],
         "raw-read": ["1 s: ping"],
+        "raw-vectors": ["1 s: ping"],
         "port-0": ["1 s: ping <nil>"],
         "hosts": ["1 s: [3 2 1]"],
         "unix": ["3 s: ping <nil>"],

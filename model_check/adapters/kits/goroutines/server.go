@@ -21,7 +21,7 @@ type Server struct {
 	// Life is 1 at the first start, and one more after each crash.
 	Life int
 	// Dir is a directory for the server's files, which is empty at its first start. Any other path that
-	// it creates is private to it, too. It can read your real files, but not change them.
+	// it creates is private to it, too. Your real files never change.
 	Dir string
 	// Options has the project's options.
 	Options map[string]string

@@ -44,6 +44,7 @@ from model_check.present.text.severity import risk_of
 from model_check.present.text.summary import count
 from model_check.recorded.runner.process import printed_text
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.search import RUNS
 from model_check.recorded.wire.answer import describe_reached
 from raft_ref.files.text import printable
 
@@ -173,7 +174,8 @@ def _advice(outcome: ThreadedOutcome) -> str:
     if not outcome.causes and outcome.baseline.is_complete:
         return "--depth deep makes more runs, and --seed N other ones"
     if not outcome.causes:
-        return "raise --budget, or use --depth quick"
+        is_quick = outcome.result.search.runs <= min(RUNS.values())
+        return "raise --budget" + ", or use --depth quick" * (not is_quick)
     if outcome.against or outcome.result.search.wanted:  # the user has asked for these findings
         return ""
     if outcome.baseline.entries:

@@ -11,11 +11,12 @@ from collections.abc import Sequence
 
 from model_check.findings.consequence import CONSEQUENCES, SAFETY_VIOLATIONS
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.world.messages import UNELECTED
 
 _CRASHES = "power", "kill"
 """The kinds of faults that test what a server has stored, the hardest first."""
-_UNELECTED = {"APPEND-LEADER", "ELECT-QUORUM"}
-"""A server that sends entries without an election breaks the second if it is a candidate."""
+_MOST_FAULTS = 8
+"""A run with more faults was not shortened enough to show that it needs its crashes."""
 
 
 def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
@@ -34,10 +35,10 @@ def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
 def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
     if first.exceeded or second.exceeded:
         return False
-    if {first.finding.rule, second.finding.rule} == _UNELECTED:
+    if {first.finding.rule, second.finding.rule} == UNELECTED:
         return True
     is_of_storage = all(map(_concerns_storage, (first, second)))
-    if is_of_storage and "" != _crash(first) == _crash(second):
+    if is_of_storage and _crash(first) and _crash(first) == _crash(second):
         return True
     return _follows(first, second) or _follows(second, first)
 
@@ -46,9 +47,12 @@ def _concerns_storage(group: FindingGroup) -> bool:
     return group.finding.rule in SAFETY_VIOLATIONS or group.finding.rule.startswith("RESTART-")
 
 
-def _crash(group: FindingGroup) -> str:
-    """Return the hardest kind of crash that the group's shortened run has kept, if any."""
+def _crash(group: FindingGroup) -> str | None:
+    """Return the hardest kind of crash that the group needs; empty for none, and None if its run is
+    too long to tell."""
     schedule = group.run.world.schedule if group.run.world else None
+    if schedule and len(schedule.faults) > _MOST_FAULTS:
+        return "power" if group.needs & group.run.unusual else None
     kinds = {item["kind"] for item in (schedule.items if schedule else ())}
     return next((kind for kind in _CRASHES if kind in kinds), "")
 
@@ -58,5 +62,6 @@ def _follows(later: FindingGroup, earlier: FindingGroup) -> bool:
     with the same kind of crash."""
     rule = later.finding.rule
     runs = earlier.followers.get(rule, 0)
-    is_common = 2 * runs > earlier.runs or (runs > 0 and _crash(later) == _crash(earlier))
+    is_alike = _crash(later) is not None and _crash(later) == _crash(earlier)
+    is_common = 2 * runs > earlier.runs or (runs > 0 and is_alike)
     return rule in SAFETY_VIOLATIONS and is_common

@@ -7,6 +7,8 @@ precede it in every log and state machine.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from math import inf
+from operator import itemgetter
 from typing import Any, TypeAlias
 
 from model_check.findings.consequence import CLIENT_ANSWERS
@@ -26,7 +28,7 @@ ValueOrder: TypeAlias = Sequence[tuple[str, Note]]
 
 
 def wrong_reads(
-    history: JudgedHistory, operations: Iterable[Mapping[str, Any]], notes: Iterable[Note]
+    history: JudgedHistory, operations: Sequence[Mapping[str, Any]], notes: Iterable[Note]
 ) -> Iterator[RunFinding]:
     """Yield a finding if the history is not linearizable. ``operations`` are as noted."""
     if not isinstance(history.found, RefutedLines):
@@ -35,17 +37,28 @@ def wrong_reads(
     responded = refusal.operation.responded
     read = next(it for it in operations if it.get("responded") == responded)
     server, key = int(str(read["client"]).rpartition(" ")[2]), read["key"]
-    text = (
-        f"a read of {key} at server {server} returns {read.get('result') or 'no value'}, although "
-        f"the value by then is {refusal.expected or 'unset'}"
-    )
+    newer = _missed_value(read, [it for it in operations if it["key"] == key])
+    why = f"although {newer} is newer and was confirmed before" if newer else "which fits no order"
+    text = f"a read of {key} at server {server} returns {read.get('result') or 'no value'}, {why}"
     earlier = [
         _acknowledgement(note)
         for note in notes
-        if isinstance(note, AcknowledgedNote) and note.value == refusal.expected
+        if isinstance(note, AcknowledgedNote) and note.value == newer and note.t <= read.get("t", 0)
     ]
     last = Moment(read.get("t", 0), int(responded), server, text)
     yield observed_finding(STALE_READ, "wrong-value", *earlier, last, judge="history")
+
+
+def _missed_value(read: Mapping[str, Any], operations: Sequence[Mapping[str, Any]]) -> str | None:
+    """Return the last value that a client was told of before ``read`` began, if it was written
+    after the value that ``read`` returns. A concurrent write is no evidence."""
+    writes = {it["value"]: it for it in operations if it["operation"] == "set"}
+    result = read.get("result")
+    replaced_at = writes.get(result, {}).get("responded", inf) if result else -inf
+    earlier = [it for it in operations if it.get("responded", inf) < read["invoked"]]
+    told = (it.get("value", it["result"]) for it in sorted(earlier, key=itemgetter("responded")))
+    newer = [value for value in told if value in writes and writes[value]["invoked"] > replaced_at]
+    return newer[-1] if newer else None
 
 
 def lost_writes(

@@ -17,7 +17,7 @@ from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, che
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
-from model_check.recorded.threaded.world.messages import JudgedMessages, judge_messages
+from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     AppliedNote,
@@ -119,7 +119,9 @@ def judge_run(
     if not states.alters_entries:
         whole += (life.committed for life in states.lives.values() if not life.is_compacted)
     # Unlike messages, states show whether a leader that lacks an entry is still there.
-    superseded = {"LeaderCompleteness"}.intersection(states.properties)
+    # They also tell a second leader from a server that only sends entries without an election.
+    is_unelected = any(it.rule in UNELECTED for it in messages.findings)
+    superseded = {"LeaderCompleteness", *["ElectionSafety"] * is_unelected} & {*states.properties}
     found = [finding for finding in messages.findings if finding.rule not in superseded]
     found += *states.findings, *applied.findings
     found += lost_writes(notes, whole, all_applied)

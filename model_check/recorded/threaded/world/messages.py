@@ -28,6 +28,9 @@ _WHOEVER_VOTES = frozenset(
 """The rules that hold even if servers join with empty disks, and quorums are unknown."""
 _SNAPSHOT_WORDS = b"snap", b"include", b"compact", b"checkpoint"
 """Parts of the names of fields by which an AppendEntries may bring a snapshot along."""
+UNELECTED = frozenset({"APPEND-LEADER", "ELECT-QUORUM"})
+"""The rules that a server breaks if it sends entries without an election; as a candidate, the
+second."""
 NO_MESSAGES = "only those of net/rpc, of gRPC and of JSON over HTTP can be decoded"
 
 

@@ -51,6 +51,7 @@ var actions = map[string]func(arguments []string){
 	"print": func([]string) { say(fmt.Sprint(os.WriteFile("/dev/null", []byte("x"), 0))) },
 
 	"rewrite":  func(a []string) { write(a[0], string(must(os.ReadFile(a[0])))+"x") },
+	"extend":   func(a []string) { write(a[0], string(must(os.ReadFile(a[0])))+"x"); read(a[0]) },
 	"update":   func(a []string) { os.OpenFile(a[0], os.O_RDWR, 0) },
 	"truncate": func(a []string) { os.Truncate(a[0], 0) },
 	"rename":   func(a []string) { os.Rename(a[0], "moved") },

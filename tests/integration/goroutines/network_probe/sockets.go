@@ -12,6 +12,7 @@ import (
 	"net"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"raftref/goroutines/scheduler"
 )
@@ -133,6 +134,20 @@ func init() {
 			_, err := syscall.Read(int(fd), data)
 			return err != syscall.EAGAIN
 		})
+		say(string(data))
+	}, nil)
+	add("raw-vectors", func() {
+		raw := must(dial(at(2)).(*net.TCPConn).SyscallConn())
+		call := func(trap uintptr, data []byte) func(uintptr) bool {
+			vectors := []syscall.Iovec{{Base: &data[0], Len: 1}, {Base: &data[1], Len: 3}}
+			return func(fd uintptr) bool {
+				_, _, errno := syscall.Syscall(trap, fd, uintptr(unsafe.Pointer(&vectors[0])), 2)
+				return errno != syscall.EAGAIN
+			}
+		}
+		data := make([]byte, 4)
+		raw.Write(call(syscall.SYS_WRITEV, []byte("ping")))
+		raw.Read(call(syscall.SYS_READV, data))
 		say(string(data))
 	}, nil)
 	add("full-buffer", func() {

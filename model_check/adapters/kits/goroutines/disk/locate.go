@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"unicode/utf8"
 
 	"raftref/goroutines/wall"
 )
@@ -71,7 +72,7 @@ func toRead(name string) string {
 // toCreate returns the path for a call that may create a file. A real file of that name is the data
 // of a real server, so it does not count.
 func toCreate(name string) string {
-	if isShared(name) || readReally[name] {
+	if isShared(name) || readReally[name] && isReal(name) && !adoptFile(name) {
 		refuseChange(name)
 	}
 	adoptDir(path.Dir(name))
@@ -80,11 +81,33 @@ func toCreate(name string) string {
 
 // toChange returns the path for a call that changes an existing file.
 func toChange(name string) string {
-	if isReal(name) && !adoptDir(name) && realType(name) != 0 {
+	if isReal(name) && !adoptDir(name) && realType(name) != 0 && !adoptFile(name) {
 		refuseChange(name)
 	}
 	return private(name)
 }
+
+// adoptFile makes a private copy of a short text, such as a list of peers, and returns whether it did.
+// Any other file may have the state of a real server, from which a run must not begin.
+func adoptFile(name string) bool {
+	const longest = 16 << 10
+	info, err := os.Stat(name)
+	if err != nil || isShared(name) || !info.Mode().IsRegular() || info.Size() > longest {
+		return false
+	}
+	data, err := os.ReadFile(name)
+	text := strings.ToLower(path.Base(name) + "\n" + string(data))
+	isBinary := func(char rune) bool { return char == utf8.RuneError || char < '\t' }
+	isOfState := func(word string) bool { return strings.Contains(text, word) }
+	if err != nil || strings.ContainsFunc(text, isBinary) || slices.ContainsFunc(stateWords, isOfState) {
+		return false
+	}
+	adoptDir(path.Dir(name))
+	return os.WriteFile(private(name), data, info.Mode().Perm()) == nil
+}
+
+// stateWords are signs of a Raft's state in the name or the text of a file.
+var stateWords = []string{"term", "vote", "index", "commit", "state", "snap", "log", "wal", "meta", "entr"}
 
 // adoptDir makes a private directory in place of a real one, and returns whether it did.
 func adoptDir(name string) bool {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 	"unsafe"
 
@@ -43,6 +44,14 @@ func (s *socket) Accept() (net.RaftrefSocket, error) {
 	return accepted, nil
 }
 
+// buffers returns the buffers of a call of readv or writev.
+func buffers(c wall.Call) (parts [][]byte) {
+	for _, vector := range unsafe.Slice((*syscall.Iovec)(c.Pointers[1]), c.Args[2]) {
+		parts = append(parts, unsafe.Slice(vector.Base, vector.Len))
+	}
+	return parts
+}
+
 // systemCall serves a call on a descriptor from syscall.RawConn. grpc-go sets options and reads so.
 func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	s := k.sockets[int(c.Args[0])-firstDescriptor]
@@ -55,6 +64,17 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 		n, _, errno = s.read(unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]))
 	case syscall.SYS_WRITE:
 		n, errno = s.write(unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]), s.remote)
+	case syscall.SYS_READV:
+		parts := buffers(c)
+		data := slices.Concat(parts...)
+		if n, _, errno = s.read(data); errno == 0 {
+			data = data[:n]
+			for _, part := range parts {
+				data = data[copy(part, data):]
+			}
+		}
+	case syscall.SYS_WRITEV:
+		n, errno = s.write(slices.Concat(buffers(c)...), s.remote)
 	case syscall.SYS_SETSOCKOPT:
 		level, name, value := int(c.Args[1]), int(c.Args[2]), 0
 		switch numbers := unsafe.Slice((*int32)(c.Pointers[3]), c.Args[4]/4); {
@@ -76,8 +96,8 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 			*(*int32)(c.Pointers[3]) = int32(s.options[o])
 		}
 	default:
-		wall.Refuse(fmt.Sprintf("makes system call %d on a socket, as File and ReadMsgUDP do", c.Trap),
-			"Only reads, writes and options are simulated; use the methods of net.Conn or net.PacketConn.")
+		wall.Refuse(fmt.Sprintf("makes Linux's system call number %d on a socket", c.Trap),
+			"Only read, write, readv, writev and options are simulated, and so no File or ReadMsgUDP; use the methods of net.Conn or net.PacketConn.")
 	}
 	if errno != 0 {
 		return ^uintptr(0), errno

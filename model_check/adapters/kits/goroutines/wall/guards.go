@@ -19,6 +19,7 @@ func init() {
 	}
 	for trap, pointers := range map[uintptr][]int{
 		syscall.SYS_READ: {1}, syscall.SYS_READV: {1}, syscall.SYS_SHUTDOWN: {},
+		syscall.SYS_WRITEV:     {1},
 		syscall.SYS_GETSOCKOPT: {3, 4}, syscall.SYS_SETSOCKOPT: {3},
 		syscall.SYS_GETSOCKNAME: {1, 2}, syscall.SYS_GETPEERNAME: {1, 2},
 		syscall.SYS_RECVMSG: {1}, syscall.SYS_SENDMSG: {1},

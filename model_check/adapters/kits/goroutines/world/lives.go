@@ -197,6 +197,7 @@ func (w *world) noteLife(s *server, event string) {
 
 // stop ends a life, and returns what a power loss has destroyed, in words.
 func (w *world) stop(s *server, event string) (lost string) {
+	w.warnOfLongLock(s.life)
 	s.life.process.Kill()
 	s.life = nil
 	steering.Record("down", fmt.Sprintf(`"server":%d`, s.id))

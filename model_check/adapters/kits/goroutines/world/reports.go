@@ -123,9 +123,9 @@ func (w *world) changed(s *server, change *protocol.Change) {
 	w.planner.seeChange(s, change, isNewCommit)
 }
 
-// warnOfLongLock warns if a life's samples have been dropped for longer than any fault explains.
+// warnOfLongLock warns if a life's samples have been dropped for many election timeouts.
 func (w *world) warnOfLongLock(l *life) {
-	if l.tornCommit != nil && now()-l.tornSince > 10*w.unit {
+	if l.tornCommit != nil && now()-l.tornSince > 5*w.unit {
 		w.warn("lock", "states were not read for a long time, since a mutex on a path of goroutines.Field was held")
 	}
 }
