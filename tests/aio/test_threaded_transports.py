@@ -6,7 +6,7 @@ from tests.aio.driver import ROOT, driving
 from tests.aio.test_threads import driving_threads
 
 THREADED = ROOT / "tests/peers/threaded_raft/adapter.py"
-TRANSPORTS = "Stubs Lines OneAtATime BusyLoop XmlRpc Http Flask LoopInThread Uvicorn Grpc Script"
+TRANSPORTS = "Stubs Lines XmlRpc Http Flask Grpc Script"
 pytestmark = pytest.mark.expensive
 
 

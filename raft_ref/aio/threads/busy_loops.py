@@ -113,7 +113,7 @@ class BusyLoops:
         self._lines -= 1
         if not self._lines:
             outermost = next((each for each in self._thread.frames() if each in self._jumps), None)
-            if outermost:
+            if outermost and self._jumps[outermost] not in _loops.get(_function(outermost), ()):
                 _loops.setdefault(_function(outermost), set()).add(self._jumps[outermost])
                 self._searched = 0
             self._jumps = {}

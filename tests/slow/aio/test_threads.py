@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.aio import test_threaded_transports as transports
 from tests.aio.driver import ROOT
 from tests.support.peers import PEERS, build
 
@@ -39,6 +40,11 @@ def test_a_planted_race_is_found(tmp_path, race):
 def test_a_correct_raft_conforms(tmp_path, transport):
     result = check(tmp_path, "", THREADED, transport)
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("transport", ["OneAtATime", "BusyLoop", "LoopInThread", "Uvicorn"])
+def test_a_rarer_transport_commits_a_command(tmp_path, transport):
+    transports.test_a_command_is_committed_and_survives_a_restart(tmp_path, transport)
 
 
 def test_a_correct_raft_without_locks_conforms(tmp_path):
