@@ -41,6 +41,9 @@ _APPLICABLE = frozenset(
 _OF_PROJECTS = frozenset({"servers", "profile", "fail_on"})
 """The further parameters that apply if the user has written the adapter."""
 _ADVICE = "correct the adapter or the Raft; raft-ref conform replay 0 shows a whole run"
+_ADVICE_ON_FINDING = (
+    "if the adapter reports the Raft truly, this is a bug of the Raft; raft-ref conform locates it"
+)
 _OF_FAULTS = "limits", "left out"
 """The labels of the rows that mean nothing for runs without faults."""
 _LARGEST_SEED = (1 << 63) - 1
@@ -109,7 +112,9 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     )
     if write_json(report, json_path):
         headline = f"{verdict}: {reason}"
-        advice = "raft-ref conform adds faults" if verdict == "passed" else _ADVICE
+        advice = _ADVICE_ON_FINDING if outcome.causes else _ADVICE
+        if verdict == "passed":
+            advice = "raft-ref conform adds faults"
         answer = replace(threaded_answer(outcome), headline=headline, advice=advice)
         caveats = [caveat for caveat in answer.caveats if caveat[0] not in _OF_FAULTS]
         replay = command_lines([*map(shlex.quote, answer.replay)])

@@ -295,7 +295,11 @@ class ThreadedCheck:
                     harness, scratch = outcome.result.search.harness, self.session.scratch()
                     yield from thread_locations(causes, harness, build, base, scratch)
 
-        return with_locations(outcome, locations()) if self.target.has_sources else outcome
+        if not self.target.has_sources:
+            return outcome
+        # A library's crash is located from its stack, but the world must make further runs.
+        left = self.options.deadline().left if outcome.result.search.harness.is_world else None
+        return with_locations(outcome, locations(), left)
 
 
 def _named(
