@@ -415,6 +415,15 @@ def test_a_story_keeps_the_last_crash_of_a_server_at_fault(tmp_path):
     assert kept == ["server 1 loses power", "server 1 restarts"]
 
 
+def test_a_story_does_not_list_every_failed_start(tmp_path):
+    run = healthy().item("kill", "server 1 is killed")
+    for text in ("server 1 restarts", "server 1 ends: no log") * 12:
+        run.note("event", text=text)
+    judged = run.note("failure", server=1, kind="start").judged(tmp_path)
+    texts = [event.text for event in story_of(judged.found[0], judged.world.events)]
+    assert (texts.count("server 1 is killed"), texts.count("server 1 ends: no log")) == (1, 1)
+
+
 def early_commit():
     script = Script()
     script.vote(0, 1, 1)

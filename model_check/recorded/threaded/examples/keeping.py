@@ -63,10 +63,10 @@ def with_saved_runs(
         manner = RunManner(group.run.world.schedule, is_detailed=True)
         try:
             again = shown_by(played(group.run, harness, directory, manner), group)
+            if again is None:
+                unrepeated.add(group.run.seed)
         except KeyboardInterrupt:  # the finding must not be lost
             again = None
-        if again is None:
-            unrepeated.add(group.run.seed)
         example = again or group
         stem = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', example.finding.rule)}"
         files = {

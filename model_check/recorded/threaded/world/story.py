@@ -14,7 +14,9 @@ EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "eviden
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
 _ENDING = re.compile(r" ends$| pass again ")
-_CRASH = re.compile(r" is killed$| loses power$| ends: ")
+_CRASH = re.compile(r" is killed$| loses power$")
+_MOST_AFTER_CRASH = 4
+"""The events that tell a crash: itself, the lost data, the restart, and a failed start."""
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
 _MOST_PROBES = 3
@@ -76,15 +78,23 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     # Who leads explains nearly every finding.
     for at in [at for at, event in enumerate(story) if event.kind == "election"][-2:]:
         story[at] = story[at]._replace(is_decisive=True)
-    # So does the last crash of each server that the findings name, with its restart.
     for server in {moment.server for each in told for moment in each.moments}:
-        outage = re.compile(rf"server {server} (?:is killed|loses|restarts|ends)")
-        own = [at for at, it in enumerate(story) if it.kind == "fault" and outage.match(it.text)]
-        crashes = [at for at in own if _CRASH.search(story[at].text)]
-        for at in own[own.index(crashes[-1]) :] if crashes else ():
-            story[at] = story[at]._replace(is_decisive=True)
+        story = _with_last_crash(story, server)
     for each in told:
         *earlier, last = each.moments
         story += (StoryEvent(moment.time, "evidence", moment.text) for moment in earlier)
         story.append(StoryEvent(last.time, "violation", last.text, each.rule))
     return sorted(dict.fromkeys(story), key=lambda event: event.time)
+
+
+def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
+    """Return ``story`` with the last crash of ``server`` as decisive, and without the further
+    attempts to start it after that crash."""
+    outage = re.compile(rf"server {server} (?:is killed|loses|restarts|ends)")
+    own = [event for event in story if event.kind == "fault" and outage.match(event.text)]
+    crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
+    since = own[crashes[-1] :] if crashes else []
+    kept, dropped = since[:_MOST_AFTER_CRASH], since[_MOST_AFTER_CRASH:]
+    return [
+        it._replace(is_decisive=True) if it in kept else it for it in story if it not in dropped
+    ]
