@@ -33,9 +33,17 @@ def sample_timeouts(setup: Setup, node: int) -> list[float]:
             with spare_machine(setup, node, seed) as machine:
                 if any(each.kind == OTHER for each in machine.process.sent):
                     return []  # its timers may begin only when a peer has answered this greeting
-                start = machine.process.loop.now
+                start, before, has_campaigned = (
+                    machine.process.loop.now,
+                    machine.process.state,
+                    False,
+                )
                 for event in [timers.election_timeout, Process.finish_jobs] * 2:
                     machine.run(event)
+                    has_asked = any(each.kind in REQUESTS for each in machine.process.sent)
+                    has_campaigned |= has_asked or machine.process.state != before
+                if not has_campaigned:  # as if it waits for its peers to connect
+                    return []
                 samples.append(round(machine.process.loop.now - start, 4))
             if samples[-1] != samples[0]:
                 break
