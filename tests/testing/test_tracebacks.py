@@ -78,3 +78,9 @@ def test_the_adapter_module_is_imported_in_a_deleted_directory(tmp_path):
         check=False,
     )
     assert done.returncode == 0, done.stderr
+
+
+def test_an_exception_of_several_lines_is_shown_on_one():
+    frames = 'Traceback (most recent call last):\n  File "a.py", line 3, in call\nRpcError: ended'
+    failure = f"RpcError: ended with:\n\tstatus = UNAVAILABLE\n{frames}"
+    assert crash_line(failure) == "at a.py:3: RpcError: ended with: status = UNAVAILABLE"

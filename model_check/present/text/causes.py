@@ -49,6 +49,7 @@ from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.describe import AnyMoment, AnyReplay
 from model_check.stepped.describe_violation import consequence_of_failure, violation_title
 from model_check.stepped.protocol.observed import ObservedState, settings_of
+from raft_ref.files.text import shortened
 from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
@@ -137,8 +138,10 @@ class ExplainedRun:
         start = f"{verdict}: {violation_title(self._violation, len(self.run.moments))}"
         if self._violation.property == TOTALITY:
             return start
-        who = f"S{self.breach.node}" if self.breach else "a server"
-        return f"{start}: {self.consequence_text or f'{who} breaks this rule'}"
+        if self.breach and not self.consequence_text:
+            mismatch = shortened(plain_mismatch(self.breach.mismatch))
+            return f"{start}: at S{self.breach.node}, {mismatch}"
+        return f"{start}: {self.consequence_text or 'a server breaks this rule'}"
 
     def cause(self) -> AnswerCause:
         """Return the cause in words: in full for the worst cause, and as a summary for others. The

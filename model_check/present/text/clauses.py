@@ -9,7 +9,9 @@ run.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import NamedTuple, assert_never, cast
 
 from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
@@ -240,7 +242,17 @@ def _termless_noun(message: AnyMessage) -> StepClause:
     kind = message.kind if isinstance(message, AdapterMessage) else type(message).__name__
     if kind == TERMLESS_HEARTBEAT:
         return StepClause("a heartbeat without a term", topics="contact")
-    return StepClause(f"a message {shortened(kind, 40)}", MINOR)
+    return StepClause(f"a message {shortened(kind, 40)}{_content(message)}", MINOR)
+
+
+def _content(message: AnyMessage) -> str:
+    """Return the abridged field ``content`` of a message, in parentheses; empty if it has none."""
+    if isinstance(message, AdapterMessage):
+        with suppress(ValueError, RecursionError):
+            match json.loads(message.fields):
+                case {"content": str(content)} if content:
+                    return f" ({shortened(content, 60)})"
+    return ""
 
 
 def _event_clause(event: AnyEvent) -> StepClause:

@@ -8,6 +8,9 @@ from __future__ import annotations
 
 import re
 
+from model_check.findings.crashes import without_traceback
+from raft_ref.files.text import abridged
+
 _PLACE = re.compile(
     r"(?<![^\s\"'(])(?P<directory>[^\s\"'()]*/)?"
     r"(?P<file>[\w-]+\.(?:rs|go|java|kt|scala|py|[cm]?js|ts|rb|erl|exs?|cc?|cpp|h|hpp|cs|zig))"
@@ -24,6 +27,8 @@ _PYTHON_EXCEPTION = re.compile(
 """The line after the frames of a traceback, without the module of the exception's class."""
 _JAVA_PACKAGE = re.compile(r"(?<![\w.])(?:[a-z]\w*\.){2,}(?=[A-Z])")
 """The package before a Java class, such as ``java.lang.``."""
+_MESSAGE_WIDTH = 160
+"""The number of characters that are kept of an exception's text of several lines."""
 
 
 def crash_line(failure: str) -> str:
@@ -37,7 +42,10 @@ def crash_line(failure: str) -> str:
     first, *stack = failure.splitlines() or [""]
     if any(PYTHON_TRACEBACK in line for line in (first, *stack)):
         stack.reverse()  # Python prints the innermost frame and the message last
-        first = stack[0] if stack and first.startswith("Traceback") else first
+        if stack and first.startswith("Traceback"):
+            first = stack[0]
+        elif "\n" in (message := without_traceback(failure).strip()):
+            first = abridged(" ".join(message.split()), _MESSAGE_WIDTH)
     own_frames = [line for line in (first, *stack) if not _RUNTIME.search(line)]
     own_frames.sort(key=lambda line: "/site-packages/" in line)  # a dependency comes last
     found = next(filter(None, map(_PLACE.search, own_frames)), None)

@@ -165,7 +165,8 @@ class StoreHistory:
             elif isinstance(each, Contents):
                 self._judge_contents(step, each)
             elif isinstance(each, ReadValue):
-                self._judge_read(step.node, each)
+                is_alone = sum(isinstance(it, ReadValue) for it in outputs) == 1
+                self._judge_read(step.node, each, "a read" if is_alone else f"read {each.id}")
 
     def _judge_answer(self, step: RaftStep, command: Command) -> None:
         if self._first.get(command) is None:
@@ -175,12 +176,12 @@ class StoreHistory:
         else:
             self._seen = max(self._seen, position)
 
-    def _judge_read(self, node: NodeId, read: ReadValue) -> None:
+    def _judge_read(self, node: NodeId, read: ReadValue, name: str) -> None:
         least = self._reads.get((node, read.id)) or 0
         writes = [(at, it) for at, it in enumerate(self._writes, start=1) if it.key == read.key]
         due = max((at for at, it in writes if at <= least and not it.is_repetition), default=0)
         fitting = [0] * (read.value is None) + [at for at, it in writes if it.value == read.value]
-        answered = f"S{node} answered a read with {read.key} = {read.value}"
+        answered = f"S{node} answered {name} with {read.key} = {read.value}"
         if not fitting:
             self._fail(READS, f"{answered}, which no committed entry writes")
         elif fitting[-1] >= due:
