@@ -141,7 +141,8 @@ class Watchdog:
         loop, now = current.loop, sum(self._usage()[:2])
         if loop is None or frame is None:
             return
-        callback, instruction = (loop, loop.callbacks), (frame.f_code, frame.f_lasti)
+        # A thread has a longer limit, so its time must not count for the callback that has run it.
+        callback, instruction = (loop, loop.callbacks, loop.thread), (frame.f_code, frame.f_lasti)
         files = (each.f_code.co_filename for each, _ in traceback.walk_stack(frame))
         if callback != self._callback or "<frozen importlib._bootstrap>" in files:
             self._callback, self._since, self._instruction = callback, now, None
