@@ -1,4 +1,4 @@
-"""What a power loss leaves of a server's files.
+"""Tracks the content of a server's files that survives a power loss.
 
 A file's content is durable from its ``fsync`` on. Files are known by their inodes, so that neither
 a rename nor a link makes content durable. A name is durable as soon as its file has been synced

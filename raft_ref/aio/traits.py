@@ -9,7 +9,7 @@ from raft_ref.aio.sleeps import Site, Sleeps
 
 @dataclass
 class ClientTraits:
-    """What `client_trial` has found out about a Raft."""
+    """The habits of a Raft that `client_trial` has found."""
 
     acknowledges: bool = False
     reports_applied: bool = False

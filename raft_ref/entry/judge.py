@@ -20,7 +20,7 @@ _PROGRESS = re.compile(r"\[\d[^]]*\] ")
 
 
 class Session:
-    """What `raft_ref.testing` needs of the test runner. The pytest plugin replaces these values."""
+    """The test runner's settings for `raft_ref.testing`. The pytest plugin replaces them."""
 
     root: str | None = None
     """The directory in which the runner was started."""

@@ -1,4 +1,4 @@
-"""What clients see of a key-value store, as outputs of a step. None of it names a log index."""
+"""The outputs of a step that the clients of a key-value store see. None names a log index."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the kit reports of writes, reads, state machines and snapshots."""
+"""The kit's reports of writes, reads, state machines and snapshots."""
 
 from textwrap import dedent
 

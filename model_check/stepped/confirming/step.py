@@ -93,7 +93,7 @@ class AdapterStep:
     late: tuple[AdapterMessage, ...] = field(default=(), compare=False)
     """The `messages` that were created in an earlier state."""
     store: tuple[StoreOutput, ...] = ()
-    """What it shows of a key-value store."""
+    """Its report on a key-value store."""
 
 
 def without_fingerprint(step: AdapterStep) -> AdapterStep:

@@ -54,7 +54,7 @@ _CHECKS_BY_KEY = {
 
 @dataclass(frozen=True, kw_only=True)
 class WorldRun:
-    """What a run of the world has checked. A run with findings also has its details."""
+    """The checks that applied to a run of the world. A run with findings also has its details."""
 
     checks: frozenset[str]
     """The names of the judges' parts that have applied; see `check_of`."""
