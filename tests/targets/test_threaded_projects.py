@@ -8,6 +8,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import WORLD, find_project
+from model_check.targets.projects.scaffold.gopath import import_path
 from model_check.targets.projects.threads import _main_files
 from tests.support.projects import git, write
 
@@ -34,6 +35,32 @@ def test_adapter_new_keeps_the_behaviour_of_an_older_module(checkout):
     assert "godebug default=go1.19\n" in Path("raft-check/go.mod").read_text()
     assert [path.name for path in Path(".raft-ref/kit").iterdir()] == ["goroutines"]
     assert Path(".raft-ref/kit/goroutines/world/main.go").is_file()
+
+
+@pytest.mark.parametrize(
+    ("remote", "imported", "module"),
+    [
+        ("git@example.com:me/raft.git", "fmt", "example.com/me/raft"),
+        ("https://example.com/me/raft", "example.com/other/log", "example.com/me/raft"),
+        ("https://example.com/fork/raft", "example.com/me/raft/log", "example.com/me/raft"),
+        ("", "mine/log", "mine"),
+        ("", "log/syslog", None),
+    ],
+)
+def test_sources_from_before_modules_have_an_import_path(checkout, remote, imported, module):
+    if remote:
+        git("remote", "add", "origin", remote)
+    source = f'package raft\n\nimport (\n\tx "{imported}"\n)\n'
+    write({"a.go": source, "log/a.go": "package log\n", "syslog/a.go": "package syslog\n"})
+    assert import_path(checkout) == (module or checkout.name)
+
+
+@pytest.mark.expensive
+def test_adapter_new_finds_the_only_module_below():
+    write({"src/go.mod": "module mine\n\ngo 1.15\n", "src/a.go": "package a\n"})
+    assert run(["adapter", "new", "--lang", "go", "--threads"]) == 0
+    assert "mine => ../src\n" in Path("raft-check/go.mod").read_text()
+    assert not Path("go.mod").exists()
 
 
 @pytest.mark.parametrize("words", ["--lang rust", "--lang go --no-kit", "--library etcd-raft"])

@@ -43,11 +43,11 @@ def build_project(
             _run_build(project, build, environment, say, confinement)
         except TargetError:
             if has_threads:  # the compiler would only name what the C code defines
-                refuse_cgo(project, environment)
+                refuse_cgo(project, environment, is_built=False)
             raise
     _require_program(project, environment)
     if build and has_threads:
-        refuse_cgo(project, environment)
+        refuse_cgo(project, environment, is_built=True)
         build_world(project, environment)
 
 

@@ -42,8 +42,15 @@ def directives(text: str, verb: str) -> Iterator[list[str]]:
 def vendor_folder(folder: Path, root: Path) -> Path | None:
     """Return the ``vendor`` that Go uses for the modules around ``folder``, within ``root``."""
     above = [it for it in (folder, *folder.parents) if it.is_relative_to(root)]
-    homes = (it for name in ("go.work", "go.mod") for it in above if (it / name).is_file())
-    return next((it / "vendor" for it in homes if (it / "vendor/modules.txt").is_file()), None)
+    for manifest in (it / name for name in ("go.work", "go.mod") for it in above):
+        if manifest.is_file() and (vendor := manifest.with_name("vendor")).is_dir():
+            # A module without requirements gets them from a folder that is older than modules.
+            is_older = manifest.name == "go.mod" and not any(
+                directives(read_text(manifest), "require")
+            )
+            if (vendor / "modules.txt").is_file() or (is_older and any(vendor.glob("*/**/*.go"))):
+                return vendor
+    return None
 
 
 def adapter_manifest(project: Project) -> Path | None:
@@ -87,6 +94,22 @@ def version_numbers(version: str) -> list[int]:
     return [*map(int, re.findall(r"\d+", version))]
 
 
+def first_version(module: str) -> str:
+    """Return a version that fits the major version in a module's path."""
+    major = re.search(r"(?:/|^gopkg\.in/.*\.)v(\d+)$", module)
+    return f"v{major[1] if major else 0}.0.0"
+
+
+def _vendored_modules(vendor: Path) -> list[tuple[str, str, str]]:
+    """Return the path, the version and the version of Go of each module in ``vendor``. If a tool
+    from before modules has written it, each topmost package counts as a module."""
+    if (listing := vendor / "modules.txt").is_file():
+        return _VENDORED_MODULE.findall(listing.read_text("utf-8", "replace"))
+    packages = {file.parent.relative_to(vendor) for file in vendor.glob("*/**/*.go")}
+    topmost = sorted(it.as_posix() for it in packages if packages.isdisjoint(it.parents))
+    return [(path, first_version(path), "") for path in topmost]
+
+
 def _write(manifest: Path, vendor: Path | None, target: Path) -> dict[str, str]:
     text, overlay = read_text(manifest), {}
     replaced = [*directives(text, "replace")]
@@ -95,8 +118,7 @@ def _write(manifest: Path, vendor: Path | None, target: Path) -> dict[str, str]:
     local = {
         it[0] for it in replaced if it[-2:-1] == ["=>"] and (manifest.parent / it[-1]).exists()
     }
-    listing = (vendor / "modules.txt").read_text("utf-8", "replace") if vendor else ""
-    for number, (module, version, go) in enumerate(_VENDORED_MODULE.findall(listing)):
+    for number, (module, version, go) in enumerate(_vendored_modules(vendor) if vendor else ()):
         if vendor and module not in local:
             required[module] = version
             replaced = [words for words in replaced if words[0] != module]

@@ -27,6 +27,7 @@ from raft_ref.files.text import abridged
 _OVERLAY = KITS.parent / "overlay"
 _PACKAGE_CLAUSE = re.compile(r"(?s)\A((?:\ufeff|\s|//[^\n]*\n|/\*.*?\*/)*package\s+)\w+")
 _CONSTRAINT = re.compile(r"(?m)^//go:build (.*?)[ \t\r]*$")
+_WITHOUT_CGO = re.compile(r"(?m)^//(?:go:| ?\+)build .*!cgo")
 _LOOP_VARIABLES = [1, 22]
 """The version of Go from which each iteration of a loop has its own variables."""
 _CGO_PACKAGES = '{{if and .CgoFiles (not .Standard)}}{{.Dir}}{{"\\t"}}{{index .CgoFiles 0}}{{end}}'
@@ -104,18 +105,26 @@ def _in_package_main(text: str, is_older: bool) -> str:
     return text if count else f"//go:build go1.21\n\n//line :1:1\n{text}"
 
 
-def refuse_cgo(project: Project, environment: Mapping[str, str]) -> None:
+def refuse_cgo(project: Project, environment: Mapping[str, str], *, is_built: bool) -> None:
     """Raise `TargetError` if the adapter imports a package that needs cgo. Without cgo, Go would
-    leave out some of its files."""
+    leave out some of its files. If the adapter ``is_built``, no dependency needs them."""
     manifest = adapter_manifest(project)
     assert manifest is not None
-    # The build has updated go.mod, so a package that cannot be loaded is that build's error.
-    command = "go", "list", "-e", "-mod=readonly", "-deps", "-f", _CGO_PACKAGES, "."
-    settings = {**environment, "CGO_ENABLED": "1", "GOWORK": "off"}
-    listed = run_tool(command, manifest.parent, settings)[1]
-    for folder, name in re.findall(r"(?m)^(/.*)\t(.*)$", listed):
+
+    def packages(template: str, cgo: str) -> str:
+        # The build has updated go.mod, so a package that cannot be loaded is that build's error.
+        command = "go", "list", "-e", "-mod=readonly", "-deps", "-f", template, "."
+        settings = {**environment, "CGO_ENABLED": cgo, "GOWORK": "off"}
+        return run_tool(command, manifest.parent, settings)[1]
+
+    with_c = re.findall(r"(?m)^(/.*)\t(.*)$", packages(_CGO_PACKAGES, "1"))
+    # Pebble and Badger import a compressor in C only if there is cgo.
+    imported = packages("{{.Dir}}", "0").splitlines() if with_c else []
+    for folder, name in with_c:
+        is_own = Path(folder).is_relative_to(project.root) and "/vendor/" not in folder
         texts = {it.name: it.read_text("utf-8", "replace") for it in Path(folder).glob("*.go")}
-        if any("!cgo" in it for text in texts.values() for it in _CONSTRAINT.findall(text)):
+        has_fallback = any(map(_WITHOUT_CGO.search, texts.values()))
+        if folder not in imported or has_fallback or (is_built and not is_own):
             continue
         line = texts.get(name, "").partition('"C"')[0].count("\n") + 1
         file = Path(folder, name)

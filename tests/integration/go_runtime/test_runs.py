@@ -92,6 +92,13 @@ def test_loops_that_wait_for_variables_run_and_repeat(world):
     assert all(each["Sent"] == first["Sent"] for each in others)
 
 
+def test_memory_counts_from_what_a_start_has_reserved(world):
+    """The limit is 48 MiB. The start takes 96, and a collector needs as much again."""
+    seen = world("reserve", "patient")
+    assert seen["Ending"]["Kind"] == "memory"
+    assert 96 <= int(said(seen)[-1]) <= 144
+
+
 def test_a_long_computation_is_no_busy_loop(world):
     seen = world("long computation")
     assert (times(seen), seen["Busy"]) == ([1], "")

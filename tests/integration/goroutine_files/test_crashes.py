@@ -59,3 +59,8 @@ def test_the_world_learns_what_is_lost_and_the_same_each_time(program, tmp_path)
 )
 def test_a_loggers_file_is_no_store(program, tmp_path, text, is_store):
     assert run(program, tmp_path, "run", "write", "raft.log", text)[0]["Stores"] == is_store
+
+
+@pytest.mark.parametrize("way", ["synced", "unsynced"])
+def test_a_file_of_the_start_is_a_store_only_if_it_is_synced(program, tmp_path, way):
+    assert run(program, tmp_path, "run", "configure", way)[0]["Stores"] == (way == "synced")

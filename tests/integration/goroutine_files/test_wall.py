@@ -55,6 +55,15 @@ def test_a_real_text_without_a_rafts_state_gets_a_private_copy(said, tmp_path):
     assert peers.read_text() == "a:1"
 
 
+def test_bare_numbers_may_be_a_rafts_state(program, tmp_path):
+    (numbers := tmp_path / "1.txt").write_text("3 -1\n")
+    assert "which exists outside" in refusal(program, tmp_path, "extend", numbers)
+
+
+def test_the_kernels_clocks_are_virtual_too(said):
+    assert said("clock")[0] == ["1h0m0s", "2026-01-01"]
+
+
 def test_a_removed_path_is_gone_only_for_the_server(said, real):
     assert said("clear", real) == [["true", "missing"], ["false", "missing"]]
 

@@ -75,3 +75,34 @@ def test_cgo_is_refused_by_its_line():
     assert "store.go, line 4: the adapter needs cgo" in " ".join(
         (done.stdout + done.stderr).split()
     )
+
+
+def test_c_code_with_a_fallback_in_go_is_not_refused():
+    write(
+        {
+            "fast.go": '// +build cgo\n\npackage mine\n\nimport _ "example.com/mine/zstd"\n',
+            "zstd/a.go": 'package zstd\n\nimport "C"\n',
+            "alloc.go": 'package mine\n\nimport "C"\n',
+            "alloc_nocgo.go": "// +build !cgo\n\npackage mine\n",
+        }
+    )
+    assert run(["adapter", "test"]) == 0
+
+
+def test_sources_from_before_modules_run_with_their_vendor_and_their_loops(tmp_path, monkeypatch):
+    (root := tmp_path / "old").mkdir()
+    monkeypatch.chdir(root)
+    git("init")
+    shares = "func Shares() bool { var p *int; for i := 0; i < 1; i++ { p = &i }; return *p == 1 }"
+    write(
+        {
+            "old.go": 'package old\n\nimport _ "example.com/me/old/loops"\n',
+            "loops/a.go": f'package loops\n\nimport _ "gone.invalid/x/y/z"\n\n{shares}\n',
+            "vendor/gone.invalid/x/y/z/a.go": 'package z\n\nimport _ "gopkg.in/gone.v2"\n',
+            "vendor/gopkg.in/gone.v2/a.go": "package gone\n",
+        }
+    )
+    assert run(["adapter", "new", "--lang", "go", "--threads"]) == 0
+    check = 'func init() { if !loops.Shares() { panic("new loops") } }'
+    write({"raft-check/a.go": f'package main\n\nimport "example.com/me/old/loops"\n\n{check}\n'})
+    assert run(["adapter", "test"]) == 0

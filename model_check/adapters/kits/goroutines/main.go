@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftref/goroutines/disk"
 	"raftref/goroutines/link"
 	"raftref/goroutines/messages"
 	_ "raftref/goroutines/network" // installs its hooks
@@ -79,7 +80,10 @@ func mistake(format string, values ...any) { link.Fail(fmt.Sprintf(format, value
 // live starts the Raft, tells the world which parts it has, and never returns.
 func live(start func(*Server) (Raft, error)) {
 	var err error
-	if raft, err = start(own); err != nil {
+	disk.IsStarting = true
+	raft, err = start(own)
+	disk.IsStarting = false
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "\nthe start function returns an error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 		os.Exit(1)
 	}

@@ -19,11 +19,13 @@ from model_check.targets.go_overlay import SUPPORTED
 from model_check.targets.projects.go_modules import (
     VENDORED,
     directives,
+    first_version,
     go_version,
     vendor_folder,
     version_numbers,
 )
 from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
+from model_check.targets.projects.scaffold.gopath import GOPATH_VERSION, import_path, own_files
 from model_check.targets.projects.scaffold.layout import Layout, relative
 from raft_ref.files.documents import read_text
 
@@ -40,13 +42,18 @@ def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
         for file in work
         for words in directives(read_text(file), "use")
     ]
-    modules = {_module_path(file): file.parent for file in (*own, *used) if file.is_file()}
-    manifests = [*(home / "go.mod" for home in modules.values()), *work]
+    added: dict[Path, str] = {}
+    if kit == GOROUTINES and not own and not work and layout.checkout != folder:
+        used, added = _modules_below(
+            layout.project if layout.project != folder else layout.checkout
+        )
+    texts = {file: read_text(file) for file in (*own, *used, *work) if file.is_file()} | added
+    modules = {_module_path(*it): it[0].parent for it in texts.items() if it[0] not in work}
     kit_manifest = kit_files(kit)["go.mod"]
-    versions = [*map(go_version, [kit_manifest, *map(read_text, manifests)])]
+    versions = [*map(go_version, [kit_manifest, *texts.values()])]
     version = max(versions, key=version_numbers)
     # The version of the main module decides how timers, HTTP routes and more behave.
-    is_older = kit == GOROUTINES and own and versions[1] != version
+    is_older = kit == GOROUTINES and modules and versions[1] != version
     behaviour = ".".join(map(str, version_numbers(versions[1])[:2])) if is_older else ""
     # Go opens internal packages by the importer's path, whatever its module.
     name = "/".join([*[*modules][:1], re.sub(r"(?a)\W+", "-", folder.name).strip("-") or "adapter"])
@@ -54,13 +61,14 @@ def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
     modules[next(directives(kit_manifest, "module"))[0]] = layout.project / KITS / kit
     replaced = {
         old: new
-        for file in manifests
-        for old, new in _replacements(file, folder)
+        for file, text in texts.items()
+        for old, new in _replacements(file, text, folder)
         if old.split()[0] not in modules
     }
     replaced |= {module: _local(path, folder) for module, path in modules.items()}
-    required = {module: _first_version(module) for module in modules}
-    vendor_flags = _vendor_flags(layout, kit)
+    required = {module: first_version(module) for module in modules}
+    has_vendor = any((file.parent / "vendor").is_dir() for file in added)
+    vendor_flags = _vendor_flags(layout, kit, has_vendor)
     scaffold = Scaffold(
         files={folder / file: render(f"{kit}/{file}") for file in ("adapter.go", "example.go")},
         needs=f"Go {SUPPORTED if kit == GOROUTINES else version}",
@@ -76,15 +84,24 @@ def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
         required=required,
         replaced=replaced,
     )
+    scaffold.files |= added
     if (home / "go.sum").is_file():
         scaffold.files[folder / "go.sum"] = read_text(home / "go.sum")
     _add_test(scaffold, layout, home)
     return scaffold
 
 
-def _vendor_flags(layout: Layout, kit: str) -> str:
+def _modules_below(root: Path) -> tuple[list[Path], dict[Path, str]]:
+    """Return the only ``go.mod`` below ``root``, or else a new one for sources without any."""
+    if manifests := [*own_files(root, "go.mod")]:
+        return manifests if len(manifests) == 1 else [], {}
+    module = import_path(root)
+    return [], {root / "go.mod": f"module {module}\n\ngo {GOPATH_VERSION}\n"} if module else {}
+
+
+def _vendor_flags(layout: Layout, kit: str, has_vendor: bool) -> str:
     """Return the flags with which the adapter gets the modules that the user has vendored."""
-    if vendor_folder(layout.folder, layout.checkout) is None:
+    if not has_vendor and not vendor_folder(layout.folder, layout.checkout):
         return ""
     files = shlex.quote(relative(layout.project / VENDORED, layout.folder))
     # Go takes one overlay, so the overlay for threads includes that of the vendored modules.
@@ -122,21 +139,15 @@ def _package_name(directory: Path) -> str:
     return "raftref"
 
 
-def _module_path(manifest: Path) -> str:
-    for words in directives(read_text(manifest), "module"):
+def _module_path(manifest: Path, text: str) -> str:
+    for words in directives(text, "module"):
         return words[0]
     raise TargetError(f"{relative(manifest)} names no module: add the line `module PATH`")
 
 
-def _first_version(module: str) -> str:
-    """Return a version that fits the major version in a module's path."""
-    major = re.search(r"(?:/|^gopkg\.in/.*\.)v(\d+)$", module)
-    return f"v{major[1] if major else 0}.0.0"
-
-
-def _replacements(manifest: Path, folder: Path) -> Iterator[tuple[str, str]]:
+def _replacements(manifest: Path, text: str, folder: Path) -> Iterator[tuple[str, str]]:
     """Yield both sides of each ``replace``, for a go.mod in ``folder``: Go inherits none."""
-    for words in directives(read_text(manifest), "replace"):
+    for words in directives(text, "replace"):
         if words[-2:-1] == ["=>"]:
             yield " ".join(words[:-2]), _local(manifest.parent / words[-1], folder)
         elif words[-3:-2] == ["=>"]:

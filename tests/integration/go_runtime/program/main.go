@@ -44,7 +44,7 @@ func main() {
 	var seen result
 	options := link.Options{
 		Command:   os.Args[:2],
-		Scheduler: scheduler.Settings{Seed: seed, Host: "n1", Spin: 300 * time.Millisecond, Memory: 96 << 20},
+		Scheduler: scheduler.Settings{Seed: seed, Host: "n1", Spin: 300 * time.Millisecond, Memory: 48 << 20},
 		Ended:     func(ending link.Ending) { seen.Ending = &ending },
 		Busy:      func(frame scheduler.Frame) { seen.Busy = frame.Function },
 	}

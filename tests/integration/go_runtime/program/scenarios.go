@@ -41,6 +41,14 @@ var scenarios = map[string]func(){
 		say(time.Now().After(deadline), time.Now() != time.Now(), runtime.GOMAXPROCS(0))
 		waitForEver()
 	},
+	"reserve": func() {
+		kept = append(kept, make([]byte, 96<<20))
+		time.Sleep(time.Second / 2)
+		for size := 0; ; size += 16 {
+			say(size)
+			kept = append(kept, make([]byte, 16<<20))
+		}
+	},
 	"randomness": randomness,
 	"order":      order,
 	"race":       race,

@@ -46,6 +46,14 @@ var actions = map[string]func(arguments []string){
 		say(must(os.Readlink("link")))
 		say(fmt.Sprint(os.WriteFile("link", nil, 0o600) == nil))
 	},
+	"clock": askKernel,
+	"configure": func(a []string) {
+		disk.IsStarting = true
+		file, _ := openFile("peers", 0)
+		if must(file.WriteString("a:1")); a[0] == "synced" {
+			check(file.Sync())
+		}
+	},
 	"tour":  tour,
 	"deep":  func([]string) { descend(3000) },
 	"print": func([]string) { say(fmt.Sprint(os.WriteFile("/dev/null", []byte("x"), 0))) },
@@ -70,6 +78,20 @@ var actions = map[string]func(arguments []string){
 		_, _, errno := syscall.RawSyscall6(syscall.SYS_TRUNCATE, uintptr(unsafe.Pointer(name)), 0, 0, 0, 0, 0)
 		say(errno.Error())
 	},
+}
+
+// askKernel sleeps and reads clocks as golang.org/x/sys/unix does.
+func askKernel([]string) {
+	now := func(clock uintptr) time.Duration {
+		var spec syscall.Timespec
+		syscall.Syscall(syscall.SYS_CLOCK_GETTIME, clock, uintptr(unsafe.Pointer(&spec)), 0)
+		return time.Duration(spec.Nano())
+	}
+	const realtime, boottime = 0, 7
+	before := now(boottime)
+	check(syscall.Nanosleep(&syscall.Timespec{Sec: 3600}, nil))
+	say((now(boottime) - before).Round(time.Second).String())
+	say(time.Unix(0, int64(now(realtime))).UTC().Format(time.DateOnly))
 }
 
 // tour uses the common functions of package os, and says what it sees.

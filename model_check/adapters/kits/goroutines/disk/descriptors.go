@@ -104,7 +104,7 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if !stores && !d.file.isLog {
 		first := buffer[:min(int(count), len(buffer))]
 		d.file.live.read(first, start)
-		if d.file.isLog = isLogLine(first) || strings.HasSuffix(d.path, ".pid"); !d.file.isLog {
+		if d.file.isLog = isLogLine(first) || strings.HasSuffix(d.path, ".pid"); !d.file.isLog && !IsStarting {
 			noteStore()
 		}
 	}

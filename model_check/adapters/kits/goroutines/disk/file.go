@@ -128,6 +128,9 @@ func (f *file) keep(mapped span) {
 
 // sync makes the file durable, and takes the time for that.
 func (f *file) sync(path string, mapped span) {
+	if !f.isLog && f.live.size() > 0 {
+		noteStore()
+	}
 	f.users++ // another goroutine may close it meanwhile
 	syncing(path, func() { f.keep(mapped) })
 	f.release()

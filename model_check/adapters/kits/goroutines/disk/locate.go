@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"os"
 	"path"
 	"slices"
@@ -99,7 +100,9 @@ func adoptFile(name string) bool {
 	text := strings.ToLower(path.Base(name) + "\n" + string(data))
 	isBinary := func(char rune) bool { return char == utf8.RuneError || char < '\t' }
 	isOfState := func(word string) bool { return strings.Contains(text, word) }
-	if err != nil || strings.ContainsFunc(text, isBinary) || slices.ContainsFunc(stateWords, isOfState) {
+	// Bare numbers may be a term and a vote.
+	isOnlyNumbers := strings.Trim(string(data), "0123456789-,; \t\r\n") == "" && len(bytes.TrimSpace(data)) > 0 && !strings.HasSuffix(name, ".pid")
+	if err != nil || isOnlyNumbers || strings.ContainsFunc(text, isBinary) || slices.ContainsFunc(stateWords, isOfState) {
 		return false
 	}
 	adoptDir(path.Dir(name))

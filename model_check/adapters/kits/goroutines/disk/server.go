@@ -20,6 +20,10 @@ var (
 	waiting  int
 )
 
+// IsStarting is set while the adapter starts its Raft. A file that is written then and not synced may
+// be mere configuration, and so is no sign of stored state.
+var IsStarting bool
+
 func init() {
 	link.Handle(link.Disk, configure)
 	link.OnStart(link.Disk, func(data []byte) {

@@ -25,6 +25,10 @@ var (
 	ending    bool
 )
 
+// date is the time of day at which each run begins. It is recent, since certificates and generators of
+// ids refuse a date before their own.
+var date = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // Connected returns whether a world has started this process.
 func Connected() bool { return connected }
 
@@ -146,7 +150,7 @@ func start() {
 	*beforeExit = func(code int) { sayLastWords(fmt.Sprint(exitPrefix, code)) }
 	chosen := scheduler.Settings{
 		Seed: given.Seed, Pauses: given.Pauses, Rest: given.Rest, Host: string(host),
-		Spin: given.Spin, Memory: given.Memory,
+		Spin: given.Spin, Memory: given.Memory, Date: date,
 	}
 	scheduler.Limit(chosen)
 	scheduler.Control(chosen, func(frame scheduler.Frame) {

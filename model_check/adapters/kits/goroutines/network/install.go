@@ -3,6 +3,7 @@
 package network
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -52,6 +53,11 @@ func buffers(c wall.Call) (parts [][]byte) {
 	return parts
 }
 
+var callNames = map[uintptr]string{
+	syscall.SYS_RECVMSG: "recvmsg", syscall.SYS_SENDMSG: "sendmsg", syscall.SYS_RECVFROM: "recvfrom", syscall.SYS_SENDTO: "sendto",
+	syscall.SYS_GETSOCKNAME: "getsockname", syscall.SYS_GETPEERNAME: "getpeername", syscall.SYS_DUP: "dup", syscall.SYS_CLOSE: "close",
+}
+
 // systemCall serves a call on a descriptor from syscall.RawConn. grpc-go sets options and reads so.
 func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	s := k.sockets[int(c.Args[0])-firstDescriptor]
@@ -75,6 +81,14 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 		}
 	case syscall.SYS_WRITEV:
 		n, errno = s.write(slices.Concat(buffers(c)...), s.remote)
+	case syscall.SYS_SHUTDOWN:
+		errno, _ = s.Shutdown(c.Int(1)).(syscall.Errno)
+	case syscall.SYS_FCNTL:
+		if command := c.Int(1); command == syscall.F_DUPFD || command == syscall.F_DUPFD_CLOEXEC {
+			wall.Refuse("duplicates a socket, as the method File does", "A simulated socket has one descriptor: use SyscallConn, or the methods of net.Conn")
+		} else if command == syscall.F_GETFL {
+			n = syscall.O_RDWR | syscall.O_NONBLOCK
+		}
 	case syscall.SYS_SETSOCKOPT:
 		level, name, value := int(c.Args[1]), int(c.Args[2]), 0
 		switch numbers := unsafe.Slice((*int32)(c.Pointers[3]), c.Args[4]/4); {
@@ -96,8 +110,8 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 			*(*int32)(c.Pointers[3]) = int32(s.options[o])
 		}
 	default:
-		wall.Refuse(fmt.Sprintf("makes Linux's system call number %d on a socket", c.Trap),
-			"Only read, write, readv, writev and options are simulated, and so no File or ReadMsgUDP; use the methods of net.Conn or net.PacketConn.")
+		wall.Refuse("calls "+cmp.Or(callNames[c.Trap], fmt.Sprint("Linux's system call ", c.Trap))+" on a socket",
+			"That is not simulated: use Read and Write, or ReadFrom and WriteTo")
 	}
 	if errno != 0 {
 		return ^uintptr(0), errno

@@ -89,17 +89,17 @@ func (k *kernel) input(data []byte) {
 	}
 }
 
-func (k *kernel) isInUse(a address) bool {
+func (k *kernel) isInUse(a address, mayShare bool) bool {
 	return slices.ContainsFunc(k.listeners, func(l *socket) bool {
 		b := l.local
-		return a.protocol == b.protocol && a.path == b.path && a.port == b.port &&
+		return a.protocol == b.protocol && a.path == b.path && a.port == b.port && !(mayShare && l.sharesPort) &&
 			(a.ip == b.ip || a.ip.IsUnspecified() || b.ip.IsUnspecified())
 	})
 }
 
 // freePort returns a port for a listener on port 0. Each life of a server gets the same ones.
 func (k *kernel) freePort(a address) int {
-	for a.port = 33000 + k.Index%32*200; k.isInUse(a); {
+	for a.port = 33000 + k.Index%32*200; k.isInUse(a, false); {
 		a.port++
 	}
 	return a.port

@@ -8,8 +8,9 @@ import (
 // firstDescriptor is above all real descriptors. Package wall knows sockets by it.
 const firstDescriptor = 1 << 20
 
-// The names of Linux's TCP options, which package syscall lacks on other systems.
+// The names of Linux's options, which package syscall lacks on other systems.
 const (
+	reusePort       = 15
 	tcpKeepIdle     = 4
 	tcpKeepInterval = 5
 	tcpKeepCount    = 6
@@ -35,6 +36,8 @@ func (s *socket) SetOption(level, name, value int) error {
 		return net.ErrClosed
 	case level == syscall.SOL_SOCKET && name == syscall.SO_LINGER:
 		s.abortsOnClose = value == 0
+	case level == syscall.SOL_SOCKET && name == reusePort:
+		s.sharesPort = value != 0
 	case !isSimulated || s.options[o] == int64(value):
 	case value < 0 || value == 0 && o != keepAlive && o != userTimeout:
 		return syscall.EINVAL

@@ -42,6 +42,8 @@ type socket struct {
 	isBroken, hasReceivedFin, isReadShut, isWriteShut bool
 	// abortsOnClose is SO_LINGER with 0 seconds.
 	abortsOnClose bool
+	// sharesPort is SO_REUSEPORT. Of the listeners on one port, the first gets all connections.
+	sharesPort bool
 	// isWriting keeps the bytes of a blocked write together.
 	isWriting bool
 
@@ -200,7 +202,7 @@ func (s *socket) Listen(local syscall.Sockaddr) error {
 		} else {
 			s.local.port, isAnyPort = s.kernel.freePort(s.local), 1
 		}
-	} else if s.kernel.isInUse(s.local) {
+	} else if s.kernel.isInUse(s.local, s.sharesPort) {
 		return syscall.EADDRINUSE
 	}
 	s.isKnown, s.isListening = true, true

@@ -4,9 +4,7 @@ package scheduler
 
 import (
 	"math"
-	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"time"
 )
 
@@ -51,6 +49,7 @@ func KeepTime() {
 
 // Settle returns when all goroutines but the driver are blocked.
 func Settle() {
+	endStartUp()
 	waitIdle()
 	runWaiters()
 	if collect() {
@@ -106,26 +105,4 @@ func Advance(to time.Duration) {
 	}
 	instant++
 	advance(int64(to))
-}
-
-var (
-	heap = []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	// live is the size of the heap after the latest collection.
-	live    uint64
-	settled int
-)
-
-// collect runs the garbage collector if the heap has grown to twice its live size plus 24 MiB. All
-// goroutines are blocked. At any other moment, a collection would reorder them.
-func collect() bool {
-	if settled++; settled%256 != 0 {
-		return false
-	}
-	if metrics.Read(heap); heap[0].Value.Uint64() < 2*live+(24<<20) {
-		return false
-	}
-	runtime.GC()
-	metrics.Read(heap)
-	live = heap[0].Value.Uint64()
-	return true
 }

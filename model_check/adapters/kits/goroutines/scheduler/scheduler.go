@@ -8,7 +8,6 @@ package scheduler
 
 import (
 	"cmp"
-	"runtime/debug"
 	"time"
 )
 
@@ -22,9 +21,14 @@ type Settings struct {
 	Host string
 	// Spin limits the processor time until all goroutines are blocked. The default is 5 seconds.
 	Spin time.Duration
-	// Memory limits the bytes of the heap and the stacks. The default is 256 MiB.
+	// Memory limits the bytes by which the heap and the stacks grow. The default is 256 MiB.
 	Memory uint64
+	// Date is the time of day at the start of the run. The default is that of Go's playground.
+	Date time.Time
 }
+
+// playgroundDate is the runtime's RaftrefEpoch.
+var playgroundDate = time.Date(2009, time.November, 10, 23, 0, 0, 0, time.UTC)
 
 // Seed makes math/rand, crypto/rand, select and the order of maps depend on seed alone.
 func Seed(seed uint64) {
@@ -43,6 +47,9 @@ func Control(settings Settings, busy func(Frame)) {
 	Seed(draw(&seed))
 	// Servers that start at one instant may seed their timeouts from the time of day.
 	*wallOffset = int64(draw(&seed) % uint64(time.Millisecond))
+	if !settings.Date.IsZero() {
+		*wallOffset += int64(settings.Date.Sub(playgroundDate))
+	}
 	// No real process has so high a number, so a signal to it reaches none.
 	*pid = 1<<23 + int(draw(&seed)%(1<<23))
 	*host = cmp.Or(settings.Host, "localhost")
@@ -56,11 +63,7 @@ func Control(settings Settings, busy func(Frame)) {
 // Limit ends the process with a traceback when it exceeds a limit in the settings.
 func Limit(settings Settings) {
 	limitSpin(int64(cmp.Or(settings.Spin, 5*time.Second)))
-	*memoryLimit = cmp.Or(settings.Memory, 256<<20)
-	debug.SetMaxStack(int(*memoryLimit / 8))
-	// Go's own collector only steps in if garbage nears the limit before all goroutines block.
-	debug.SetMemoryLimit(int64(*memoryLimit / 4 * 3))
-	debug.SetGCPercent(-1)
+	limitGrowth(cmp.Or(settings.Memory, 256<<20))
 }
 
 var (
