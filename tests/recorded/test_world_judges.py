@@ -395,6 +395,22 @@ def test_a_candidate_may_ask_for_votes_while_it_stores_its_term(has_led, rules, 
     assert {key.partition("/")[0] for key in found(WorldNotes(script))} == rules
 
 
+@pytest.mark.parametrize(("later", "rules"), [(0, []), (1, ["RESTART-TERM"])])
+@pytest.mark.parametrize("shows", ["request", "refusal"])
+def test_a_crash_loses_no_term_for_which_there_was_time(shows, later, rules, found):
+    script = led()
+    script.restart(2, async_disk=True)
+    script.append(0, 2, 1, (0, 0), [1, 1])
+    before = len(script.records)
+    if shows == "request":
+        script.stand(2, 1, 3, (2, 1))
+    else:
+        script.vote(1, 2, 3, (2, 1), granted=False)
+    script.restart(2, async_disk=True, stored_until=len(script.records) if later else before)
+    script.stand(2, 1, 2, (2, 1))
+    assert [key.partition("/")[0] for key in found(WorldNotes(script))] == rules
+
+
 def test_a_story_calls_no_sender_a_leader_unless_its_states_do(tmp_path):
     script = led()
     script.offer(2, 1, 2)

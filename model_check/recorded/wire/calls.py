@@ -130,6 +130,8 @@ class TappedStart(_Tapped, tag=4):
     has_async_disk: bool
     has_async_snapshots: bool | None
     keeps_role: bool | None
+    stored_until: int
+    """See `model_check.recorded.wire.format.UpRecord`."""
 
 
 class MemberChange(Struct, array_like=True, gc=False, frozen=True):

@@ -66,8 +66,10 @@ class ShownTerms:
     has_async_disk: bool = False
     followed: TappedReply | None = None
     """The server's last successful reply to a leader, in any life."""
-    unstored: list[int] = field(default_factory=list)
+    unstored: list[TermSighting] = field(default_factory=list)
     """The terms in which it has asked for votes, perhaps before storing its own vote."""
+    pending: list[TermSighting] = field(default_factory=list)
+    """The first sighting of each term above `durable`."""
     timely: dict[tuple[ServerLabel, int, bool], int] = field(default_factory=dict)
     """The highest index of the one-way requests that arrived before it had shown a later term. The
     key is the sender, the term, and whether they ask for votes."""
@@ -83,8 +85,10 @@ class ShownTerms:
         """Record a term in a message, which ``needs_storage`` if it must wait for the disk."""
         if term > self.shown.term:
             self.shown = TermSighting(term, line)
+            self.pending.append(self.shown)
         if term > self.durable.term and (needs_storage or not self.has_async_disk):
             self.durable = TermSighting(term, line)
+            self.pending = [it for it in self.pending if it.term > term]
 
 
 class CastVote(NamedTuple):
@@ -125,8 +129,10 @@ class ElectionChecks:
     def started(self, start: TappedStart) -> None:
         """Record the start of a server, which may have lost its unstored terms and own votes."""
         old = self.terms[start.server]
-        durable = old.durable
-        for key in {(start.server, term) for term in old.unstored} - self._leaders:
+        durable = max([old.durable, *(it for it in old.pending if it.line <= start.stored_until)])
+        stored = {it.term for it in old.unstored if it.line <= start.stored_until}
+        lost = {(start.server, it.term) for it in old.unstored if it.term not in stored}
+        for key in lost - self._leaders:
             self.tally.campaigns.pop(key, None)
             self._votes[key].pop(start.server, None)
         self.terms[start.server] = ShownTerms(
@@ -150,7 +156,7 @@ class ElectionChecks:
         if term > terms.durable.term:
             may_be_unstored = terms.has_async_disk and request.kind == "vote"
             if may_be_unstored:
-                terms.unstored.append(term)
+                terms.unstored.append(TermSighting(term, line))
             terms.show(term, line, needs_storage=not may_be_unstored)
         if request.kind != "vote":
             if (server, term) not in self._leaders:

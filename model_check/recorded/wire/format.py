@@ -34,6 +34,8 @@ class UpRecord(_WireRecord, tag="up", kw_only=True):
     async_disk: bool = False
     """Whether the server may show a term before storing it, in a reply that grants or acknowledges
     nothing."""
+    stored_until: int = 0
+    """With `async_disk`, the line up to which its last life has had the time to store its terms."""
     voter: bool | None = None
     """False if it has no vote at its first start: it is a learner, or no member yet."""
     running: bool = False

@@ -243,7 +243,8 @@ class WireRecording:
             self.first_restart = self.first_restart or line
         self.origin_evidence.predates_recording |= record.running
         declared = record.async_disk, record.async_snapshots, record.keeps_role
-        self._events.recent.append(TappedStart(record.server, record.life, line, *declared))
+        start = TappedStart(record.server, record.life, line, *declared, record.stored_until)
+        self._events.recent.append(start)
 
     def _down(self, line: int, record: DownRecord) -> None:
         self.roster.name(line, record.server)

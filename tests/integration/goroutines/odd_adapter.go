@@ -16,6 +16,11 @@ import (
 
 var chosen = os.Getenv("CASE")
 
+var exitMessages = map[string]string{
+	"asserts":     "commit index 7 is beyond the log",
+	"misses-peer": "dial tcp 127.0.0.1:7001: connect: connection refused",
+}
+
 func init() {
 	if chosen == "arguments" {
 		goroutines.Main(goroutines.Config{
@@ -114,6 +119,9 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 
 	if chosen == "restores" {
 		time.AfterFunc(time.Millisecond, s.Restore)
+	}
+	if message, exits := exitMessages[chosen]; exits && s.ID == 2 && s.Life == 2 {
+		time.AfterFunc(maxElectionTimeout, func() { log.Fatal(message) })
 	}
 	if chosen == "held-mutex" {
 		time.AfterFunc(time.Millisecond, wrapped.unrelated.Lock)

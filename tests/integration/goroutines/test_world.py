@@ -1,6 +1,7 @@
 """The world of the kit for goroutines, with the example and with odd or mistaken adapters."""
 
 import json
+import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.runs import RefusedSettings, RunManner, run_and_check, start_run
+from model_check.recorded.threaded.world.notes import RunSchedule
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
 
@@ -72,6 +74,43 @@ def test_its_schedule_repeats_a_run_and_any_part_is_legal(run, seed):
 @pytest.mark.parametrize("seed", range(2))
 def test_a_calm_run_has_only_clients(run, seed):
     assert kinds_of(run("restores", seed, is_calm=True)) == {"write"}
+
+
+def killing(server):
+    return RunSchedule(3 * 10**9, ({"at": 10**9, "kind": "kill", "servers": [server]},))
+
+
+def test_an_exit_is_a_finding_unless_the_network_explains_it(run):
+    (finding,) = run("asserts", schedule=killing(2)).findings
+    assert re.fullmatch("server 2 exits: .*commit index 7 is beyond the log", finding.summary)
+    assert finding.stack == ("start",)
+    made = run("misses-peer", schedule=killing(2))
+    assert is_clean(made)
+    assert [*made.world.warnings] == ["exit"]
+
+
+@pytest.mark.parametrize(("holds", "is_stored"), [((), True), (("slow-disk",), False)])
+def test_a_term_counts_as_stored_once_nothing_has_held_its_server(run, holds, is_stored):
+    end, items = killing(2)
+    slow = ({"at": 1, "kind": it, "servers": [], "lasts": end, "latency": 10**6} for it in holds)
+    wire = run("", schedule=RunSchedule(end, (*slow, *items))).files["wire"]
+    records = [*map(json.loads, wire.read_text().splitlines())]
+    (line,) = (it["stored_until"] for it in records if it["e"] == "up" and it["life"] == 4)
+    assert bool(line) == is_stored
+    assert not line or 600 < records[line - 1]["t"] <= 750
+
+
+def test_a_schedule_has_the_real_length_of_a_fault_that_was_ended_early(odd, tmp_path):
+    def run(seed, schedule=None):
+        manner = RunManner(schedule, is_detailed=True)
+        return run_and_check(replace(odd, servers=5), seed, tmp_path, frozenset(), {}, manner).world
+
+    def is_comeback(world):
+        return [item["kind"] for item in world.schedule.faults[:3]] == ["partition", "cut", "cut"]
+
+    seed, first = next((seed, it) for seed in range(30) if is_comeback(it := run(seed)))
+    assert first.schedule.faults[0]["lasts"] < 2 * 10**9
+    assert run(seed, first.schedule).records == first.records
 
 
 def test_a_candidate_that_follows_gets_only_a_warning(run):

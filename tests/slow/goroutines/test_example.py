@@ -20,8 +20,6 @@ SHOWN_TO_CLIENTS = (
     "deadlocks",
 )
 """The bugs that the history alone shows well within `RUNS` runs."""
-RARE = "keeps-a-torn-record", "counts-a-stale-acknowledgement", "keeps-the-match-index"
-"""The bugs that may need more runs, even with all judges."""
 
 
 @pytest.fixture(scope="module")
@@ -48,8 +46,7 @@ def test_the_example_recovers_and_repeats(builder, tmp_path, sight):
 
 @pytest.mark.parametrize(
     ("bug", "sight"),
-    [(bug, "all") for bug in BUGS if bug not in RARE]
-    + [(bug, "history") for bug in SHOWN_TO_CLIENTS],
+    [(bug, "all") for bug in BUGS] + [(bug, "history") for bug in SHOWN_TO_CLIENTS],
 )
 def test_a_classic_bug_is_found(builder, tmp_path, bug, sight):
     harness = builder.example(f"{bug}-{sight}", [*BUGS[bug], *SIGHTS[sight]])

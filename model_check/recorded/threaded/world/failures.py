@@ -38,7 +38,7 @@ LIMITS = "spin", "memory", "unsure"
 """The kinds of failures at which the kit stops a server."""
 _WORDS = {
     "panic": "panics",
-    "exit": "exits, and does not come back",
+    "exit": "exits",
     "start": "cannot start again",
     "spin": "has a goroutine that runs without end",
     "memory": "uses ever more memory",

@@ -24,6 +24,9 @@ type aims struct {
 	fileChanges map[*server]int
 	// wasTorn has the servers that are down after such a crash.
 	wasTorn map[*server]bool
+	// awaitsTear aims a power loss at the next write that can be torn. tearing is its server.
+	awaitsTear bool
+	tearing    *server
 	// quietUntil is the time before which the usual clients make no call.
 	quietUntil time.Duration
 	// acknowledged has the keys of the acknowledged writes, each once, the newest last.
@@ -89,7 +92,7 @@ func (p *planner) afterCandidacy(s *server) {
 // overwrite those of other leaders (Figure 8 of the paper).
 func (p *planner) afterElection(s *server) {
 	p.setLeader(s)
-	p.isNewLeader = true
+	p.elected, p.isNewLeader = s, true
 	hadOwnEntry := p.hasOwnEntry[s]
 	delete(p.hasOwnEntry, s)
 	if len(p.acknowledged) > 0 && !p.isStormy && p.Chance(0.5) {
@@ -226,6 +229,10 @@ func (p *planner) crashAmidWrites(s *server, mostChanges float64) {
 }
 
 func (p *planner) afterFileChange(s *server, change disk.Change) {
+	if p != nil && p.awaitsTear && change.IsTearable && s != p.leader {
+		p.awaitsTear, p.tearing = false, s
+		p.inject(0, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
+	}
 	if p == nil || p.fileChanges[s] == 0 {
 		return
 	}

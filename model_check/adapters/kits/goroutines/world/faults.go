@@ -27,13 +27,9 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 	names, lasts := serverNames(it.Servers), rounded(it.Lasts)
 	switch it.Kind {
 	case partition:
-		return fmt.Sprintf("a partition cuts off %s for %v", names, lasts), func() { w.block(it, "the partition of "+names+" ends") }
+		return fmt.Sprintf("a partition cuts off %s for %v", names, lasts), func() { w.block(it) }
 	case cut:
-		link := "from " + serverNames(it.Servers[:1]) + " to " + serverNames(it.Servers[1:])
-		if it.IsMutual {
-			link = "between " + serverNames(it.Servers[:1]) + " and " + serverNames(it.Servers[1:])
-		}
-		return fmt.Sprintf("no packet passes %s for %v", link, lasts), func() { w.block(it, "packets pass again "+link) }
+		return fmt.Sprintf("no packet passes %s for %v", cutLinks(it), lasts), func() { w.block(it) }
 	case reset:
 		return "the connections between " + names + " are reset", func() { w.network.Reset(it.Servers[0], it.Servers[1]) }
 	case kill, power, freeze:
@@ -53,6 +49,7 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		w.refuse("the schedule has an item of the unknown kind %q: replay it with the raft-ref that has saved it", it.Kind)
 	}
 	return fmt.Sprintf("for %v, %s", lasts, text), func() {
+		w.addHold(it)
 		w.setWeather(it.Kind, it)
 		w.after(it.Lasts, func() {
 			if w.weather[it.Kind] == it {
@@ -76,7 +73,10 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 		return text, nil
 	}
 	if it.Kind == freeze {
-		return text, func() { s.life.process.Suspend(it.Lasts) }
+		return text, func() {
+			w.addHold(it)
+			s.life.process.Suspend(it.Lasts)
+		}
 	}
 	return text, func() {
 		w.noteCondition("restart")
@@ -93,17 +93,42 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 	}
 }
 
-func (w *world) block(it *item, endText string) {
+// cutLinks returns the links of a cut in words.
+func cutLinks(it *item) string {
+	if it.IsMutual {
+		return "between " + serverNames(it.Servers[:1]) + " and " + serverNames(it.Servers[1:])
+	}
+	return "from " + serverNames(it.Servers[:1]) + " to " + serverNames(it.Servers[1:])
+}
+
+func (w *world) block(it *item) {
 	w.barriers = append(w.barriers, it)
 	w.network.Changed()
-	w.after(it.Lasts, func() {
-		if index := slices.Index(w.barriers, it); index >= 0 {
-			w.barriers = slices.Delete(w.barriers, index, index+1)
-			noteEvent(object{}, "%s", endText)
-			w.network.Changed()
-			w.planner.afterReturn(it.Servers)
-		}
-	})
+	w.after(it.Lasts, func() { w.unblock(it) })
+}
+
+func (w *world) unblock(it *item) {
+	index := slices.Index(w.barriers, it)
+	if index < 0 {
+		return
+	}
+	w.barriers = slices.Delete(w.barriers, index, index+1)
+	if it.Kind == partition {
+		noteEvent(object{}, "the partition of %s ends", serverNames(it.Servers))
+	} else {
+		noteEvent(object{}, "packets pass again %s", cutLinks(it))
+	}
+	w.network.Changed()
+	w.planner.afterReturn(it.Servers)
+}
+
+// shorten ends a partition or a cut at once, as if the item had been that short. It needs holdNotes.
+func (w *world) shorten(it *item) {
+	if slices.Contains(w.barriers, it) && now()+1 < it.At+it.Lasts {
+		it.Lasts = now() + 1 - it.At
+		it.Text, _ = w.prepareFault(it)
+		w.after(1, func() { w.unblock(it) })
+	}
 }
 
 func (w *world) isBlocked(from, to int) bool {
@@ -120,6 +145,10 @@ func (w *world) isBlocked(from, to int) bool {
 func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 	w.planner.seePacket(packet)
 	w.countPacket(packet)
+	w.markLine()
+	if to := w.server(packet.To); to.isUp() && packet.From != packet.To {
+		to.life.hasPackets = true
+	}
 	var rates steering.MessageFaults
 	if it := w.weather[delays]; it != nil {
 		rates = *it.Delays

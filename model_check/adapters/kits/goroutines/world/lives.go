@@ -18,10 +18,6 @@ import (
 	"raftref/goroutines/steering"
 )
 
-// mostExits is the number of times that a server may end by itself, without a fault that
-// could explain it.
-const mostExits = 12
-
 // clusterMemory is the limit of the heaps of all servers together, since all may leak alike.
 const clusterMemory = 768 << 20
 
@@ -35,6 +31,10 @@ type server struct {
 	exits  int // since the start of the run, or since the end of the faults
 	// lastExit is set while the server is down for good, since it has ended and stores nothing.
 	lastExit *link.Ending
+	// storedUntil is the line of the wire up to which its last life has had the time to store its term.
+	storedUntil int
+	// isTorn tells whether its last crash has torn a write.
+	isTorn bool
 }
 
 // A life is a server's process.
@@ -42,6 +42,9 @@ type life struct {
 	process *link.Process
 	// isStarted is set once the adapter's start function has returned.
 	isStarted bool
+	began     time.Duration
+	// hasPackets is set once a packet has left for it.
+	hasPackets bool
 	// parts has the parts of its Raft, and calls the names of the further calls.
 	parts, calls []string
 	// seemsLeader is set while clients would turn to this server.
@@ -175,14 +178,15 @@ func (w *world) start(s *server) {
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
 	s.disk.Connect(&options, disk.Settings{Seed: seed, Sync: min(w.unit/300, time.Millisecond)})
-	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true`, s.id, w.starts, slices.Contains(w.Members, s.id)))
+	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
+		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
 	w.noteLife(s, "start")
 	if s.lives > 1 {
 		noteEvent(object{"server": s.id}, "server %d restarts", s.id)
 	}
 	w.network.Start(s.id, w.starts)
 	options.Start[link.Network] = w.network.Settings(s.id)
-	s.life = &life{process: w.launch(options, protocol.Setup{ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Seed: seed})}
+	s.life = &life{began: now(), process: w.launch(options, protocol.Setup{ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Seed: seed})}
 	for _, kind := range []string{slowDisk, slowApply} {
 		if w.weather[kind] != nil {
 			w.applyWeather(kind, s)
@@ -199,7 +203,7 @@ func (w *world) noteLife(s *server, event string) {
 func (w *world) stop(s *server, event string) (lost string) {
 	w.warnOfLongLock(s.life)
 	s.life.process.Kill()
-	s.life = nil
+	s.life, s.storedUntil, s.isTorn = nil, w.settledLine(), false
 	steering.Record("down", fmt.Sprintf(`"server":%d`, s.id))
 	w.noteLife(s, event)
 	var err error
@@ -207,6 +211,7 @@ func (w *world) stop(s *server, event string) (lost string) {
 		w.network.PowerOff(s.id)
 		losses, failure := s.disk.PowerLoss(stream(w.seed, power, s.id, s.lives))
 		lost, err = losses.String(), failure
+		s.isTorn = slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.IsTorn })
 	} else {
 		w.network.Kill(s.id)
 		err = s.disk.Kill()
@@ -234,36 +239,6 @@ func (w *world) ended(s *server, ending link.Ending) {
 		w.fail(s, "memory", ending)
 	default:
 		w.fail(s, "panic", ending)
-	}
-}
-
-// exited acts as a supervisor for a server that has ended on purpose, or whose start has failed. It
-// may only have missed a peer.
-func (w *world) exited(s *server, ending link.Ending) {
-	kind := "start"
-	if s.life.isStarted {
-		kind = "exit"
-	}
-	w.stop(s, "exit")
-	noteEvent(object{"server": s.id}, "server %d ends: %s", s.id, ending.Message)
-	if kind == "exit" && s.status < leaving {
-		w.warn("exit", "a server exits by itself, which counts as a crash: %s", ending.Message)
-	}
-	s.exits++
-	switch {
-	case s.status == removed:
-		w.retire(s)
-	case s.status == leaving && s.exits >= mostExits: // it knows of its removal
-	case (w.hasCommitted || w.hasInjected) && kind == "exit" && !w.storesState(): // it would come back without its log
-		s.lastExit = &ending
-	case s.exits >= mostExits && !w.hasInjected:
-		w.refuse("server %d has ended %d times, although there is no fault: %s", s.id, s.exits, endingText(ending))
-	case s.exits >= mostExits && w.haveEnded:
-		w.fail(s, kind, ending)
-	default:
-		// Servers that end together start together, since each may need the others at once.
-		pause := w.unit << min(s.exits/2, 3)
-		w.after(pause-now()%pause, func() { w.start(s) })
 	}
 }
 

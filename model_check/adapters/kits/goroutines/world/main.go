@@ -23,9 +23,10 @@
 // The files:
 //
 //	clock.go     timed actions, and streams of random numbers
-//	lives.go     starts and ends processes; reports.go takes what they report
+//	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
 //	schedule.go  the items; faults.go, clients.go and members.go carry them out
 //	planner.go   chooses items by the seed, with workload.go; aims.go by what moments.go sees
+//	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	recovery.go  the fault-free phase; traffic.go ends a costly one early
 //	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
 package main
@@ -68,6 +69,7 @@ type world struct {
 	faults
 	clients
 	progress
+	settling
 	// latePackets counts the packets of the fault-free phase, and traffic those of its current step.
 	latePackets int
 	traffic     traffic
@@ -146,6 +148,7 @@ func (w *world) startCluster() {
 
 // finish ends a run that can be judged.
 func (w *world) finish() {
+	releaseNotes()
 	w.spectra.flush()
 	for _, s := range w.those((*server).isUp) {
 		w.warnOfLongLock(s.life)

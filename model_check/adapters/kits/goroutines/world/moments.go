@@ -17,7 +17,9 @@ import (
 // sightings is what the planner remembers of the cluster.
 type sightings struct {
 	leader, deposed *server
-	wasApplied      map[string]bool
+	// elected is the winner of the last election. A deposed leader may still count as leader.
+	elected    *server
+	wasApplied map[string]bool
 	// lastPacket has the time at which each server has last sent a packet, or was sent one.
 	lastPacket map[*server]time.Duration
 	// stoodAt has the time of each server's last candidacy.

@@ -42,7 +42,25 @@ func milliseconds(duration time.Duration) float64 { return float64(duration.Micr
 
 // note writes a value that is a JSON object with at least one field.
 func note(kind string, value any) {
-	steering.Note(kind, fmt.Sprintf(`{"line":%d,"t":%.3f,%s`, steering.Lines(), milliseconds(now()), asJSON(value)[1:]))
+	head := fmt.Sprintf(`{"line":%d,"t":%.3f,`, steering.Lines(), milliseconds(now()))
+	write := func() { steering.Note(kind, head+asJSON(value)[1:]) }
+	if heldNotes == nil {
+		write()
+	} else {
+		heldNotes = append(heldNotes, write)
+	}
+}
+
+// heldNotes is not nil while the planner may yet shorten an item that is noted already.
+var heldNotes []func()
+
+func holdNotes() { heldNotes = []func(){} }
+
+func releaseNotes() {
+	for _, write := range heldNotes {
+		write()
+	}
+	heldNotes = nil
 }
 
 func noteEvent(fields object, format string, values ...any) {

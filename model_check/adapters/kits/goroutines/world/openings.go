@@ -16,6 +16,46 @@ func (p *planner) open() {
 	if p.leader.offers(protocol.Remove) && p.hasChanges && p.Chance(0.5) {
 		p.resize()
 	}
+	if p.hasPowerLosses && p.w.storesState() && p.Chance(0.3) {
+		p.tearWrite()
+	}
+	if (p.hasKills || p.hasPowerLosses) && p.w.storesState() && p.Chance(0.15) {
+		p.crashCandidate()
+	}
+}
+
+// tearWrite cuts the power during writes that span sectors, until one is torn. See afterStart for the
+// second crash, which shows how the server has repaired its files.
+func (p *planner) tearWrite() {
+	w := p.w
+	for attempts, writes := 0, 0; attempts < 4 && writes < 16; attempts++ {
+		for _, s := range w.those((*server).isUp) {
+			s.disk.Watch(s.life.process, true)
+		}
+		for p.awaitsTear, p.tearing = true, nil; p.awaitsTear && writes < 16; writes++ {
+			p.write(p.leader, 0)
+			w.runFor(p.electionTime() / 2)
+		}
+		p.awaitsTear = false
+		if s := p.tearing; s != nil && s.isTorn {
+			p.wasTorn[s] = true
+			p.serve(p.units(3, 4), 0, 0, 0)
+			return
+		}
+		w.runFor(w.unit / 4)
+	}
+}
+
+// crashCandidate lets a server stand in vain and then crash, so that it has stored nothing but terms.
+func (p *planner) crashCandidate() {
+	if s := p.anyOf(p.w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil {
+		lasts := p.units(1.6, 2.2)
+		p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), Lasts: lasts + p.w.unit})
+		p.write(p.leader, 0) // without this entry it cannot win
+		p.w.runFor(lasts)
+		p.crash(s, 0, 0)
+		p.w.runFor(p.w.unit)
+	}
 }
 
 // resize adds the spares and then shrinks the cluster to three, each time with further entries in

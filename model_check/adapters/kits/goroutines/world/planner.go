@@ -28,6 +28,8 @@ type features struct {
 	beginsEarly bool
 	// isStormy replaces the phases by one that only deposes leader after leader.
 	isStormy bool
+	// hasComeback replaces them by the return of a deposed leader.
+	hasComeback bool
 }
 
 func (w *world) drawFeatures() features {
@@ -52,6 +54,8 @@ func (w *world) drawFeatures() features {
 		hasCalls:       d.Chance(0.8),
 		isStormy:       d.Chance(0.2),
 		beginsEarly:    d.Chance(0.2),
+		// Only with five servers can a leader have a follower, and still be in the minority.
+		hasComeback: d.Chance(0.05) || len(w.Members) >= 5 && d.Chance(0.3),
 	}
 }
 
@@ -75,13 +79,15 @@ func (w *world) plan() {
 	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
 	w.planner = p
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
-	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || !p.beginsEarly && !p.warmUp() {
+	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || (!p.beginsEarly || p.hasComeback) && !p.warmUp() {
 		w.wasTooSlow = true
 		return
 	}
 	switch {
 	case p.phases == 0:
 		p.serve(3*w.unit, 0.3, 0, 0)
+	case p.hasComeback && len(w.Members) >= 3:
+		p.comeBack()
 	case p.isStormy:
 		p.storm()
 	default:
@@ -103,7 +109,11 @@ func (p *planner) warmUp() bool {
 		if w.await(pause, isWorking) {
 			return true
 		}
-		for _, s := range p.clientTargets(len(w.servers)) {
+		targets := p.clientTargets(len(w.servers))
+		if pause > 2*w.unit { // the reported roles may be outdated
+			targets = w.those((*server).isMember)
+		}
+		for _, s := range targets {
 			p.write(s, 0)
 		}
 	}
@@ -228,12 +238,12 @@ func (p *planner) freeze(s *server) {
 }
 
 // inject adds an item to the schedule. It comes after all that happens at this instant, as in a replay.
-func (p *planner) inject(delay time.Duration, it item) {
-	if _, isCall := callTexts[it.Kind]; p.phases == 0 && !isCall { // some aims need no phase
-		return
-	}
+func (p *planner) inject(delay time.Duration, it item) *item {
 	it.At = now() + delay + 1
-	p.w.schedule(it)
+	if _, isCall := callTexts[it.Kind]; p.phases > 0 || isCall { // some aims need no phase
+		p.w.schedule(&it)
+	}
+	return &it
 }
 
 // crash crashes a server after a delay, and reports whether this run has crashes.

@@ -49,7 +49,7 @@ type item struct {
 }
 
 // schedule carries an item out at its time, unless the faults have ended by then.
-func (w *world) schedule(it item) {
+func (w *world) schedule(it *item) {
 	w.add(action{at: it.At, isItem: true, do: func() {
 		if w.haveEnded {
 			return
@@ -58,9 +58,9 @@ func (w *world) schedule(it item) {
 		if slices.ContainsFunc(it.Servers, func(id int) bool { return w.server(id) == nil }) {
 			it.Text = "the cluster has no " + serverNames(it.Servers)
 		} else if _, isCall := callTexts[it.Kind]; isCall {
-			it.Text, do = w.prepareCall(&it)
+			it.Text, do = w.prepareCall(it)
 		} else {
-			it.Text, do = w.prepareFault(&it)
+			it.Text, do = w.prepareFault(it)
 		}
 		it.IsSkipped, it.Servers = do == nil, append([]int{}, it.Servers...)
 		note("item", it)
@@ -85,7 +85,7 @@ func (w *world) replay(path string) {
 		w.refuse("cannot read the schedule: %v", err)
 	}
 	for _, it := range schedule.Items {
-		w.schedule(it)
+		w.schedule(&it)
 	}
 	for now() < schedule.End {
 		w.runFor(min(w.unit, schedule.End-now()))

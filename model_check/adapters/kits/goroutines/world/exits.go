@@ -1,0 +1,66 @@
+// This file acts as the supervisor of a server that ends on purpose, or whose start fails. Such a
+// server may have been removed, or have missed a peer. Any other exit is a failed assertion.
+
+package main
+
+import (
+	"regexp"
+	"slices"
+
+	"raftref/goroutines/link"
+	"raftref/goroutines/scheduler"
+)
+
+// mostExits is the number of times that a server may end by itself, without a fault that
+// could explain it.
+const mostExits = 12
+
+// networkError matches the errors of Go and gRPC for a peer that is down, cut off or slow, and the
+// usual words for a failed dial.
+var networkError = regexp.MustCompile(`(?i:\bdial|connect|broken pipe|i/o timeout|timed out|deadline exceeded|` +
+	`no route to host|unreachable|code = Unavailable)|\bEOF\b|Client\.Timeout`)
+
+func (w *world) exited(s *server, ending link.Ending) {
+	kind := "exit"
+	if w.isStarting(s.life, ending) {
+		kind = "start"
+	}
+	// Before the first commit, a peer may not have started yet.
+	mayMissPeer := networkError.MatchString(ending.Message) && (w.hasInjected || !w.hasCommitted)
+	if kind == "exit" && s.status < leaving && !mayMissPeer {
+		w.fail(s, kind, ending)
+	}
+	w.stop(s, "exit")
+	noteEvent(object{"server": s.id}, "server %d ends: %s", s.id, ending.Message)
+	if s.status < leaving && kind == "exit" {
+		w.warn("exit", "a server exits at an error of the network, and is restarted: %s", ending.Message)
+	} else if s.status < leaving && w.hasInjected {
+		w.warn("start", "a server fails to start, and is started again: %s", ending.Message)
+	}
+	s.exits++
+	switch {
+	case s.status == removed:
+		w.retire(s)
+	case s.status == leaving && s.exits >= mostExits: // it knows of its removal
+	case (w.hasCommitted || w.hasInjected) && kind == "exit" && !w.storesState(): // it would come back without its log
+		s.lastExit = &ending
+	case s.exits >= mostExits && !w.hasInjected:
+		w.refuse("server %d has ended %d times, although there is no fault: %s", s.id, s.exits, endingText(ending))
+	case s.exits >= mostExits && w.haveEnded:
+		w.fail(s, kind, ending)
+	default:
+		// Servers that end together start together, since each may need the others at once.
+		pause := w.unit << min(s.exits/2, 3)
+		w.after(pause-now()%pause, func() { w.start(s) })
+	}
+}
+
+// isStarting reports whether a life has ended in its start. An adapter may leave that to a goroutine,
+// as by `go main()`, which then fails before the server has talked to any other, or in main itself.
+func (w *world) isStarting(l *life, ending link.Ending) bool {
+	if !l.isStarted || !l.hasPackets && now()-l.began < w.unit/2 {
+		return true
+	}
+	innermost := slices.IndexFunc(ending.Stack, scheduler.Frame.IsUsers)
+	return innermost >= 0 && ending.Stack[innermost].Function == "main.main"
+}

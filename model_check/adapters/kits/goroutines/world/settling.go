@@ -1,0 +1,61 @@
+// This file tells a write that a crash has interrupted from one that was never made. A server may
+// show a term while it stores it, but it must be done after half an election timeout in which no
+// fault holds its goroutines or its disk.
+
+package main
+
+import (
+	"slices"
+	"time"
+
+	"raftref/goroutines/steering"
+)
+
+// A period has both its ends.
+type period struct{ from, to time.Duration }
+
+// A mark is the number of lines that the wire had at some time.
+type mark struct {
+	at    time.Duration
+	lines int
+}
+
+type settling struct {
+	holds []period // in the order of their beginnings
+	marks []mark
+}
+
+func (s *settling) markLine() {
+	if lines := steering.Lines(); len(s.marks) == 0 || s.marks[len(s.marks)-1].lines < lines {
+		s.marks = append(s.marks, mark{now(), lines})
+	}
+}
+
+// addHold takes a fault that begins now. The last pause or slow call may outlast it.
+func (s *settling) addHold(it *item) {
+	if it.Kind == delays {
+		return
+	}
+	end := now() + it.Lasts + 2*it.Latency
+	if it.Pauses != nil {
+		end += it.Pauses.Longest
+	}
+	s.holds = append(s.holds, period{now(), end})
+}
+
+// settledLine returns the last line of the wire after which the servers have had that much time.
+func (w *world) settledLine() int {
+	needed := w.unit / 2
+	from := now() - needed
+	for _, hold := range slices.Backward(w.holds) {
+		if hold.to >= from {
+			from = min(from, hold.from-needed)
+		}
+	}
+	for _, mark := range slices.Backward(w.marks) {
+		if mark.at <= from {
+			return mark.lines
+		}
+	}
+	return 0
+}
