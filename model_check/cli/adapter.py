@@ -18,7 +18,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.output import WithSpeed, long_phase, require_writable, write_json
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
 from model_check.present.text.summary import as_rows
@@ -76,7 +76,7 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
         return self_test_threads(target, options.adapter.unbuilt(options.bounds.servers), json_path)
     adapter = options.adapter.with_servers(options.bounds.servers)
     adapter = replace(adapter, voters=options.bounds.voters)
-    with live_status("testing the adapter"):
+    with long_phase(WithSpeed("testing the adapter")):
         result = with_diverged_logs(with_contradictions(self_test(adapter)))
         result = with_simulation(with_effects(result))
         refuse_bad_options(adapter, result.failure)

@@ -22,6 +22,7 @@ import click
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
+from model_check.cli.output import WithSpeed
 from model_check.kernel.deadline import OutOfTime
 from model_check.targets.errors import TargetError, WriteDenied
 from raft_ref.entry.github import annotate_failure
@@ -121,7 +122,8 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results
         reason = interrupt.__cause__ if isinstance(interrupt, click.Abort) else interrupt
         is_late = isinstance(reason, OutOfTime)
-        words = f"inconclusive: stopped by {reason}; raise --budget" if is_late else "interrupted"
+        stopped = WithSpeed(f"inconclusive: stopped by {reason}")
+        words = f"{stopped}; raise --budget" if is_late else "interrupted"
         complain(f"raft-ref: {words}", "inconclusive")
         return EXIT_INCONCLUSIVE
     except MemoryError:

@@ -12,17 +12,19 @@ from __future__ import annotations
 
 import sys
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import click
 
 from model_check.cli.adjustments import adjustments
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
+from model_check.stepped.protocol.speed import SPEED
 from raft_ref.files.text import shortened
 
 # Every command imports this module, so what takes long to import is imported where it is used.
@@ -40,6 +42,15 @@ STATUS_SECONDS = 10.0
 
 _displays: list[Callable[[str], None]] = []
 """For each open progress display, the function that changes its status."""
+
+
+class WithSpeed(NamedTuple):
+    """A status whose text also says if an adapter is slow, as measured when it is displayed."""
+
+    status: object
+
+    def __str__(self) -> str:
+        return "; ".join(filter(None, (str(self.status), SPEED.remark())))
 
 
 def announce(phase: str) -> None:
@@ -131,15 +142,16 @@ def _status_lines(status: object) -> Iterator[Callable[[object], None]]:
 
 @contextmanager
 def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
-    """Print the latest status at intervals."""
+    """Print the latest status at intervals, which count from the start of the command."""
     latest, ended = deque([status], maxlen=1), threading.Event()
+    context = click.get_current_context(silent=True)
+    started = (context.find_object(float) if context else None) or time.monotonic()
 
     def report() -> None:
-        seconds = 0.0
         with suppress(OSError):  # a closed pipe, which the command itself reports
-            while not ended.wait(STATUS_SECONDS):
-                seconds += STATUS_SECONDS
-                click.echo(shortened(f"[{seconds:.0f} s] {latest[0]}", 97), err=True)
+            while not ended.wait(STATUS_SECONDS - (time.monotonic() - started) % STATUS_SECONDS):
+                line = f"[{time.monotonic() - started:.0f} s] {latest[0]}"
+                click.echo(shortened(line, 97), err=True)
 
     thread = threading.Thread(target=report, daemon=True)
     thread.start()
@@ -151,10 +163,15 @@ def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
 
 
 @contextmanager
-def live_status(starting: str) -> Iterator[Callable[[str], None]]:
+def live_status(starting: object) -> Iterator[Callable[[str], None]]:
     """Show a status that can be changed: in place on a terminal, and else in lines."""
     with described_bar(starting) as show:
         yield lambda status: show(status, None, None)
+
+
+def long_phase(status: object) -> AbstractContextManager[object]:
+    """Return a `live_status` that a pipe gets even from a command with a verbose output."""
+    return described_bar(status) if sys.stderr.isatty() else periodic_lines(status)
 
 
 @contextmanager
@@ -167,7 +184,7 @@ def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
 
 
 @contextmanager
-def described_bar(starting: str) -> Iterator[Callable[[object, int | None, int | None], None]]:
+def described_bar(starting: object) -> Iterator[Callable[[object, int | None, int | None], None]]:
     """Show a status, with a bar on a terminal. Yields ``show(status, done, total)``, in which None
     leaves a number as it was. The status is turned into text each time that it is displayed."""
     with _display(starting) as show:
@@ -179,7 +196,7 @@ def described_bar(starting: str) -> Iterator[Callable[[object, int | None, int |
 
 
 @contextmanager
-def _display(starting: str) -> Iterator[Callable[[object, int | None, int | None], None]]:
+def _display(starting: object) -> Iterator[Callable[[object, int | None, int | None], None]]:
     if not sys.stderr.isatty():
         with _status_lines(starting) as update:
             yield lambda status, _done, _total: update(status)

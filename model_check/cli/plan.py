@@ -23,7 +23,13 @@ from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.options.groups import names_in, option_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
+from model_check.cli.output import (
+    WithSpeed,
+    described_bar,
+    prepare_explorer,
+    require_writable,
+    usable,
+)
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
 from model_check.findings.consequence import FailOn
@@ -124,7 +130,7 @@ def plan_progress() -> Iterator[PlanProgress]:
         say = partial(click.echo, err=True)
         yield PlanProgress(lambda so_far: say(describe_last_search(so_far)), say)
         return
-    with described_bar("searching") as show:
+    with described_bar(WithSpeed("searching")) as show:
         yield PlanProgress(
             lambda so_far: show(_Status(so_far), len(so_far.results), len(so_far.planned) + 1),
             lambda phase: show(phase, None, None),

@@ -8,21 +8,25 @@ reached, and the location of each cause in the source.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from model_check.conform.known_bugs import bugs_to_pass_over, with_names
-from model_check.conform.locations import located
+from model_check.conform.locations import CauseLocator
 from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
 from model_check.conform.outcome import BaselineUse, BaseResult
 from model_check.conform.stepped import PlanRun, SteppedOutcome, outcome_of_failure, outcome_of_plan
 from model_check.findings.signature import Baseline
+from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.baseline import entries_of_plan
 from model_check.plan.checking import check_by_plan
+from model_check.plan.verdict import PlanResult
+from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
@@ -78,7 +82,8 @@ def _check_stepped(
         measurement = Measurement(target, options, base, session)
         setup = base.compared_in(setup, session) if base else setup
         measured = replace(setup, adapter=replace(adapter, command=measurement.command))
-        result, subject = _run_plan(measured, options, session, observer)
+        locator, deadline = CauseLocator(setup, session, observer, base), options.deadline()
+        result, subject = _run_plan(measured, options, session, observer, deadline, locator)
     except AdapterFailed as failed:
         return outcome_of_failure(setup, failed)
     # Reports and replays name the user's command, and locating must not add to the coverage.
@@ -94,18 +99,22 @@ def _check_stepped(
     if outcome.verdict == "adapter-failed":
         return outcome
     outcome = replace(outcome, reached_code=measurement.finish(fails=outcome.status == "failed"))
-    return located(outcome, session, observer, base, seconds_left=options.deadline().left)
+    return locator.located(outcome, deadline)
 
 
 def _run_plan(
-    setup: AdapterSetup, options: CheckOptions, session: BuildSession, observer: CheckObserver
+    setup: AdapterSetup,
+    options: CheckOptions,
+    session: BuildSession,
+    observer: CheckObserver,
+    deadline: Deadline,
+    locator: CauseLocator,
 ) -> PlanRun:
     """Test the adapter, run the plan, and name the causes."""
     # A stored run has its own cluster and settings, and more conditions than a baseline should.
     is_plain = not (options.keeps_servers or setup.adapter.options or options.baseline.path)
     known_bugs = bugs_to_pass_over(setup, options.plan, session, uses_stored_runs=is_plain)
     limit = options.profile or target_of(setup.adapter).limiting_profile
-    deadline = options.deadline()
 
     def run_with(baseline: Baseline) -> PlanRun:
         with ExitStack() as stack:
@@ -117,8 +126,18 @@ def _run_plan(
             else:
                 subject.refuse_undeclared_size()
             subject.known_bugs = known_bugs
+
+            def place_of_first(found: PlanResult[Finding], on_phase: Callable[[str], None]) -> str:
+                seconds = sum(search.seconds for search in found.results)
+                if options.baseline.extend or not locator.locates_early(deadline, seconds):
+                    return ""
+                first = found.search_findings[0].counterexample
+                on_phase(f"found {first.violation.property}; locating it in the source")
+                return locator.locate_first(first, subject.setup, deadline)
+
+            progress = observer.searching()
             result = check_by_plan(
-                subject, options.plan, deadline, observer.searching(), limit=limit
+                subject, options.plan, deadline, progress, limit=limit, locate=place_of_first
             )
         return PlanRun(result, subject)
 

@@ -1,22 +1,29 @@
 """Gives the causes of an outcome the places in the target's source at which to look for them.
 
-`located` hands the worst run of each cause to a `SourceLocator`, on a build that reports which code
-runs. `with_locations` collects the locations one by one, so that those found before a timeout or an
-error are kept.
+`CauseLocator` hands the worst run of each cause to a `SourceLocator`, on a build that reports which
+code runs. In a slow check, it locates the first finding before the search for consequences, which
+may use up the budget or the user's patience. `with_locations` collects the locations one by one, so
+that those found before a timeout or an error are kept.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, TypeVar
+
+from msgspec import structs
 
 from model_check.conform.observer import CheckObserver
 from model_check.conform.outcome import CheckOutcome
 from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.location import CauseLocation
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
+from model_check.kernel.stop_reason import limit_of
+from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.locator import SourceLocator
@@ -25,8 +32,13 @@ from model_check.targets.target import target_of
 
 _OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any])
 
-LEAST_SECONDS = 10.0
+LEAST_SECONDS = 5.0
 """The time for locating if the search has left less of the budget."""
+SLOW_SECONDS = 10.0
+"""The duration of the searches above which a check without a budget locates a finding early."""
+COMPARISON_SHARE = 0.25
+"""The share of the remaining budget after which no more passing runs are taken for comparison."""
+_ERRORS = TargetError, AdapterFailed, OSError
 
 
 def with_locations(
@@ -42,10 +54,11 @@ def with_locations(
                 found[location.cause] = location
     except OutOfTime:
         reason = "the budget has ended; a replay locates its cause"
-    except (TargetError, AdapterFailed, OSError, KeyboardInterrupt) as error:
+    except (*_ERRORS, KeyboardInterrupt) as error:
         reason = str(error) or "interrupted"
     causes = tuple(replace(cause, location=found.get(cause.number)) for cause in outcome.causes)
-    return replace(outcome, causes=causes, why_unlocated=reason)
+    is_complete = len(found) == len(causes)
+    return replace(outcome, causes=causes, why_unlocated="" if is_complete else reason)
 
 
 def located(
@@ -53,25 +66,82 @@ def located(
     session: BuildSession,
     observer: CheckObserver,
     base: BuiltBase | None = None,
-    *,
-    seconds_left: float | None = None,
 ) -> SteppedOutcome:
     """Return ``outcome`` with the locations that the worst run of each cause suggests, if the
     target has sources. With a ``base``, changed functions come first."""
-    target, setup = target_of(outcome.setup.adapter), outcome.setup
+    return CauseLocator(outcome.setup, session, observer, base).located(outcome, Deadline())
 
-    def locations() -> Iterator[CauseLocation]:
-        if target.builds_to_probe:
-            observer.before_slow_locating(outcome)
-        locator = SourceLocator(target.probed_for_locating(setup.adapter, session), setup, base)
-        with observer.status("locating the findings in the source"):
-            runs = {
-                cause.number: (cause.worst.run, outcome.blamed(cause.worst).breach)
-                for cause in outcome.causes
-                if cause.worst.run.moments
-            }
+
+class CauseLocator:
+    """Locates the findings of one check of the adapter of ``setup``."""
+
+    def __init__(
+        self,
+        setup: AdapterSetup,
+        session: BuildSession,
+        observer: CheckObserver,
+        base: BuiltBase | None,
+    ) -> None:
+        self._adapter, self._target = setup.adapter, target_of(setup.adapter)
+        self._session, self._observer, self._base = session, observer, base
+        self._locator: SourceLocator | None = None
+        self._first: tuple[Finding, CauseLocation] | None = None
+        """The finding that was located early, and its location."""
+
+    def locates_early(self, deadline: Deadline, searched_seconds: float) -> bool:
+        """Whether the first finding should be located before the search for consequences."""
+        is_slow = deadline.seconds is not None or searched_seconds > SLOW_SECONDS
+        is_cheap = self._target.has_sources and not self._target.builds_to_probe
+        return is_slow and is_cheap and bool(deadline.left != 0 and not deadline.ended)
+
+    def locate_first(self, finding: Finding, setup: AdapterSetup, deadline: Deadline) -> str:
+        """Locate ``finding``, and return its likeliest place; an empty string if there is none."""
+        setup = replace(setup, adapter=self._adapter)
+        runs = {1: (finding.run, finding.breach)} if finding.run.moments else {}
+        try:
+            with enforced(deadline), suppress(*_ERRORS):  # `located` reports an error
+                for location in self._locator_for(setup, deadline).locate(runs):
+                    self._first = finding, location
+                    return next((it.brief for it in (*location.stack, *location.functions)), "")
+        except KeyboardInterrupt as interrupt:
+            deadline.interrupted(interrupt)
+        return ""
+
+    def located(self, outcome: SteppedOutcome, deadline: Deadline) -> SteppedOutcome:
+        """Return ``outcome`` with the location of each cause, as far as ``deadline`` allows."""
+        if not (outcome.causes and self._target.has_sources):
+            return outcome
+        return with_locations(outcome, self._locations(outcome, deadline), deadline.left)
+
+    def _locations(self, outcome: SteppedOutcome, deadline: Deadline) -> Iterator[CauseLocation]:
+        """Yield the early location for its cause, and then those of the worst runs."""
+        runs = {
+            cause.number: (cause.worst.run, outcome.blamed(cause.worst).breach)
+            for cause in outcome.causes
+            if cause.worst.run.moments
+        }
+        if self._first:
+            first, location = self._first
+            for cause in outcome.causes:
+                if any(finding.run is first.run for finding in cause.findings):
+                    yield structs.replace(location, cause=cause.number)
+                    if runs.get(cause.number) == (first.run, first.breach) or deadline.left == 0:
+                        del runs[cause.number]
+        if not runs:
+            return
+        if limit_of(deadline.ended) == "interrupt":
+            raise KeyboardInterrupt("interrupted; a replay locates its cause")
+        if self._target.builds_to_probe:
+            self._observer.before_slow_locating(outcome)
+        locator = self._locator_for(outcome.setup, deadline)
+        with self._observer.status("locating the findings in the source"):
             yield from locator.locate(runs)
 
-    if not (outcome.causes and target.has_sources):
-        return outcome
-    return with_locations(outcome, locations(), seconds_left)
+    def _locator_for(self, setup: AdapterSetup, deadline: Deadline) -> SourceLocator:
+        """Return the locator. A second call reuses the passing runs, which cost the most."""
+        if self._locator is None or not (deadline.seconds or self._locator.fits(setup)):
+            build = self._target.probed_for_locating(self._adapter, self._session)
+            left = deadline.left
+            seconds = None if left is None else max(left * COMPARISON_SHARE, LEAST_SECONDS / 2)
+            self._locator = SourceLocator(build, setup, self._base, comparison_seconds=seconds)
+        return self._locator

@@ -29,6 +29,9 @@ from spec.monitor.profiles import Profile
 
 MOST_WORKERS = 16
 """By default. Each takes memory and a second to start, and `standard` has few searches."""
+LAST_SHARE, LAST_SECONDS = 0.2, 30.0
+"""The share of the remaining budget, and the most seconds, that the search for consequences leaves
+for confirming and locating its findings."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,9 +69,12 @@ def check_by_plan(
     progress: AbstractContextManager[PlanProgress],
     *,
     limit: Profile | None,
+    locate: Callable[[PlanResult[CounterexampleT], Callable[[str], None]], str] = lambda *_: "",
 ) -> PlanResult[CounterexampleT]:
     """Return the result of the plan with its causes. ``progress`` is entered once the workers have
-    started. ``limit`` decides which deviations the check may allow by itself."""
+    started. ``limit`` decides which deviations the check may allow by itself. ``locate`` is called
+    between the searches and their consequences, with the function that shows a phase. It may return
+    the place of the first finding in the source."""
     subject.fallbacks, stop_at_first = fallbacks_for(limit), settings.stop_at_first
     searches = subject.plan(settings.depth)
     with ExitStack() as stack:
@@ -89,17 +95,21 @@ def check_by_plan(
             workers=pool,
             on_search=on_search,
         )
+        if not result.search_findings:
+            return result
+        lead = f"suspect: {place}; " if (place := locate(result, on_phase)) else ""
+        stack.enter_context(deadline.sparing(min(LAST_SECONDS, LAST_SHARE * (deadline.left or 0))))
         analysed = partial(
             with_consequences,
             deadline=deadline,
             fail_on=settings.fail_on,
-            on_search=lambda names: on_phase(f"looking for consequences of {names}"),
+            on_search=lambda names: on_phase(f"{lead}looking for consequences of {names}"),
             stop_at_first=stop_at_first,
         )
         if not stop_at_first:
             return analysed(with_further_causes(result, deadline, pool), workers=pool)
         # The workers may still be busy with searches.
-        on_worse = partial(on_phase, "looking for a worse bug")
+        on_worse = partial(on_phase, f"{lead}looking for a worse bug")
         return with_worse_bugs(result, analysed, deadline, on_worse)
 
 

@@ -10,13 +10,18 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.monitor import TOTALITY
 from model_check.plan.results import CounterexampleT
 from model_check.plan.search import PlannedSearch, PlayedSchedules, RandomRuns, RivalRuns
 from model_check.plan.verdict import PlanResult
 
 RANDOM_STEPS = 2_000
 """The steps of the random search."""
+AMPLE_TIME = 5
+"""The remaining budget, as a multiple of the time to the first finding, that is enough to look for
+its consequences and then for a worse bug. With less, the worse bug comes first."""
 _GRAVE = frozenset({*DATA_DAMAGE, *CASCADING_VIOLATIONS})
 
 
@@ -28,6 +33,9 @@ def with_worse_bugs(
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with the consequences that ``analysed`` adds. If none is grave, search
     briefly for more findings, and keep them if they add a cause or a grave consequence."""
+    if _is_short_of_time(deadline) and not _has_grave_finding(result):
+        on_search()  # the consequences of a harmless bug would use up the budget
+        return analysed(_with_further_findings(result, deadline))
     first = analysed(result)
     if not first.consequences or any(map(_is_grave, first.consequences)):
         return first
@@ -39,6 +47,17 @@ def with_worse_bugs(
         map(_is_grave, further.consequences)
     )
     return further if is_worse else first
+
+
+def _is_short_of_time(deadline: Deadline) -> bool:
+    if deadline.seconds is None or deadline.left is None:
+        return False
+    return deadline.left < AMPLE_TIME * (deadline.seconds - deadline.left)
+
+
+def _has_grave_finding(result: PlanResult[CounterexampleT]) -> bool:
+    names = (finding.names[0] for finding in result.search_findings)
+    return any(name in _GRAVE or name in (TOTALITY, PROGRESS) for name in names)
 
 
 def _is_grave(consequence: Consequence) -> bool:

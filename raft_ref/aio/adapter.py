@@ -381,7 +381,7 @@ class AsyncioAdapter(AdapterServer):
         return [name for name in has_feature if has_feature[name]]
 
     def progress_capabilities(self) -> list[str]:
-        return ["partial_fingerprints", "no_unknown_fetches"]
+        return ["partial_fingerprints", "no_unknown_fetches", "slow_start"]
 
     def harmless_kinds(self) -> list[str]:
         return [OTHER]

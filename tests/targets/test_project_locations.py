@@ -5,14 +5,13 @@ from __future__ import annotations
 import re
 import sys
 import time
-from functools import partial
 from pathlib import Path
 
 import click
 import pytest
 
-from model_check.cli import schedule
 from model_check.conform import locations
+from model_check.kernel.deadline import Deadline
 from tests.support import projects
 from tests.support.partial_plans import use_only
 from tests.support.planted import compared_report, line_of, plant, replayed_report
@@ -69,11 +68,10 @@ def test_a_dependency_in_any_folder_is_not_named():
 
 
 def test_locating_ends_with_the_budget(raft_ref, monkeypatch):
-    monkeypatch.setattr(locations, "LEAST_SECONDS", 0)
     monkeypatch.setattr(
         "model_check.targets.loaders.command.probed_script", lambda *_: time.sleep(600)
     )
-    monkeypatch.setattr(schedule, "located", partial(locations.located, seconds_left=0))
+    monkeypatch.setattr(locations, "Deadline", lambda *_: Deadline(0))
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
     code, printed = raft_ref("conform", "replay", "run.txt", "--", sys.executable, "adapter.py")
     assert (code, "located in the source: the budget has ended" in printed) == (1, True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,7 +10,7 @@ from typing import cast
 
 import click
 
-from model_check.cli.output import live_status, periodic_lines
+from model_check.cli.output import long_phase
 from model_check.targets.session import BuildSession
 from raft_ref.entry.systems import require
 
@@ -31,7 +30,7 @@ def _building(what: str) -> Iterator[None]:
     """Show that ``what`` is being built, and stop the clock of ``--budget`` meanwhile."""
     require("adapters")
     start = time.monotonic()
-    with (live_status if sys.stderr.isatty() else periodic_lines)(f"building {what}"):
+    with long_phase(f"building {what}"):
         yield
     context = click.get_current_context(silent=True)
     if context is not None and context.obj is not None:  # a cold cache must not change the verdict

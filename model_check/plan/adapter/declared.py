@@ -84,7 +84,10 @@ class DeclaredSubject(Subject[Finding]):
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
         """The notable events, such as a commit, that runs with the declared features can reach."""
-        return reachable_milestones(self.features, has_disk=self._has_disk)
+        milestones = reachable_milestones(self.features, has_disk=self._has_disk)
+        # A key-value store reports its contents in place of the entries that it applies.
+        unseen = ("apply", "noop_committed") if KEY_VALUE in self.init.features else ()
+        return [milestone for milestone in milestones if milestone.name not in unseen]
 
     @property
     def events(self) -> frozenset[type]:

@@ -60,6 +60,8 @@ class AnswerCause:
     """The words that name a known bug. They begin each wording, and are not cut when it shrinks."""
     rows: Sequence[AnswerRow] = ()
     steps: Sequence[KeyStep] = ()
+    run_length: int = 0
+    """The actions of the run, if `steps` are numbered by them. The layout then mentions gaps."""
     settings: Sequence[SettingValue] = ()
     """All settings of the library in its run. Those that are not the default are shown."""
 

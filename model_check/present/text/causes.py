@@ -141,7 +141,7 @@ class ExplainedRun:
         if self.breach and not self.consequence_text:
             mismatch = shortened(plain_mismatch(self.breach.mismatch))
             return f"{start}: at S{self.breach.node}, {mismatch}"
-        return f"{start}: {self.consequence_text or 'a server breaks this rule'}"
+        return f"{start}: {self.consequence_text or self._explanation()}"
 
     def cause(self) -> AnswerCause:
         """Return the cause in words: in full for the worst cause, and as a summary for others. The
@@ -181,6 +181,7 @@ class ExplainedRun:
             rows=[*self._rows(), ("seen with", conditions), ("consequence", search)],
             settings=settings_of(self.run.initial),
             steps=story(self.run, self.breach, self._marks()),
+            run_length=len(self.run.moments),
         )
 
     def _consequence_details(self) -> str:

@@ -94,6 +94,7 @@ class _Page:
             rows = (row.cut(4) for row in _row_paragraphs([settings, *worst.rows]))
             self._worst = [Paragraph(""), _cause_title(1, worst, [worst.title]).cut(4), *rows]
             self._steps = key_steps(worst.steps, MOST_STEPS)
+        self._run_length = answer.causes[0].run_length if answer.causes else 0
         self._step_paragraphs = {step: [*_paragraphs_of_step(step)] for step in self._steps}
         self._others = answer.causes[1:]
         self._further = [
@@ -111,7 +112,7 @@ class _Page:
     def parts(self) -> list[Paragraph]:
         """All paragraphs, from top to bottom."""
         steps = (part for step in self._steps for part in self._step_paragraphs[step])
-        parts = [self._headline, *self._worst, *steps, *self._replay]
+        parts = [self._headline, *self._worst, *self._gaps, *steps, *self._replay]
         if self._further:
             parts += [Paragraph(""), *self._further]
         if omitted := Counter(cause.severity for cause in self._others[len(self._further) :]):
@@ -120,6 +121,16 @@ class _Page:
         if self._worst:
             parts.append(Paragraph(""))
         return [*parts, *self._checked, *self._caveats, *self._advice, *self._details]
+
+    @property
+    def _gaps(self) -> list[Paragraph]:
+        """The row above the steps that explains the gaps in their numbers, if there are any."""
+        spans = (step.place.split("-") for step in self._steps if self._run_length)
+        shown = {number for span in spans for number in range(int(span[0]), int(span[-1]) + 1)}
+        if len(shown) >= self._run_length:
+            return []
+        text = f"{len(shown):,} of {self._run_length:,} are shown; the details have all"
+        return [Paragraph(_label("steps") + text)]
 
     @property
     def height(self) -> int:

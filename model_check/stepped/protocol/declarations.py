@@ -62,6 +62,8 @@ NO_UNKNOWN_FETCHES = "no_unknown_fetches"
 """No message of the adapter's own kinds is a follower's fetch."""
 PARTIAL_FINGERPRINTS = "partial_fingerprints"
 """Fingerprints omit some state, so two states with equal fingerprints may differ."""
+SLOW_START = "slow_start"
+"""A new process costs far more than a further ``init``, so searches should share processes."""
 ELECTION_TIMER = "election_timer"
 """Each reply says whether its event has reset the election timer."""
 STRICT_TIMER = "strict_timer"
@@ -70,6 +72,7 @@ CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
     *(ELECTION_TIMER, STRICT_TIMER, DECODE),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
+    SLOW_START,
 )
 
 # The names that the checker itself adds to `InitOk.provided`.

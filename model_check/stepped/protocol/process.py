@@ -30,7 +30,14 @@ from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.node import ExternalFailure
 from model_check.stepped.protocol.go_panics import PANIC_EXIT_CODE, uncaught_panic
 from model_check.stepped.protocol.replies import AdapterReply, AnyReply, looks_like_reply
-from model_check.stepped.protocol.requests import AnyRequest, decode_reply, encode_request
+from model_check.stepped.protocol.requests import (
+    AnyRequest,
+    RepeatRequest,
+    SimulateRequest,
+    decode_reply,
+    encode_request,
+)
+from model_check.stepped.protocol.speed import SPEED
 from raft_ref.entry.systems import require
 from raft_ref.files.errors import TOO_DEEP
 from raft_ref.files.limits import MAX_LINE, MAX_OPAQUE_NESTING, is_too_deep
@@ -54,6 +61,7 @@ STDOUT_IS_FOR_REPLIES = (
 _KEPT_STDERR_LINES = 1000
 """The number of lines of standard error that are kept: enough for the message of a panic, which
 comes before its stack."""
+_MANY_STEPS = RepeatRequest, SimulateRequest
 _CHUNK = 1 << 16
 _BRIEF_POLL = 20
 """The milliseconds to wait for a reply on the fast path."""
@@ -157,6 +165,7 @@ class AdapterProcess:
             Unanswered: if the process ends or times out first. It cannot be used after that.
         """
         written = [*map(encode_request, requests)]
+        is_start, started = not self._requests, time.monotonic()
         self._requests, self._exchanged = requests, []
         self._write(b"".join(written))
         replies: list[AnyReply] = []
@@ -176,6 +185,8 @@ class AdapterProcess:
                 if str(error).endswith(".voted_for`"):
                     hint += "; write null for no vote"
                 raise self._failed(f"{error}{hint}", text, line) from None
+        if is_start or (len(requests) == 1 and not isinstance(requests[0], _MANY_STEPS)):
+            SPEED.record(time.monotonic() - started, is_start=is_start)
         return replies
 
     def failed(self, reason: str, reply: AdapterReply) -> AdapterFailed:

@@ -1,19 +1,21 @@
 """Passes the processes of an adapter from one search to the next, if new ones are expensive.
 
-A JVM needs over a second of processor time to compile the code that a search runs, and a check has
-dozens of searches and shortenings. A further ``init`` replaces all servers, as it does between the
-runs of one search. A finding is still confirmed on a new process.
+A JVM needs over a second of processor time to compile the code that a search runs, and the Python
+kit as long to try out its Raft. A check has dozens of searches and shortenings. A further ``init``
+replaces all servers, as it does between the runs of one search. A finding is still confirmed on a
+new process.
 """
 
 from __future__ import annotations
 
 import atexit
 from collections.abc import Sequence
+from contextlib import suppress
 from copy import copy
 from threading import Lock
 
 from model_check.stepped.protocol.cluster import Adapter, Cluster
-from model_check.stepped.protocol.declarations import WIDE_LIMITS
+from model_check.stepped.protocol.declarations import SLOW_START, WIDE_LIMITS
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import AnyReply
 from model_check.stepped.protocol.requests import AnyRequest
@@ -32,7 +34,7 @@ def start_or_reuse(adapter: Adapter) -> Cluster:
     Raises:
         AdapterFailed: as `Adapter.start` does.
     """
-    if adapter.reuses_processes and (cluster := _take_idle(adapter)) is not None:
+    if (cluster := _take_idle(adapter)) is not None:
         try:
             cluster.begin(adapter)
         except AdapterFailed:
@@ -43,16 +45,26 @@ def start_or_reuse(adapter: Adapter) -> Cluster:
 
 
 def start_reusable(adapter: Adapter) -> Cluster:
-    """Start a new process, which later searches reuse if ``adapter`` allows that."""
-    return _ReusableCluster(adapter) if adapter.reuses_processes else adapter.start()
+    """Start a new process, which later searches reuse if ``adapter`` allows that, or if the
+    process declares ``slow_start``."""
+    if adapter.reuses_processes:
+        return _ReusableCluster(adapter)
+    cluster = adapter.start()
+    return _ReusableCluster.of(cluster, adapter) if SLOW_START in cluster.init.provided else cluster
 
 
-@atexit.register
 def end_idle_processes(kept: int = 0) -> None:
     """End the idle processes, except for the ``kept`` most recently used."""
     with _lock:
         while len(_idle) > kept:
             _idle.pop(0).discard()
+
+
+@atexit.register
+def _end_all() -> None:
+    while _idle:
+        with suppress(AdapterFailed):  # the verdict has been given
+            end_idle_processes()
 
 
 def _take_idle(adapter: Adapter) -> _ReusableCluster | None:
@@ -74,10 +86,19 @@ def _fixed_for_process(adapter: Adapter) -> object:
 class _ReusableCluster(Cluster):
     """A process that becomes idle when it is closed, if it has answered every request."""
 
+    _is_sound, _is_released = True, False
+
     def __init__(self, adapter: Adapter) -> None:
         self.fixed = _fixed_for_process(adapter)
-        self._is_sound, self._is_released = True, False
         super().__init__(adapter)
+
+    @classmethod
+    def of(cls, cluster: Cluster, adapter: Adapter) -> _ReusableCluster:
+        """Take over the process of ``cluster``, which must not be used afterwards."""
+        reusable = cls.__new__(cls)
+        vars(reusable).update(vars(cluster))
+        reusable.fixed = _fixed_for_process(adapter)
+        return reusable
 
     def exchange(self, requests: Sequence[AnyRequest]) -> list[AnyReply]:
         assert not self._is_released, "the process may belong to another search"

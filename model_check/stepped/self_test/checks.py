@@ -30,7 +30,7 @@ from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.reader import StepReader, step_in
 from model_check.stepped.confirming.step import AdapterStep, without_fingerprint
 from model_check.stepped.protocol.cluster import Adapter, Cluster, OptionsRefused
-from model_check.stepped.protocol.declarations import EVENT_TYPES, PARTIAL_FINGERPRINTS
+from model_check.stepped.protocol.declarations import EVENT_TYPES, PARTIAL_FINGERPRINTS, SLOW_START
 from model_check.stepped.protocol.observed import AdapterEvent, Arrival, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import EventReply, InitOk
@@ -169,6 +169,8 @@ def self_test(
             if cluster.init.events and not failed:
                 steps, failure_text = _record_custom_events(cluster, reader.initial, check_time)
                 runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
+            if SLOW_START in cluster.init.provided and not adapter.reuses_processes:
+                cluster.discard()  # a shared process would not show a fault at its exit
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
         if failed:
             why = f"server {failed.node} failed on an event: {failed.summary}"

@@ -46,12 +46,23 @@ class SourceLocator:
     """Locates the findings of a check with ``setup``, by the probes of the target's ``build``."""
 
     def __init__(
-        self, build: ProbedBuild, setup: AdapterSetup, base: BuiltBase | None = None
+        self,
+        build: ProbedBuild,
+        setup: AdapterSetup,
+        base: BuiltBase | None = None,
+        *,
+        comparison_seconds: float | None = None,
     ) -> None:
+        """``comparison_seconds`` limits the time for the passing runs."""
+        self._comparison_seconds = comparison_seconds
         self._build, self._table, self._base = build, build.table, base
         self._places = SuspectPlaces(build, base)
         adapter = replace(setup.adapter, command=build.command)
         self._setup = replace(setup, adapter=adapter, base=None, baseline=())
+
+    def fits(self, setup: AdapterSetup) -> bool:
+        """Whether the same steps pass under ``setup``, a later setup of the same check."""
+        return setup.profile == self._setup.profile
 
     def locate(
         self, causes: Mapping[int, tuple[AdapterReplay, RuleViolation | None]]
@@ -65,22 +76,23 @@ class SourceLocator:
         if not self._table.probes:
             for cause, (run, _) in causes.items():
                 if run.violation and run.violation.property == TOTALITY:
-                    printed = run_spectra(self._setup_of(run), self._table, run).printed
+                    printed = self._spectra(run).printed
                     if (location := self._build.crash_location(cause, printed)).stack:
                         yield location
             raise TargetError("the Raft has no sources that compile with raft-ref's probes")
-        # Each run needs a new process, whose start takes most of the time in a JVM.
+        # Each run needs a new process, whose start takes most of the time in a JVM. Other languages
+        # use no thread, since a thread cannot be interrupted.
         pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
         try:
-            recorded = {
-                cause: pool.submit(run_spectra, self._setup_of(run), self._table, run)
-                for cause, (run, _) in causes.items()
-            }
-            for cause, (run, breach) in causes.items():
-                location = self._location(cause, run, breach, recorded[cause].result())
-                yield location.below(self._build.folder)
+            runs = (run for run, _ in causes.values())
+            recorded = (pool.map if self._build.language == "java" else map)(self._spectra, runs)
+            for (cause, (run, breach)), spectra in zip(causes.items(), recorded, strict=True):
+                yield self._location(cause, run, breach, spectra).below(self._build.folder)
         finally:
             pool.shutdown(cancel_futures=True)
+
+    def _spectra(self, run: AdapterReplay) -> RunSpectra:
+        return run_spectra(self._setup_of(run), self._table, run)
 
     def _location(
         self, cause: int, run: AdapterReplay, breach: RuleViolation | None, spectra: RunSpectra
@@ -110,7 +122,9 @@ class SourceLocator:
     @cached_property
     def _passing(self) -> PassingSpectra:
         all_are_named = 0 < len(self._places.changed) <= MOST_FUNCTIONS
-        return passing_spectra(self._setup, self._table, is_brief=all_are_named)
+        return passing_spectra(
+            self._setup, self._table, is_brief=all_are_named, seconds=self._comparison_seconds
+        )
 
     @cached_property
     def _ranking(self) -> FunctionRanking:

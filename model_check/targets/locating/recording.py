@@ -18,10 +18,12 @@ from typing import NamedTuple, TypeAlias
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.consequence import CASCADING_VIOLATIONS, risks_no_data
+from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.monitor import TOTALITY
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.servers import Stepped
+from model_check.stepped.protocol.declarations import SLOW_START
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
@@ -34,8 +36,8 @@ from spec.rules import RULES_BY_ID
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
 FEW_PASSING_STEPS = 250
-"""The number used instead in a unit test, where tracing more would take longer than finding the
-bug, and when so few functions have changed that they rank first in any case."""
+"""The number used instead in a unit test or for a slow adapter, where tracing more would take
+longer than finding the bug, and when so few functions have changed that they rank first anyway."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
@@ -100,8 +102,8 @@ class PassingSpectra(NamedTuple):
 class _PassingSearch(GuidedSearch[AdapterMessage]):
     """A search that takes random runs, and discards the spectrum of each violating step."""
 
-    def __init__(self, servers: _ProbedServers) -> None:
-        super().__init__(servers, "passing steps")
+    def __init__(self, servers: _ProbedServers, deadline: Deadline) -> None:
+        super().__init__(servers, "passing steps", deadline.check)
         self._probed = servers
         self.harmless: list[StepSpectrum] = []
 
@@ -148,11 +150,16 @@ def run_spectra(setup: AdapterSetup, table: ProbeTable, run: AdapterReplay) -> R
 
 
 def passing_spectra(
-    setup: AdapterSetup, table: ProbeTable, *, is_brief: bool = False
+    setup: AdapterSetup, table: ProbeTable, *, is_brief: bool = False, seconds: float | None = None
 ) -> PassingSpectra:
-    """Return the spectra of random steps that are harmless. They are the same on each call."""
-    is_brief |= setup.adapter.runs_test_class
+    """Return the spectra of random steps that are harmless. They are the same on each call, but end
+    early after ``seconds``."""
     with _probed(setup, table) as servers:
-        search = _PassingSearch(servers)
-        search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
+        is_brief |= setup.adapter.runs_test_class or SLOW_START in servers.reader.init.provided
+        search = _PassingSearch(servers, deadline := Deadline(seconds))
+        try:
+            search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
+        except OutOfTime:
+            if deadline.left != 0:  # the whole check's time is up
+                raise
         return PassingSpectra(servers.spectra, search.harmless)

@@ -1,0 +1,45 @@
+"""Measures how long this process waits for adapters, so that a slow check can say why."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+SLOW_STEP, SLOW_START = 0.005, 3.0
+"""The seconds above which the mean time of a step, or of a process's start, is worth a remark."""
+FEWEST_STEPS = 20
+"""The number of steps below which their mean time says little."""
+
+
+@dataclass
+class AdapterSpeed:
+    """The time that adapters have taken for their first replies, and for single steps."""
+
+    starts: int = 0
+    start_seconds: float = 0.0
+    steps: int = 0
+    step_seconds: float = 0.0
+
+    def record(self, seconds: float, *, is_start: bool) -> None:
+        """Count one exchange."""
+        if is_start:
+            self.starts += 1
+            self.start_seconds += seconds
+        else:
+            self.steps += 1
+            self.step_seconds += seconds
+
+    def remark(self) -> str:
+        """Return what is slow; an empty string if nothing is.
+
+        >>> AdapterSpeed(starts=2, start_seconds=9, steps=100, step_seconds=4).remark()
+        'the adapter takes 4.5 s to start and 40 ms a step'
+        """
+        start = self.start_seconds / max(self.starts, 1)
+        step = self.step_seconds / self.steps if self.steps >= FEWEST_STEPS else 0
+        slow = [f"{start:.1f} s to start"] if start > SLOW_START else []
+        slow += [f"{1000 * step:,.0f} ms a step"] if step > SLOW_STEP else []
+        return f"the adapter takes {' and '.join(slow)}" if slow else ""
+
+
+SPEED = AdapterSpeed()
+"""The measurement of this process. Workers have their own."""
