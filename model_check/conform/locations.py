@@ -23,6 +23,7 @@ from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.stop_reason import limit_of
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
@@ -38,6 +39,8 @@ SLOW_SECONDS = 10.0
 """The duration of the searches above which a check without a budget locates a finding early."""
 COMPARISON_SHARE = 0.25
 """The share of the remaining budget after which no more passing runs are taken for comparison."""
+STARTS = 3
+"""The processes that locating starts: to try the probes, for the finding, and for passing runs."""
 _ERRORS = TargetError, AdapterFailed, OSError
 
 
@@ -131,6 +134,9 @@ class CauseLocator:
             return
         if limit_of(deadline.ended) == "interrupt":
             raise KeyboardInterrupt("interrupted; a replay locates its cause")
+        needed = SPEED.mean_start * (1 if self._locator else STARTS)
+        if deadline.left is not None and needed > max(deadline.left, LEAST_SECONDS):
+            raise OutOfTime
         if self._target.builds_to_probe:
             self._observer.before_slow_locating(outcome)
         locator = self._locator_for(outcome.setup, deadline)

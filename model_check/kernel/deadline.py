@@ -130,7 +130,7 @@ class Deadline:
     def sparing(self, seconds: float) -> Iterator[None]:
         """A context in which the deadline is ``seconds`` earlier, to reserve time for later
         work."""
-        before, self._spare = self._spare, seconds
+        before, self._spare = self._spare, max(self._spare, seconds)
         try:
             yield
         finally:

@@ -42,6 +42,7 @@ from model_check.runs.guided.variants import VariantRun
 from model_check.runs.run import Run
 from model_check.runs.servers import Servers
 from model_check.runs.shorten import shortened_within
+from model_check.stepped.protocol.speed import SPEED
 from spec.extensions.membership.rules import removed_leader
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
@@ -54,6 +55,9 @@ NONDETERMINISM = "nondeterminism"
 SHARE_AFTER_HARMLESS = 0.05
 """With ``stop_at_first``, the share of a simulation that is still run after a finding that risks no
 data, to look for a worse finding. The check has failed already, so no pass relies on it."""
+STARTS_AFTER_SHORTENING, MOST_SPARED_SHARE = 6, 0.25
+"""Shortening leaves time to confirm and locate its run: that of this many starts of the adapter,
+but at most this share of the budget."""
 
 
 class ObservedRun(NamedTuple):
@@ -254,7 +258,9 @@ class Subject(ABC, Generic[CounterexampleT]):
         is_hasty: bool = False,
     ) -> SearchFinding[CounterexampleT]:
         """Return the finding of ``run``, shortened until the deadline and then ``confirmed``."""
-        shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
+        most = MOST_SPARED_SHARE * (deadline.seconds or 0)
+        with deadline.sparing(min(STARTS_AFTER_SHORTENING * SPEED.mean_start, most)):
+            shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
         with deadline.finishing():
             return replace(confirmed(shortest), is_shortened=is_minimal)
 

@@ -28,13 +28,18 @@ class AdapterSpeed:
             self.steps += 1
             self.step_seconds += seconds
 
+    @property
+    def mean_start(self) -> float:
+        """The seconds that a new process takes until its first reply."""
+        return self.start_seconds / max(self.starts, 1)
+
     def remark(self) -> str:
         """Return what is slow; an empty string if nothing is.
 
         >>> AdapterSpeed(starts=2, start_seconds=9, steps=100, step_seconds=4).remark()
         'the adapter takes 4.5 s to start and 40 ms a step'
         """
-        start = self.start_seconds / max(self.starts, 1)
+        start = self.mean_start
         step = self.step_seconds / self.steps if self.steps >= FEWEST_STEPS else 0
         slow = [f"{start:.1f} s to start"] if start > SLOW_START else []
         slow += [f"{1000 * step:,.0f} ms a step"] if step > SLOW_STEP else []
