@@ -29,7 +29,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.settings import completed_setup
-from model_check.cli.output import require_writable
+from model_check.cli.output import explain_slowness, require_writable
 from model_check.cli.plan import (
     PLAN_OPTIONS,
     PlanOptions,
@@ -127,7 +127,10 @@ def _conform(target: Target, options: _ConformOptions) -> int:
         except KeyboardInterrupt:  # also at the deadline
             stopped = "inconclusive: stopped before the first search"
             plan.write_junit(error_as_junit(stopped))
+            explain_slowness()
             raise
+    if outcome.status == "inconclusive":
+        explain_slowness()
     if plan.junit_path is not None:  # the JUnit text takes a second to compute
         plan.write_junit(junit_of(outcome))
     return options.write(outcome)

@@ -53,6 +53,12 @@ class WithSpeed(NamedTuple):
         return "; ".join(filter(None, (str(self.status), SPEED.remark())))
 
 
+def explain_slowness() -> None:
+    """Print, once, what an adapter has said about its slow events."""
+    if explanation := SPEED.new_explanation():
+        click.echo(f"note: {explanation}", err=True)
+
+
 def announce(phase: str) -> None:
     """Announce a phase that takes long without showing progress, even if stderr is no terminal."""
     if phase in (COMPILING, RESUMING):
@@ -152,6 +158,7 @@ def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
             while not ended.wait(STATUS_SECONDS - (time.monotonic() - started) % STATUS_SECONDS):
                 line = f"[{time.monotonic() - started:.0f} s] {latest[0]}"
                 click.echo(shortened(line, 97), err=True)
+                explain_slowness()
 
     thread = threading.Thread(target=report, daemon=True)
     thread.start()

@@ -69,6 +69,7 @@ from model_check.stepped.protocol.requests import (
     repeated_event,
 )
 from model_check.stepped.protocol.settings import ChosenSettings, unmet_options
+from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.protocol.step_failure import IN_REPEAT, RESET, StepFailed
 from raft_ref import (
     NodeId,
@@ -76,6 +77,7 @@ from raft_ref import (
 )
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.features import MEMBERSHIP
+from raft_ref.files.text import printable
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -247,6 +249,7 @@ class Cluster(AdapterProcess):
             fault = self.failed(f"error {reply.code} at init: {reply.text}", reply)
             raise OptionsRefused(*fault.args) if reply.code == ErrorReply.NOT_SUPPORTED else fault
         assert isinstance(reply, InitOk)
+        SPEED.explanation = printable(reply.slow) or SPEED.explanation
         if fault_of_options := unmet_options(reply.settings, init.options):
             raise OptionsRefused(fault_of_options)
         if [each.node for each in reply.states] != init.nodes:

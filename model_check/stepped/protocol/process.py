@@ -165,7 +165,7 @@ class AdapterProcess:
             Unanswered: if the process ends or times out first. It cannot be used after that.
         """
         written = [*map(encode_request, requests)]
-        is_start, started = not self._requests, time.monotonic()
+        started = time.monotonic()
         self._requests, self._exchanged = requests, []
         self._write(b"".join(written))
         replies: list[AnyReply] = []
@@ -185,8 +185,8 @@ class AdapterProcess:
                 if str(error).endswith(".voted_for`"):
                     hint += "; write null for no vote"
                 raise self._failed(f"{error}{hint}", text, line) from None
-        if is_start or (len(requests) == 1 and not isinstance(requests[0], _MANY_STEPS)):
-            SPEED.record(time.monotonic() - started, is_start=is_start)
+        if len(requests) == 1 and not isinstance(requests[0], _MANY_STEPS):
+            SPEED.record(time.monotonic() - started, is_start=requests[0].msg_id == 1)
         return replies
 
     def failed(self, reason: str, reply: AdapterReply) -> AdapterFailed:

@@ -156,6 +156,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     """The only size of cluster that the implementation supports."""
     quick_share: Annotated[float, Meta(gt=0, le=1)] = 1
     """The share of the usual random steps that ``--depth quick`` takes."""
+    slow: Annotated[str, Meta(max_length=500)] = ""
+    """A sentence on what makes the events slow. It may differ between processes."""
     election_timeouts: tuple[tuple[float, ...], ...] = ()
     """For each server, its election timeouts after many fresh starts, in any unit."""
     states: list[InitialState]

@@ -18,6 +18,10 @@ class AdapterSpeed:
     start_seconds: float = 0.0
     steps: int = 0
     step_seconds: float = 0.0
+    explanation: str = ""
+    """An adapter's own words on what makes it slow."""
+    is_explained: bool = False
+    """Whether the user has been shown the `explanation`."""
 
     def record(self, seconds: float, *, is_start: bool) -> None:
         """Count one exchange."""
@@ -27,6 +31,12 @@ class AdapterSpeed:
         else:
             self.steps += 1
             self.step_seconds += seconds
+
+    def new_explanation(self) -> str:
+        """Return the `explanation` the first time that there is one; else an empty string."""
+        text = "" if self.is_explained else self.explanation
+        self.is_explained = bool(self.explanation)
+        return text
 
     @property
     def mean_start(self) -> float:
