@@ -32,6 +32,16 @@ def leading(log="1:v0001", commit=1):
     )
 
 
+def installing():
+    """Server 1 takes a commit index at which its log has a stale entry."""
+    return (
+        leading("1 1 1", 1)
+        .state(2, term=2, role="leader", log="1 2 2", commit=3)
+        .state(2, log="2", first=3)
+        .state(1, term=2, role="follower", commit=3)
+    )
+
+
 def test_a_healthy_run_has_every_check(tmp_path):
     judged = healthy(led()).judged(tmp_path)
     assert not judged.found
@@ -83,6 +93,8 @@ BROKEN_STATES = {
     ],
     "StateMachineSafety/committed-entry": [
         leading().state(2, term=2, commit=1, log="2:v0002"),
+        installing(),
+        installing().state(1, log="1 2 2"),
         leading().state(1, term=2, role="follower").state(1, log="2:v0002"),
     ],
 }
@@ -152,6 +164,10 @@ LEGAL_STATES = {
     "a commit index beyond a stale log": leading("1 1 1", 1)
     .state(2, term=2, role="leader", log="1 2 2 2", commit=4)
     .state(1, term=2, role="follower", commit=4),
+    "a snapshot's commit index before the snapshot replaces the log": installing().state(
+        1, log="2", first=3
+    ),
+    "a crash between those two": installing().restart(1),
     "a log from 0 with a count of commits": WorldNotes()
     .state(1, term=0, role="follower", commit=0, log="", first=0)
     .state(1, term=1, role="leader", log="1:v0001", first=0)
@@ -302,6 +318,13 @@ def test_a_stale_read_is_told_in_plain_words(tmp_path):
         "server 1 acknowledges x=v0002",
         "a read of x at server 2 returns v0001, although v0002 is newer and was confirmed before",
     ]
+
+
+def test_a_read_of_a_retried_write_is_told_from_a_stale_read(tmp_path):
+    run = healthy().write(1, "v0002").apply(1, "2:v0002 3:v0001").read(1, "v0001")
+    (wrong,) = run.judged(tmp_path).found
+    assert wrong.signature.key == "repeated-write"
+    assert wrong.moments[1].text == "server 1 commits v0001 a second time, after v0002"
 
 
 def test_a_stale_read_is_not_blamed_on_a_concurrent_write(tmp_path):

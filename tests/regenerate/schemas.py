@@ -68,6 +68,7 @@ from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
 from model_check.proof.report import ProveReport, SatisfiableReport
 from model_check.recorded.lab.report import LabReport
 from model_check.recorded.maelstrom.report import MaelstromReport
+from model_check.recorded.threaded.examples.saved import SavedRun
 from model_check.recorded.traces.native.lines import (
     NAMED_REQUEST_FIELDS,
     AnyTraceLine,
@@ -133,6 +134,11 @@ SCHEMAS: Mapping[str, Schema] = {
         "A line of a history in the format of raft-ref: an operation on a key-value store",
         (AnyOperationLine,),
         description="Explained in spec/formats/history_format.md.",
+    ),
+    "run": Schema(
+        "A saved run of a Go Raft with goroutines, version 1",
+        (SavedRun,),
+        description="Explained in spec/formats/run_format.md.",
     ),
     "schedule": Schema("A schedule: a run to replay with raft-ref conform", (SchedulePart,)),
     "trace": Schema(

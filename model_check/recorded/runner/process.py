@@ -128,18 +128,8 @@ def run_once(
     )
     wire.write_bytes(b"")
     notes.write_bytes(b"")
-    of_run = {"WIRE": wire, "NOTES": notes, "SEED": spec.seed, "BEGAN": time.time_ns()}
-    of_run |= {"CALM": int(spec.is_calm), "VIRTUAL": int(program.is_virtual)}
-    environment = {
-        f"RAFT_REF_LAB_{name}": str(value) for name, value in {**of_run, **settings}.items()
-    }
-    environment |= {
-        "GODEBUG": "randseednop=0",
-        "GOTRACEBACK": "single",
-        "TMPDIR": str(work_directory),
-    }
-    if program.is_virtual:  # a garbage collection would change the order of goroutines
-        environment |= {"GOGC": "off", "GOMEMLIMIT": "2GiB"}
+    variables = {"WIRE": wire, "NOTES": notes, **settings}
+    environment = _environment(program, spec, variables, work_directory)
     command = [str(program.binary), *program.arguments]
     if spec.test:
         command += [f"-test.run=^{spec.test}$", f"-test.timeout={TEST_LIMIT}s"]
@@ -173,20 +163,45 @@ def run_once(
         finally:
             kill_group(process)
     shutil.rmtree(directory, ignore_errors=True)
-    lines = (line.decode("utf-8", "replace") for line in notes.read_bytes().splitlines())
-    noted, notes_by_kind = [line.partition("\t")[::2] for line in lines], defaultdict(list)
-    for kind, text in noted:
-        notes_by_kind[kind].append(text)
+    noted, notes_by_kind = _read_notes(notes)
     notes.unlink()
     return EndedRun(
         spec=spec,
         exit_code=process.returncode,
         stopped_by=stopped_by,
-        notes=dict(notes_by_kind),
+        notes=notes_by_kind,
         wire=wire,
         printed=printed,
         noted=noted,
     )
+
+
+def _environment(
+    program: ClusterProgram, spec: RunSpec, settings: Mapping[str, object], work_directory: Path
+) -> dict[str, str]:
+    """Return the variables that a run gets besides the caller's."""
+    of_run = {"SEED": spec.seed, "BEGAN": time.time_ns()}
+    of_run |= {"CALM": int(spec.is_calm), "VIRTUAL": int(program.is_virtual)}
+    environment = {
+        f"RAFT_REF_LAB_{name}": str(value) for name, value in {**of_run, **settings}.items()
+    }
+    environment |= {
+        "GODEBUG": "randseednop=0",
+        "GOTRACEBACK": "single",
+        "TMPDIR": str(work_directory),
+    }
+    if program.is_virtual:  # a garbage collection would change the order of goroutines
+        environment |= {"GOGC": "off", "GOMEMLIMIT": "2GiB"}
+    return environment
+
+
+def _read_notes(path: Path) -> tuple[list[tuple[str, str]], dict[str, list[str]]]:
+    """Return the kind and the text of each note, and the texts by kind."""
+    lines = (line.decode("utf-8", "replace") for line in path.read_bytes().splitlines())
+    noted, by_kind = [line.partition("\t")[::2] for line in lines], defaultdict(list)
+    for kind, text in noted:
+        by_kind[kind].append(text)
+    return noted, dict(by_kind)
 
 
 def _watch(

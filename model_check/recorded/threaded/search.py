@@ -152,73 +152,114 @@ def search_runs(
         TargetError: if the harness cannot work.
         OSError: if a file cannot be written.
     """
-    tally, reached = FindingTally(search.baseline, search.unusual), Counter[str]()
-    progress = RunProgress(planned=search.runs)
-    reasons, unjudged = list[str](), list[str]()
-    scope, is_world = CheckScope(), search.harness.is_world
-    comparison, limits = None, dict[str, tuple[AvailabilityLimit, HarnessRun]]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
-        try:
-            with enforced(deadline), ExitStack() as stack:
-                pool = stack.enter_context(workers(search.workers)) if search.workers > 1 else None
-                runner = _Runner(search, Path(name), pool, deadline)
-                if search.base:
-                    comparison = FrequencyComparison(
-                        search.harness, search.base, search.unusual, runner.findings
-                    )
-                for run in progress.track(runner.planned(), deadline, on_progress):
-                    reached.update(run.reached)
-                    _note_limits(run, limits)
-                    scope.add(run.world)
-                    if run.inconclusive_reason:
-                        unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
-                    is_slow = search.may_end_early and 2 * scope.excess_cost > search.runs
-                    has_failed = _add_run(run, search, tally, comparison, is_slow=is_slow)
-                    if has_failed or (is_slow and run.inconclusive_reason):
-                        break
-                else:
-                    if comparison:
-                        on_progress("comparing the findings with the base")
-                        comparison.judge_all()
-        except KeyboardInterrupt as interrupt:
-            reasons.append(f"stopped by {deadline.interrupted(interrupt)}")
-        is_complete = not reasons
-        if unjudged:
-            reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
-        reasons += comparison.undecided if comparison else ()
-        needs_evidence = is_world and is_complete and not unjudged
-        reasons += filter(None, [scope.obstacle(reached) if needs_evidence else ""])
+        batch = _Batch(search, Path(name), deadline, on_progress)
+        batch.make_runs()
         with deadline.finishing():
-            if comparison:
-                tally.keep_only(comparison.why_new)
-            groups = tally.groups()
-            why_new = [
-                comparison.why_new(group.finding.signature) if comparison else ""
-                for group in groups
-            ]
+            groups, why_new = batch.new_groups()
         # A search that ends after one run is taken for the replay of a seed, which a library's
         # harness shows unchanged.
-        is_replay = progress.done == 1 and not (search.base or search.baseline or is_world)
-        if is_complete and search.shortens and not is_replay:
+        is_replay = batch.runs == 1 and not (
+            search.base or search.baseline or search.harness.is_world
+        )
+        if search.shortens and not (batch.stopped_by or is_replay):
             # This only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), enforced(deadline):
                 _simplify(groups, search, Path(name), deadline, on_progress)
         with deadline.finishing():
-            groups, unrepeated = _kept_and_repeated(groups, search, Path(name))
-            new = {group.finding.limit.name for group in groups if group.finding.limit}
-            return ThreadedResult(
-                search=search,
-                runs=progress.done,
-                causes=numbered(causes_of(groups, why_new, search)),
-                seen=tally.seen,
-                reached=dict(reached),
-                inconclusive_reasons=reasons,
-                unrepeated=frozenset(unrepeated),
-                old=comparison.old if comparison else Counter(),
-                run_counts=tally.run_counts,
-                limits=[limits[name] for name in sorted(limits.keys() - new)],
-                scope=scope if is_world else None,
-            )
+            return batch.result(groups, why_new)
+
+
+class _Batch:
+    """The planned runs of a search, with their files in ``directory``, and what they have shown."""
+
+    def __init__(
+        self,
+        search: ThreadedSearch,
+        directory: Path,
+        deadline: Deadline,
+        on_progress: Callable[[str], None],
+    ) -> None:
+        self._search, self._directory, self._deadline = search, directory, deadline
+        self._progress, self._on_progress = RunProgress(planned=search.runs), on_progress
+        self._tally = FindingTally(search.baseline, search.unusual)
+        self._reached, self._scope = Counter[str](), CheckScope()
+        self._comparison: FrequencyComparison | None = None
+        self._limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
+        self._unjudged: list[str] = []
+        self.stopped_by = ""
+        """The interrupt or the limit that has ended the runs early."""
+
+    @property
+    def runs(self) -> int:
+        return self._progress.done
+
+    def make_runs(self) -> None:
+        search, deadline = self._search, self._deadline
+        try:
+            with enforced(deadline), ExitStack() as stack:
+                pool = stack.enter_context(workers(search.workers)) if search.workers > 1 else None
+                runner = _Runner(search, self._directory, pool, deadline)
+                if search.base:
+                    self._comparison = FrequencyComparison(
+                        search.harness, search.base, search.unusual, runner.findings
+                    )
+                for run in self._progress.track(runner.planned(), deadline, self._on_progress):
+                    if self._take(run):
+                        return
+                if self._comparison:
+                    self._on_progress("comparing the findings with the base")
+                    self._comparison.judge_all()
+        except KeyboardInterrupt as interrupt:
+            self.stopped_by = deadline.interrupted(interrupt)
+
+    def _take(self, run: HarnessRun) -> bool:
+        """Count a run, and return whether to make no further one."""
+        search = self._search
+        self._reached.update(run.reached)
+        _note_limits(run, self._limits)
+        self._scope.add(run.world)
+        if run.inconclusive_reason:
+            self._unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
+        is_slow = search.may_end_early and 2 * self._scope.excess_cost > search.runs
+        has_failed = _add_run(run, search, self._tally, self._comparison, is_slow=is_slow)
+        return has_failed or (is_slow and bool(run.inconclusive_reason))
+
+    def new_groups(self) -> tuple[list[FindingGroup], list[str]]:
+        """Return the groups that the base lacks, and for each the reason why it counts as new."""
+        if comparison := self._comparison:
+            self._tally.keep_only(comparison.why_new)
+        groups = self._tally.groups()
+        signatures = (group.finding.signature for group in groups)
+        return groups, [comparison.why_new(it) if comparison else "" for it in signatures]
+
+    def result(self, groups: list[FindingGroup], why_new: Sequence[str]) -> ThreadedResult:
+        """Keep the files of the examples, and return the result with them."""
+        search = self._search
+        groups, unrepeated = _kept_and_repeated(groups, search, self._directory)
+        new = {group.finding.limit.name for group in groups if group.finding.limit}
+        return ThreadedResult(
+            search=search,
+            runs=self.runs,
+            causes=numbered(causes_of(groups, why_new, search)),
+            seen=self._tally.seen,
+            reached=dict(self._reached),
+            inconclusive_reasons=[*self._inconclusive_reasons()],
+            unrepeated=frozenset(unrepeated),
+            old=self._comparison.old if self._comparison else Counter(),
+            run_counts=self._tally.run_counts,
+            limits=[self._limits[name] for name in sorted(self._limits.keys() - new)],
+            scope=self._scope if search.harness.is_world else None,
+        )
+
+    def _inconclusive_reasons(self) -> Iterator[str]:
+        if self.stopped_by:
+            yield f"stopped by {self.stopped_by}"
+        if unjudged := self._unjudged:
+            yield f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}"
+        yield from self._comparison.undecided if self._comparison else ()
+        if self._search.harness.is_world and not (self.stopped_by or unjudged):
+            yield from filter(None, [self._scope.obstacle(self._reached)])
 
 
 def causes_of(

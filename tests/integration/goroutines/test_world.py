@@ -1,7 +1,6 @@
 """The world of the kit for goroutines, with the example and with odd or mistaken adapters."""
 
 import json
-import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -82,7 +81,7 @@ def killing(server):
 
 def test_an_exit_is_a_finding_unless_the_network_explains_it(run):
     (finding,) = run("asserts", schedule=killing(2)).findings
-    assert re.fullmatch("server 2 exits: .*commit index 7 is beyond the log", finding.summary)
+    assert finding.summary == "server 2 exits: commit index 7 is beyond the log"
     assert finding.stack == ("start",)
     made = run("misses-peer", schedule=killing(2))
     assert is_clean(made)

@@ -23,14 +23,21 @@ from model_check.recorded.threaded.world.notes import (
     ServerNote,
 )
 
+REPEATED_WRITE = "repeated-write"
+"""The key of a wrong read whose value is in the log twice."""
+
 ValueOrder: TypeAlias = Sequence[tuple[str, Note]]
 """The clients' values in the order of the log, each with the note that shows it."""
 
 
 def wrong_reads(
-    history: JudgedHistory, operations: Sequence[Mapping[str, Any]], notes: Iterable[Note]
+    history: JudgedHistory,
+    operations: Sequence[Mapping[str, Any]],
+    notes: Iterable[Note],
+    orders: Iterable[ValueOrder],
 ) -> Iterator[RunFinding]:
-    """Yield a finding if the history is not linearizable. ``operations`` are as noted."""
+    """Yield a finding if the history is not linearizable. ``operations`` are as noted. ``orders``
+    show whether a write has taken effect twice, as after a retry without a session."""
     if not isinstance(history.found, RefutedLines):
         return
     refusal = history.found.found.impasse.refusals[0]
@@ -39,14 +46,33 @@ def wrong_reads(
     server, key = int(str(read["client"]).rpartition(" ")[2]), read["key"]
     newer = _missed_value(read, [it for it in operations if it["key"] == key])
     why = f"although {newer} is newer and was confirmed before" if newer else "which fits no order"
-    text = f"a read of {key} at server {server} returns {read.get('result') or 'no value'}, {why}"
+    result = read.get("result")
+    text = f"a read of {key} at server {server} returns {result or 'no value'}, {why}"
     earlier = [
         _acknowledgement(note)
         for note in notes
         if isinstance(note, AcknowledgedNote) and note.value == newer and note.t <= read.get("t", 0)
     ]
-    last = Moment(read.get("t", 0), int(responded), server, text)
-    yield observed_finding(STALE_READ, "wrong-value", *earlier, last, judge="history")
+    last, kind = Moment(read.get("t", 0), int(responded), server, text), "wrong-value"
+    if newer and (again := _repetition(orders, result, newer, last.time)):
+        earlier.append(again)
+        last, kind = last._replace(text=f"{text}; {result} is committed twice"), REPEATED_WRITE
+    yield observed_finding(STALE_READ, kind, *earlier, last, judge="history")
+
+
+def _repetition(
+    orders: Iterable[ValueOrder], value: str | None, newer: str, until: float
+) -> Moment | None:
+    """Return the first event up to a time at which ``value`` comes again, after ``newer``."""
+    moments = []
+    for order in orders:
+        own = [pair for pair in order if pair[0] in (value, newer) and pair[1].t <= until]
+        if [it for it, _ in own[-3:]] == [value, newer, value]:
+            note = own[-1][1]
+            assert isinstance(note, ServerNote)
+            text = f"server {note.server} commits {value} a second time, after {newer}"
+            moments.append(Moment(note.t, note.line, note.server, text))
+    return min(moments, default=None)
 
 
 def _missed_value(read: Mapping[str, Any], operations: Sequence[Mapping[str, Any]]) -> str | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from pathlib import Path
@@ -15,7 +15,12 @@ from model_check.recorded.runner.process import EndedRun
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
-from model_check.recorded.threaded.world.clients import ValueOrder, lost_writes, wrong_reads
+from model_check.recorded.threaded.world.clients import (
+    REPEATED_WRITE,
+    ValueOrder,
+    lost_writes,
+    wrong_reads,
+)
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
@@ -45,7 +50,7 @@ _USUAL_PACKETS = 1_000
 _COST_OF_STALL, _COST_OF_LIMIT = 8, 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _CHECKS_BY_KEY = {
-    "wrong-value": "reads",
+    **dict.fromkeys(("wrong-value", REPEATED_WRITE), "reads"),
     "machines-differ": "state machines",
     "lost-write": "acknowledged writes",
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
@@ -95,83 +100,117 @@ def judge_run(
     Raises:
         TargetError: if the world itself has failed.
     """
-    if "done" not in ended.notes:
-        if ended.stopped_by:
-            return JudgedRun([], [ended.stopped_by], {}, WorldRun(checks=frozenset()))
-        last = abridged(" ".join(ended.output().strip().splitlines()[-3:]), 300) or "no message"
-        raise TargetError(
-            f"the run of seed {ended.spec.seed} has ended with code {ended.exit_code} ({last}): "
-            "check the free memory and disk space, and run the command again"
+    if "done" in ended.notes:
+        return _Judges(ended, harness, history_file).verdict(is_detailed=is_detailed)
+    if ended.stopped_by:
+        return JudgedRun([], [ended.stopped_by], {}, WorldRun(checks=frozenset()))
+    last = abridged(" ".join(ended.output().strip().splitlines()[-3:]), 300) or "no message"
+    raise TargetError(
+        f"the run of seed {ended.spec.seed} has ended with code {ended.exit_code} ({last}): "
+        "check the free memory and disk space, and run the command again"
+    )
+
+
+class _Judges:
+    """The judges of a run that has come to its end. Each reads its records on construction."""
+
+    def __init__(self, ended: EndedRun, harness: Harness, history_file: Path) -> None:
+        self._ended = ended
+        self._notes = notes = read_notes(ended.noted)
+        self._world = world = next(notes_of(WorldNote, notes), WorldNote())
+        items = [*notes_of(ItemNote, notes)]
+        self._messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
+        self._states = states = StateJudge(notes)
+        may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
+        self._applied = AppliedJudge(
+            [*notes_of(AppliedNote, notes)],
+            states.lives,
+            may_snapshot=states.has_compaction or (harness.may_snapshot and may_send_snapshots),
         )
-    notes, reasons = read_notes(ended.noted), [*ended.notes.get("cut", ())]
-    world = next(notes_of(WorldNote, notes), WorldNote())
-    items = [*notes_of(ItemNote, notes)]
-    messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
-    states = StateJudge(notes)
-    applied = AppliedJudge(
-        [*notes_of(AppliedNote, notes)],
-        states.lives,
-        may_snapshot=states.has_compaction
-        or (harness.may_snapshot and (messages.may_have_snapshots or bool(world.undecoded))),
-    )
-    all_applied = [pair for segment in applied.segments for pair in segment.values]
-    whole: list[ValueOrder] = [segment.values for segment in applied.whole_segments]
-    if not states.alters_entries:
-        whole += (life.committed for life in states.lives.values() if not life.is_compacted)
-    # Unlike messages, states show whether a leader that lacks an entry is still there.
-    # They also tell a second leader from a server that only sends entries without an election.
-    is_unelected = any(it.rule in UNELECTED for it in messages.findings)
-    superseded = {"LeaderCompleteness", *["ElectionSafety"] * is_unelected} & {*states.properties}
-    found = [finding for finding in messages.findings if finding.rule not in superseded]
-    found += *states.findings, *applied.findings
-    found += lost_writes(notes, whole, all_applied)
-    operations: list[dict[str, Any]] = [
-        operation for text in ended.notes.get("history", ()) for operation in _decoded(text) or ()
-    ]
-    reads = sum(it["operation"] == "get" and "result" in it for it in operations)
-    if reads:
-        lines = [{name: it[name] for name in it if name != "t"} for it in operations]
-        history = checked_history(map(msgspec.json.encode, lines), history_file)
-        found += wrong_reads(history, operations, notes)
-        reasons += ["its history is too hard to check"] * (verdict_of(history) == "undecided")
-    found += failure_findings(notes)
-    reasons += unsure_loops(notes)
-    acknowledged = {note.value for note in notes_of(AcknowledgedNote, notes)}
-    committed = {value for order in (*whole, all_applied) for value, _ in order}
-    committed |= {value for life in states.lives.values() for value, _ in life.committed}
-    checks = {
-        "reads": reads,
-        "acknowledged writes": acknowledged and (reads or all_applied or any(whole)),
-        **dict.fromkeys(states.properties, True),
-        "applied entries": all_applied,
-        "state machines": "local" in (world.has or ()) and "recovered" in ended.notes,
-        "messages": not messages.obstacle,
-    }
-    reached = {
-        "leaders": len(states.elections or messages.leaders),
-        "committed entries": len(committed | acknowledged)
-        or max(messages.reached.get("committed entries", 0), 0),
-        "acknowledged writes": len(acknowledged),
-        "reads": reads,
-        "faults": len(_schedule(ended).faults),
-        "restarts": sum(it.event == "start" and it.life > 1 for it in notes_of(LifeNote, notes)),
-    }
-    is_detailed = is_detailed or bool(found)
-    run = WorldRun(
-        checks=frozenset(name for name, applies in checks.items() if applies),
-        has=frozenset(world.has or ()),
-        left_out=world.left_out or (),
-        warnings=world.warnings,
-        wire_obstacle=messages.obstacle,
-        deviations=messages.deviations,
-        has_unjudged_gap=applied.has_unjudged_gap,
-        servers=len(world.servers),
-        cost=_cost(world, notes),
-        schedule=_schedule(ended) if is_detailed else None,
-        events=_events(ended, notes, states, messages) if is_detailed else (),
-        records=records_of(ended) if is_detailed else (),
-    )
-    return JudgedRun(found, reasons, reached, run)
+        self._all_applied = [pair for it in self._applied.segments for pair in it.values]
+        self._whole: list[ValueOrder] = [it.values for it in self._applied.whole_segments]
+        """The orders of values that begin with the log, and have no gap."""
+        if not states.alters_entries:
+            self._whole += (it.committed for it in states.lives.values() if not it.is_compacted)
+        self._acknowledged = {note.value for note in notes_of(AcknowledgedNote, notes)}
+        self._operations: list[dict[str, Any]] = [
+            operation
+            for text in ended.notes.get("history", ())
+            for operation in _decoded(text) or ()
+        ]
+        self._reads = sum(it["operation"] == "get" and "result" in it for it in self._operations)
+        lines = ({name: it[name] for name in it if name != "t"} for it in self._operations)
+        encoded = map(msgspec.json.encode, lines)
+        self._history = checked_history(encoded, history_file) if self._reads else None
+
+    def verdict(self, *, is_detailed: bool) -> JudgedRun:
+        ended, world, found = self._ended, self._world, [*self._findings()]
+        is_detailed = is_detailed or bool(found)
+        run = WorldRun(
+            checks=self._checks(),
+            has=frozenset(world.has or ()),
+            left_out=world.left_out or (),
+            warnings=world.warnings,
+            wire_obstacle=self._messages.obstacle,
+            deviations=self._messages.deviations,
+            has_unjudged_gap=self._applied.has_unjudged_gap,
+            servers=len(world.servers),
+            cost=_cost(world, self._notes),
+            schedule=_schedule(ended) if is_detailed else None,
+            events=_events(ended, self._notes, self._states, self._messages) if is_detailed else (),
+            records=records_of(ended) if is_detailed else (),
+        )
+        return JudgedRun(found, [*self._reasons()], self._reached(), run)
+
+    def _findings(self) -> Iterator[RunFinding]:
+        # Unlike messages, states show whether a leader that lacks an entry is still there.
+        # They also tell a second leader from a server that only sends entries without an election.
+        is_unelected = any(it.rule in UNELECTED for it in self._messages.findings)
+        superseded = {"LeaderCompleteness", *["ElectionSafety"] * is_unelected}
+        superseded &= {*self._states.properties}
+        yield from (it for it in self._messages.findings if it.rule not in superseded)
+        yield from (*self._states.findings, *self._applied.findings)
+        yield from lost_writes(self._notes, self._whole, self._all_applied)
+        if self._history:
+            yield from wrong_reads(self._history, self._operations, self._notes, self._orders())
+        yield from failure_findings(self._notes)
+
+    def _orders(self) -> Iterator[ValueOrder]:
+        """Yield all orders in which lives have applied or committed values."""
+        yield from (segment.values for segment in self._applied.segments)
+        yield from (life.committed for life in self._states.lives.values())
+
+    def _reasons(self) -> Iterator[str]:
+        yield from self._ended.notes.get("cut", ())
+        if self._history and verdict_of(self._history) == "undecided":
+            yield "its history is too hard to check"
+        yield from unsure_loops(self._notes)
+
+    def _checks(self) -> frozenset[str]:
+        shows_values = self._reads or self._all_applied or any(self._whole)
+        checks = {
+            "reads": self._reads,
+            "acknowledged writes": self._acknowledged and shows_values,
+            **dict.fromkeys(self._states.properties, True),
+            "applied entries": self._all_applied,
+            "state machines": "local" in (self._world.has or ())
+            and "recovered" in self._ended.notes,
+            "messages": not self._messages.obstacle,
+        }
+        return frozenset(name for name, applies in checks.items() if applies)
+
+    def _reached(self) -> dict[str, int]:
+        committed = {value for order in self._orders() for value, _ in order}
+        lives = notes_of(LifeNote, self._notes)
+        return {
+            "leaders": len(self._states.elections or self._messages.leaders),
+            "committed entries": len(committed | self._acknowledged)
+            or max(self._messages.reached.get("committed entries", 0), 0),
+            "acknowledged writes": len(self._acknowledged),
+            "reads": self._reads,
+            "faults": len(_schedule(self._ended).faults),
+            "restarts": sum(it.event == "start" and it.life > 1 for it in lives),
+        }
 
 
 def check_of(finding: RunFinding) -> str:

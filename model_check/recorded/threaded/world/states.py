@@ -10,6 +10,7 @@ memory, so each check allows for these differences:
   won an earlier term leads its present term only once its vote or a new entry shows that.
 - A Raft may drop the command of an entry from memory, or add a result to it.
 - A follower's commit index may exceed its log, and its term may be older than its commits.
+- A follower may take a snapshot's commit index before the snapshot replaces its log.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import dropwhile, islice
 from typing import NamedTuple
 
 from msgspec import UNSET
@@ -102,6 +104,7 @@ class StateJudge:
         self.alters_entries = alters_entries(notes)
         """Whether the values in a log may be others than those that were committed."""
         self._notes = with_first_values(notes) if self.alters_entries else notes
+        self._ends = [it for it in notes_of(LifeNote, notes) if it.event in ("kill", "power")]
         for note in self._notes:
             if type(note) is StateNote:
                 self._take(note)
@@ -239,7 +242,10 @@ class StateJudge:
             return
         term = self._highest_term if life.leads is None else life.leads
         for index in range(max(life.checked + 1, next(iter(life.log))), life.commit + 1):
-            entry = life.log[index]
+            entry, known = life.log[index], self.commits.get(index)
+            if known and known.entry != entry and self._awaits_snapshot(life, note):
+                life.checked = index - 1
+                return
             life.committed += ((value, note) for value in values_in(entry[1]))
             commit = _Commit(entry, term, note)
             first = self.commits.setdefault(index, commit)
@@ -257,6 +263,18 @@ class StateJudge:
                 for other in self._running.values():
                     self._check_completeness(other, index, commit, note)
         life.checked = life.commit
+
+    def _awaits_snapshot(self, life: ReportedLife, note: StateNote) -> bool:
+        """Return whether the next change of a follower's log replaces it by a snapshot of all that
+        it takes as committed now. A crash may prevent that change."""
+        if life.role == "leader" or not self.has_compaction:
+            return False
+        later = dropwhile(lambda other: other is not note, notes_of(StateNote, self._notes))
+        own = (it.log for it in islice(later, 1, None) if it.life_id == note.life_id)
+        change = next((it for it in own if it is not UNSET), UNSET)
+        if change is UNSET:
+            return any(it.life_id == note.life_id for it in self._ends)
+        return change is None or change.first >= (life.commit or 0)
 
     def _check_completeness(
         self, life: ReportedLife, index: int, commit: _Commit, now: StateNote

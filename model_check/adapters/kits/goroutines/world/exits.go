@@ -20,7 +20,11 @@ const mostExits = 12
 var networkError = regexp.MustCompile(`(?i:\bdial|connect|broken pipe|i/o timeout|timed out|deadline exceeded|` +
 	`no route to host|unreachable|code = Unavailable)|\bEOF\b|Client\.Timeout`)
 
+// logTime matches the date and time that package log puts before a message.
+var logTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
+
 func (w *world) exited(s *server, ending link.Ending) {
+	ending.Message = logTime.ReplaceAllString(ending.Message, "")
 	kind := "exit"
 	if w.isStarting(s.life, ending) {
 		kind = "start"
