@@ -99,6 +99,10 @@ def test_memory_counts_from_what_a_start_has_reserved(world):
     assert 96 <= int(said(seen)[-1]) <= 144
 
 
+def test_a_loop_that_polls_wakes_once_a_millisecond(world):
+    assert 1000 < int(said(world("polls"))[0]) < 1100
+
+
 def test_a_long_computation_is_no_busy_loop(world):
     seen = world("long computation")
     assert (times(seen), seen["Busy"]) == ([1], "")

@@ -49,6 +49,14 @@ var scenarios = map[string]func(){
 			kept = append(kept, make([]byte, 16<<20))
 		}
 	},
+	"polls": func() {
+		turns := 0
+		for ; scheduler.Now() < time.Second; turns++ {
+			time.Sleep(200 * time.Microsecond)
+		}
+		say(turns)
+		waitForEver()
+	},
 	"randomness": randomness,
 	"order":      order,
 	"race":       race,

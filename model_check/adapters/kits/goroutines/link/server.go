@@ -119,7 +119,13 @@ func receiveInputs() (inputs []record, horizon time.Duration) {
 	for {
 		switch next := receive(); next.kind {
 		case kindRun:
-			advance(next.time(0))
+			// A replay does not watch the disk, so such an input must not hasten a timer that is late.
+			isForDisk := func(input record) bool { return input.kind == kindMessage && input.channel == Disk }
+			if at := next.time(0); len(inputs) == 1 && isForDisk(inputs[0]) && at < scheduler.NextTimer() {
+				output.Now = int64(at)
+			} else {
+				advance(at)
+			}
 			return inputs, next.time(1)
 		case kindStacks:
 			handOver(kindStacks, 0, stacks(true))
@@ -151,6 +157,7 @@ func start() {
 	chosen := scheduler.Settings{
 		Seed: given.Seed, Pauses: given.Pauses, Rest: given.Rest, Host: string(host),
 		Spin: given.Spin, Memory: given.Memory, Date: date,
+		ShortStep: 500 * time.Microsecond, // each step of a server may cost an exchange
 	}
 	scheduler.Limit(chosen)
 	scheduler.Control(chosen, func(frame scheduler.Frame) {

@@ -12,18 +12,20 @@ import (
 const Never = time.Duration(math.MaxInt64)
 
 const (
-	// A loop that sleeps for less than shortStep is all but busy. After shortSteps such steps in a
+	// A loop that sleeps for at most shortStep is all but busy. After shortSteps such steps in a
 	// row, timers fire up to longStep late, as they may on any machine.
-	shortStep  = 100 * time.Microsecond
 	shortSteps = 100
 	longStep   = time.Millisecond
 )
 
 var (
+	shortStep time.Duration
 	// instant counts the moves of the clock.
 	instant uint32
-	// hurried counts the latest moves in a row that were due after less than shortStep.
+	// hurried counts the latest timers in a row that were due within shortStep of the one before.
 	hurried int
+	// fired is the time at which a timer has last fired.
+	fired time.Duration
 )
 
 // Now returns the virtual time since the start of the run.
@@ -98,10 +100,11 @@ func Advance(to time.Duration) {
 	if to <= Now() {
 		return
 	}
-	if next, exists := nextTimer(); exists && rest != 0 && time.Duration(next)-Now() < shortStep {
-		hurried++
-	} else {
-		hurried = 0
+	if next, exists := nextTimer(); exists && shortStep != 0 && time.Duration(next) <= to {
+		if hurried++; time.Duration(next)-fired > shortStep {
+			hurried = 0
+		}
+		fired = to
 	}
 	instant++
 	advance(int64(to))

@@ -17,6 +17,8 @@ type Settings struct {
 	Pauses Pauses
 	// Rest is the forced sleep of a goroutine in a busy loop. The default is a millisecond.
 	Rest time.Duration
+	// ShortStep is the longest sleep of a loop that is all but busy. The default is under 100 µs.
+	ShortStep time.Duration
 	// Host is the result of os.Hostname.
 	Host string
 	// Spin limits the processor time until all goroutines are blocked. The default is 5 seconds.
@@ -56,6 +58,7 @@ func Control(settings Settings, busy func(Frame)) {
 	mainSeed = draw(&seed)
 
 	rest, onBusy = cmp.Or(settings.Rest, time.Millisecond), busy
+	shortStep = cmp.Or(settings.ShortStep, 100*time.Microsecond-1)
 	SetPauses(settings.Pauses)
 	*pointHook = atPoint
 }
