@@ -9,75 +9,29 @@ from collections.abc import Callable
 from hashlib import blake2b
 from typing import Any
 
-from raft_ref.adapter import AdapterServer, Json, event, sent
+from raft_ref.adapter import Json, event, sent
 from raft_ref.aio import client_events, election_timer, timers
 from raft_ref.aio.client_reports import ClientReports
-from raft_ref.aio.clients import shows_clients
+from raft_ref.aio.declarations import (
+    CALL_TIMEOUT,
+    EXECUTOR_DONE,
+    LATE_READ,
+    NEXT_TASK,
+    POWER_LOSS,
+    PREEMPT,
+    PREEMPT_APPLY,
+    SHORT_WAIT,
+    THREAD_RESUMES,
+    Declarations,
+)
 from raft_ref.aio.leases import Lease
 from raft_ref.aio.loop import Preempted
 from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
-from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
+from raft_ref.aio.messages import APPEND_REPLY, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
-from raft_ref.aio.server import defines
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import Step
-from raft_ref.aio.threads.preemption import LAST_NUMBER
 
-_CALL_TIMEOUT = {
-    "name": "CallTimeout",
-    "description": "its oldest open call to that server times out",
-    "like": "request_timeout",
-    "argument": "server",
-    "listed_only": True,
-    "weight": 2,
-}
-_EXECUTOR_DONE = {
-    "name": "ExecutorDone",
-    "description": "work in a thread, or a short sleep, ends",
-    "argument": "number",
-    "max": 7,
-    "listed_only": True,
-}
-_PREEMPT = {
-    "name": "Preempt",
-    "description": "its next few threads will stop at a lock or at their start",
-    "argument": "number",
-    "max": LAST_NUMBER,
-    "arms": True,
-    "weight": 6,
-}
-_PREEMPT_APPLY = {
-    "name": "PreemptApply",
-    "description": "the thread that applies its entries will stop a few times",
-    "arms": True,
-    "weight": 2,
-}
-_THREAD_RESUMES = {
-    "name": "ThreadResumes",
-    "description": "a preempted thread goes on",
-    "argument": "number",
-    "max": 7,
-    "listed_only": True,
-}
-_NEXT_TASK = {"name": "NextTask", "description": "its next ready task runs", "listed_only": True}
-_POWER_LOSS = {
-    "name": "PowerLoss",
-    "description": "it restarts, and its files lose what had no fsync",
-    "like": "restart",
-}
-_SHORT_WAIT = {
-    "name": "ShortWait",
-    "description": "a short time passes for tasks that poll",
-    "listed_only": True,
-}
-_LATE_READ = {
-    "name": "LateRead",
-    "description": "a client reads so late that no lease may be left",
-    "like": "read",
-    "roles": ["leader"],
-    "weight": 4,
-}
-_FOR_COMPACTIONS = ["last_included", "take_snapshot"]
 _REQUESTS_OF_CLIENTS = (
     Process.propose,
     client_events.read,
@@ -86,17 +40,16 @@ _REQUESTS_OF_CLIENTS = (
 )
 
 
-class AsyncioAdapter(AdapterServer):
+class AsyncioAdapter(Declarations):
     """One server. If an event causes several steps, the due event ``NextTask`` shows the others."""
 
     def __init__(self, setup: Setup, node: int) -> None:
-        self._setup, self._node, self._machine = setup, node, Machine(setup, node)
-        self.quick_share = _quick_share(setup)
+        super().__init__(setup, node)
+        self._machine = Machine(setup, node)
         self._history: election_timer.History | None = ()
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)
         self._is_repeating = False
-        self._shows_clients = shows_clients(setup.server_type, setup.traits.clients)
         self._begin()
 
     def _begin(self) -> None:
@@ -159,31 +112,31 @@ class AsyncioAdapter(AdapterServer):
         return []
 
     def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
-        if name == _POWER_LOSS["name"]:
+        if name == POWER_LOSS["name"]:
             return self.restart(loses_power=True)
-        if name == _CALL_TIMEOUT["name"]:
+        if name == CALL_TIMEOUT["name"]:
             return self._timeout(timers.call_timeout, argument)
-        if name in (_PREEMPT["name"], _PREEMPT_APPLY["name"]):
-            if name == _PREEMPT["name"]:
+        if name in (PREEMPT["name"], PREEMPT_APPLY["name"]):
+            if name == PREEMPT["name"]:
                 self._process.threads.preemption.arm(argument)
             else:
                 self._process.threads.preemption.arm_for_applier()
             self._record(name, argument)
             self._history = None
             return self._show(is_next=False)
-        if name in (_EXECUTOR_DONE["name"], _THREAD_RESUMES["name"]):
+        if name in (EXECUTOR_DONE["name"], THREAD_RESUMES["name"]):
             self._stored = self._promised = None
             jobs = [] if self._process.steps.finished else self._process.loop.jobs[argument:][:1]
             messages = self._run(finish_job, argument)
             self._step.notes = [*(f"{name}: {job}" for job in jobs), *self._step.notes]
             return messages
-        if name == _SHORT_WAIT["name"]:
+        if name == SHORT_WAIT["name"]:
             if self._due() or not self._clients.awaits_time():
                 return self._show(is_next=False)
             self._clients.note_wait()
             self._record(name)
             return self._run(client_events.short_wait)
-        if name == _LATE_READ["name"] and like:
+        if name == LATE_READ["name"] and like:
             if self._due():  # no time passes while tasks are ready
                 return self.read(like["read"])
             return self._run(client_events.late_read, like["read"])
@@ -298,7 +251,7 @@ class AsyncioAdapter(AdapterServer):
         if self.provides("read"):
             state["reads"] = {"pending": self._clients.pending_reads(), "round": 0}
         if self._clients.awaits_time():
-            state["due"] = [_listed(_SHORT_WAIT, 0)]
+            state["due"] = [_listed(SHORT_WAIT, 0)]
         if due := self._due():
             state["due"] = due
             # During a write, memory and disk may differ, unless the server has said otherwise.
@@ -306,15 +259,15 @@ class AsyncioAdapter(AdapterServer):
                 state["busy"] = True
         peers = {peer for peer, _ in self._process.network.open_calls()}
         if peers and self._setup.traits.awaits_replies:
-            state["offered"] = [_listed(_CALL_TIMEOUT, peer) for peer in sorted(peers)]
+            state["offered"] = [_listed(CALL_TIMEOUT, peer) for peer in sorted(peers)]
         return state
 
     def _due(self) -> list[Json]:
         if self._process.steps.finished:
-            return [_listed(_NEXT_TASK, 0)]
+            return [_listed(NEXT_TASK, 0)]
         loop = self._process.loop
         return [
-            _listed(_THREAD_RESUMES if type(loop.jobs[each]) is Preempted else _EXECUTOR_DONE, each)
+            _listed(THREAD_RESUMES if type(loop.jobs[each]) is Preempted else EXECUTOR_DONE, each)
             for each in loop.started_jobs()
         ]
 
@@ -339,71 +292,6 @@ class AsyncioAdapter(AdapterServer):
 
     def election_timer_was_reset(self) -> bool | None:
         return self._was_reset
-
-    def sample_election_timeouts(self) -> list[float]:
-        return election_timer.sample_timeouts(self._setup, self._node)
-
-    # --- declarations ----------------------------------------------------------------------------
-
-    def provides(self, method: str) -> bool:
-        if method == "restart":
-            restarts = self._setup.server_type.restarts
-            return self._setup.traits.stores if restarts is None else restarts
-        if method == "request_timeout":
-            return self._setup.traits.awaits_replies
-        if method == "write_answers":
-            return self._shows_clients
-        if needed := {"read": ["client_read"], "compact": _FOR_COMPACTIONS}.get(method):
-            return all(defines(self._setup.server_type, each) for each in needed)
-        return super().provides(method)
-
-    def custom_events(self) -> list[Json]:
-        timeouts = [_CALL_TIMEOUT] if self.provides("request_timeout") else []
-        crashes = [_POWER_LOSS] if self._loses_power() else []
-        clients = self._setup.traits.clients
-        waits = [_SHORT_WAIT] if clients.applies_late or clients.answers_late else []
-        reads = [_LATE_READ] if clients.has_lease else []
-        switches = [_PREEMPT, _THREAD_RESUMES] if self._setup.traits.uses_threads else []
-        switches += [_PREEMPT_APPLY] if switches and self._shows_clients else []
-        return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes, *waits, *reads, *switches]
-
-    def _loses_power(self) -> bool:
-        is_wanted = self._setup.server_type.power_loss and self.provides("restart")
-        return is_wanted and self._setup.traits.writes_files
-
-    def features(self) -> list[str]:
-        has_feature = {
-            "noop": self._setup.traits.appends_noop,
-            "snapshots": defines(self._setup.server_type, "last_included"),
-            "read_index": self.provides("read"),
-            "key_value": self._shows_clients,
-        }
-        return [name for name in has_feature if has_feature[name]]
-
-    def progress_capabilities(self) -> list[str]:
-        return ["partial_fingerprints", "no_unknown_fetches", "slow_start"]
-
-    def harmless_kinds(self) -> list[str]:
-        return [OTHER]
-
-    def left_out(self) -> list[str]:
-        setup, restarts = self._setup, self.provides("restart")
-        has_whole_frames = setup.traits.uses_streams and not setup.server_type.split_frames
-        faults = {
-            "crashes during a write": restarts,
-            "a missing fsync": restarts and not self._loses_power(),
-            "frames that arrive in pieces": has_whole_frames,
-            "a switch of threads between two plain lines": setup.traits.uses_threads,
-        }
-        return [*self._clients.left_out(), *(fault for fault in faults if faults[fault])]
-
-
-def _quick_share(setup: Setup) -> float:
-    if (share := setup.server_type.quick_share) is not None:
-        return share
-    server, traits = setup.server_type, setup.traits
-    has_more = shows_clients(server, traits.clients) or defines(server, "last_included")
-    return 0.4 if has_more or traits.uses_threads else 0.125
 
 
 def _listed(event: Json, argument: int) -> Json:

@@ -8,7 +8,31 @@ from __future__ import annotations
 
 from raft_ref.adapter import Json
 from raft_ref.aio.process import Process
-from raft_ref.aio.server import defines
+from raft_ref.aio.server import Server, defines
+from raft_ref.aio.traits import ClientTraits
+
+
+def left_out_of_clients(server: type[Server], traits: ClientTraits) -> list[str]:
+    """The parts of a Raft that are not checked, each with the method that would add it."""
+    remedy = "client_write never returned True"
+    remedy = remedy if defines(server, "client_write") else "add client_write"
+    is_checked = {
+        f"replies to writes ({remedy})": traits.acknowledges,
+        "reads (add client_read)": defines(server, "client_read"),
+        "applying (add applied_state)": (
+            defines(server, "applied_state") or traits.reports_applied
+        ),
+        "snapshots (add last_included)": defines(server, "last_included"),
+        "membership changes (write an adapter)": False,
+    }
+    if defines(server, "last_included"):
+        is_checked["snapshots' contents (add applied_state)"] = defines(server, "applied_state")
+    if defines(server, "applied_state") and not traits.lists_commands:
+        is_checked["applying twice in a row (call report_applied)"] = traits.reports_applied
+        is_checked["deletions (add client_delete)"] = defines(server, "client_delete")
+    if traits.has_lease:
+        is_checked["elections during a lease"] = False
+    return [part for part in is_checked if not is_checked[part]]
 
 
 class ClientReports:
@@ -22,29 +46,6 @@ class ClientReports:
         self._contents: object = None
         self._waited_at = 0, 0
         """The commit index and the snapshot's index, when time last passed for them."""
-
-    def left_out(self) -> list[str]:
-        """The parts of a Raft that are not checked, each with the method that would add it."""
-        server, traits = self._server, self._traits
-        remedy = "client_write never returned True"
-        remedy = remedy if defines(server, "client_write") else "add client_write"
-        is_checked = {
-            f"replies to writes ({remedy})": traits.acknowledges,
-            "reads (add client_read)": defines(server, "client_read"),
-            "applying (add applied_state)": (
-                defines(server, "applied_state") or traits.reports_applied
-            ),
-            "snapshots (add last_included)": defines(server, "last_included"),
-            "membership changes (write an adapter)": False,
-        }
-        if defines(server, "last_included"):
-            is_checked["snapshots' contents (add applied_state)"] = defines(server, "applied_state")
-        if defines(server, "applied_state") and not traits.lists_commands:
-            is_checked["applying twice in a row (call report_applied)"] = traits.reports_applied
-            is_checked["deletions (add client_delete)"] = defines(server, "client_delete")
-        if traits.has_lease:
-            is_checked["elections during a lease"] = False
-        return [part for part in is_checked if not is_checked[part]]
 
     def awaits_time(self) -> bool:
         """Whether a task may be polling for a commit that has happened."""

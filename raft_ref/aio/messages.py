@@ -1,222 +1,49 @@
-"""Recognizes the messages of Figure 2 by the usual names of their types and fields."""
+"""Describes what a server sends as the messages of Figure 2, and pairs replies with requests."""
 
 from __future__ import annotations
 
-import enum
 import json
-import re
 from collections.abc import Hashable
-from contextlib import suppress
-from dataclasses import dataclass, field
-from itertools import product
 from typing import Any
 
 from raft_ref.adapter import Json
 from raft_ref.aio.errors import refuse
+from raft_ref.aio.message_fields import Content
+from raft_ref.aio.message_kinds import (
+    APPEND,
+    APPEND_REPLY,
+    LEADER_REQUESTS,
+    OTHER,
+    PRE_VOTE,
+    PRE_VOTE_REPLY,
+    REPLIES,
+    REQUESTS,
+    SNAPSHOT,
+    VOTE,
+    VOTE_REPLY,
+    Message,
+)
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.values import SCALARS, as_json, commands_in, fields_of, first, normalized
+from raft_ref.aio.values import as_json, commands_in, first
 
-VOTE, PRE_VOTE, APPEND, OTHER = "RequestVote", "raft.PreVote", "AppendEntries", "Other"
-SNAPSHOT = "raft.InstallSnapshot"
-LEADER_REQUESTS = APPEND, SNAPSHOT
-REQUESTS = VOTE, PRE_VOTE, *LEADER_REQUESTS
-VOTE_REPLY, PRE_VOTE_REPLY, APPEND_REPLY = REPLIES = tuple(f"{kind}Reply" for kind in REQUESTS[:3])
+__all__ = [
+    "APPEND",
+    "APPEND_REPLY",
+    "LEADER_REQUESTS",
+    "OTHER",
+    "PRE_VOTE",
+    "PRE_VOTE_REPLY",
+    "REPLIES",
+    "REQUESTS",
+    "SNAPSHOT",
+    "VOTE",
+    "VOTE_REPLY",
+    "Message",
+    "MessageReader",
+]
 
-
-def _names(*parts: str) -> tuple[str, ...]:
-    return tuple(map("".join, product(*(part.split("|") for part in parts))))
-
-
-_LAST = "lastlog|last|lastentry|log|candidatelastlog|candidatelog"
-_PREVIOUS = "prevlog|prev|previouslog|previous|preventry|prelog|prefix"
-_INDEX = "index|idx|ind|length|len"
-_INCLUDED = "lastincluded|lastinclude|included|snapshot|snap|lastsnapshot|snapshotlast|snaplast"
-_FIELDS = {
-    "term": _names("|current|curr|cur|candidate|leader|sender|voter|follower", "term|termnumber"),
-    "last_log_index": _names(_LAST, _INDEX),
-    "last_log_term": _names(_LAST, "term"),
-    "prev_log_index": _names(_PREVIOUS, _INDEX),
-    "prev_log_term": _names(_PREVIOUS, "term"),
-    "last_included_index": _names(_INCLUDED, _INDEX),
-    "last_included_term": _names(_INCLUDED, "term"),
-    "last": _names("last|lastlog"),
-    "prev": _names("prev|prevlog|previous"),
-    "entries": _names("entries|logentries|newentries|suffix|logs|entry|log"),
-    "leader_commit": _names("leadercommit|commit|committed", f"|{_INDEX}"),
-    "vote_granted": _names("votegranted|granted|grant|isgranted|grantvote|vote|voted"),
-    "success": _names("success|succeeded|successful|issuccess|accepted|ok|result|status"),
-    "match_index": _names("match|matched|ack|acked", f"{_INDEX}|"),
-    "pre_vote": _names("prevote|isprevote|pre"),
-    "tag": _names("correlation|request|req|rpc|call|msg|", "id"),
-}
-_MEANINGS = {
-    name: (meaning, rank) for meaning, names in _FIELDS.items() for rank, name in enumerate(names)
-}
-_TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
-_IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer")
-_SNAPSHOT_FIELDS = frozenset({"snapshot", "snap", "meta", "metadata", "snapshotmeta"})
-_IS_ABOUT_SERVER = re.compile(
-    r"id$|port|sender|source|src|from|origin|candidate$|leader$|node|server|peer|^to$|dest|dst"
-    r"|target|time|addr|host"
-)
-"""Matches the names of fields that say nothing about a log or a vote."""
 _MOST_UNANSWERED = 256
-_COMPACT = json.JSONEncoder(separators=(",", ":"))
-
-
-@dataclass(eq=False)
-class Message:
-    """A message to or from ``peer``."""
-
-    peer: int
-    kind: str
-    fields: Json
-    tag: Any = None
-    """The Raft's own number for a call."""
-    packet: Json = field(default_factory=dict)
-    """The data that the receiver's transport needs."""
-    channel: Hashable = None
-    """The call or connection by which it arrived."""
-    request: Message | None = None
-    """The request that it answers."""
-    is_late: bool = False
-
-    @property
-    def agrees(self) -> bool:
-        """Whether it grants a real vote, or acknowledges entries."""
-        return self.kind != PRE_VOTE_REPLY and bool(first(self.fields, ("success", "vote_granted")))
-
-    @property
-    def last_index(self) -> int:
-        """The index at which the entries of an AppendEntries, or a snapshot, end."""
-        if self.kind == SNAPSHOT:
-            return int(self.fields["last_included_index"])
-        return int(self.fields["prev_log_index"]) + len(self.fields["entries"])
-
-    def payload(self) -> str:
-        """The message as a string."""
-        return _COMPACT.encode([self.kind, self.fields, self.tag, self.packet])
-
-    @staticmethod
-    def parse(source: int, payload: str) -> Message:
-        """The inverse of `payload`."""
-        return Message(source, *json.loads(payload))
-
-
-class _Content:
-    """The known fields of a message at any depth, and the names of its type and method."""
-
-    def __init__(self, body: Any, states: StateReader) -> None:
-        self.body, self._states = body, states
-        self.fields: Json = {}
-        self.label = ""
-        self.unknown: set[type] = set()
-        """The types of the values whose meaning is not known."""
-        self._ranks: dict[str, int] = {}
-        self._collect(body, 6)
-        for name in "last", "prev":  # such a name is an index only beside its term
-            if name in self.fields and f"{name}_log_term" in self.fields:
-                self.fields.setdefault(f"{name}_log_index", self.fields[name])
-        for name in "term", "last_log_term", "prev_log_term", "last_included_term":
-            if type(self.fields.get(name)) is int:
-                self.fields[name] += states.term_offset
-
-    def _collect(self, value: Any, depth: int) -> None:
-        if isinstance(value, str | bytes) and value[:1] in ("{", b"{"):
-            with suppress(ValueError):
-                value = json.loads(value)
-        if type(value) in SCALARS or not depth:
-            return
-        if (fields := fields_of(value)) is not None:
-            if type(value) is not dict:
-                self.label += f" {normalized(type(value).__name__)}"
-            for name, each in fields.items():
-                self._collect_field(self._states.name(name), each, depth - 1)
-        elif isinstance(value, tuple | list):
-            if {*map(type, value[:2])} == {int, bool}:  # the results of Figure 2, without names
-                for each in value[:2]:
-                    self._collect_field("term" if type(each) is int else "success", each, 0)
-            for each in value:
-                self._collect_field("type", each, depth - 1)
-
-    def _collect_field(self, name: str, value: Any, depth: int) -> None:
-        meaning, rank = _MEANINGS.get(name, ("", 0))
-        if name in _SNAPSHOT_FIELDS and self._collect_snapshot(value):
-            return
-        is_scalar = type(value) in SCALARS
-        if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
-            if rank < self._ranks.get(meaning, len(_MEANINGS)):
-                self.fields[meaning], self._ranks[meaning] = value, rank
-            return
-        if name in _TYPE_FIELDS and isinstance(value, str | enum.Enum):
-            self.label += f" {normalized(getattr(value, 'name', value))}"
-        elif not is_scalar and ("vote" in name or "append" in name):
-            self.label += f" {name}"
-        elif is_scalar and not _IS_ABOUT_SERVER.search(name):
-            self.unknown.add(type(value))
-        # The keys in the data of a snapshot are no fields of the message.
-        if not (self._states.has_snapshots and self.has("last_included_term") and self.has("term")):
-            self._collect(value, depth)
-
-    def _collect_snapshot(self, value: Any) -> bool:
-        """Read the position of a snapshot, whose own "term" is not that of the message. Return
-        whether the rest is only its data."""
-        if not self._states.has_snapshots or not (fields := fields_of(value)):
-            return False
-        named = {self._states.name(each): fields[each] for each in fields}
-        for part in "index", "term":
-            if type(number := first(named, _names(f"{_INCLUDED}|{_LAST}|", part))) is int:
-                self.fields.setdefault(f"last_included_{part}", number)
-        return self.has("last_included_index") and self.has("term")
-
-    def has(self, *names: str) -> bool:
-        return first(self.fields, names) is not None
-
-    def require(self, kind: str, *names: str) -> None:
-        if missing := [name for name in names if name not in self.fields]:
-            refuse(
-                f"{self.body!r:.300} looks like {kind}, but has no {' or '.join(missing)}: "
-                f'name each field, as in field_names = {{"yours": "{missing[0]}"}}, or add it: '
-                "to bytes in decode(), and to other messages where you call or answer self.call() "
-                "or self.send()"
-            )
-
-    def is_snapshot(self) -> bool:
-        """Whether it is an InstallSnapshot, or a part of one."""
-        if not self._states.has_snapshots or self.is_reply() or self.has("entries"):
-            return False
-        if "snap" in self.label:
-            for part in "index", "term":
-                if (number := self.fields.get(f"last_log_{part}")) is not None:
-                    self.fields.setdefault(f"last_included_{part}", number)
-            return self.has("term")
-        return self.has("last_included_term") and not self.has("prev_log_index", "last_log_term")
-
-    def family(self) -> str | None:
-        """The request that the message is or answers, if it shows that."""
-        if "prevote" in self.label or self.fields.get("pre_vote"):
-            return PRE_VOTE
-        if "vote" in self.label:
-            return VOTE
-        if "snap" in self.label and self._states.has_snapshots:
-            return APPEND  # for the rules, the reply is the same
-        if "append" in self.label or "heartbeat" in self.label:
-            return APPEND
-        if self.has("entries", "prev_log_index", "match_index"):
-            return APPEND
-        is_vote = self.has("last_log_term") and not self.has("success")
-        return VOTE if is_vote or self.has("vote_granted") else None
-
-    def is_receipt(self) -> bool:
-        """Whether a reply without a term only confirms the arrival, as ``{"ok": true}`` does."""
-        return not self.has("success") or self._ranks.get("success", 0) > 0
-
-    def is_reply(self) -> bool:
-        """Whether it is a reply. One class may have the fields of all messages."""
-        if self.has("prev_log_term", "last_log_term") and re.search("vote|append", self.label):
-            return _IS_REPLY.search(self.label) is not None
-        return self.has("success", "vote_granted") or _IS_REPLY.search(self.label) is not None
 
 
 class MessageReader:
@@ -242,7 +69,7 @@ class MessageReader:
 
     def describe(self, to: int, body: Any, channel: Hashable = None) -> Message:
         """The message with the content ``body``, which the server sends on ``channel``."""
-        content = _Content(body, self._states)
+        content = Content(body, self._states)
         family, tag = content.family(), content.fields.get("tag")
         tag = tag if isinstance(tag, int | str) else None
         if "snapshot" in content.label and content.has("term") and not self._states.has_snapshots:
@@ -273,7 +100,7 @@ class MessageReader:
         fields = {"term": content.fields["term"]} if content.has("term") else {}
         return Message(to, OTHER, fields | {"content": f"{json.dumps(body, default=as_json):.200}"})
 
-    def _request(self, peer: int, content: _Content, channel: Hashable) -> Message | None:
+    def _request(self, peer: int, content: Content, channel: Hashable) -> Message | None:
         """The request that a reply most likely answers."""
         family, tag = content.family(), content.fields.get("tag")
         requests = [each for each in self.unanswered if each.peer == peer]
@@ -292,12 +119,12 @@ class MessageReader:
             default=None,
         )
 
-    def _index(self, content: _Content, name: str, *similar: str) -> int:
+    def _index(self, content: Content, name: str, *similar: str) -> int:
         if (index := content.fields.get(name)) is None:
             return 0
         return max(0, int(index + first(self._traits.offsets, (name, *similar), 0)))
 
-    def _vote_request(self, content: _Content) -> Json:
+    def _vote_request(self, content: Content) -> Json:
         fields, state = content.fields, self._states.read()
         if content.unknown.isdisjoint({int, float}):  # a simplified Raft may leave them out
             index = state.last_index - self._traits.offsets.get("last_log_index", 0)
@@ -313,7 +140,7 @@ class MessageReader:
         last_term = max(fields["last_log_term"] or 0, 0) if index else 0
         return {"term": term, "last_log_index": index, "last_log_term": last_term}
 
-    def _append(self, content: _Content) -> Json:
+    def _append(self, content: Content) -> Json:
         fields = content.fields
         raw = fields.get("entries") or []
         entries = self._states.entries([raw] if fields_of(raw) else raw)
@@ -343,7 +170,7 @@ class MessageReader:
             "leader_commit": self._index(content, "leader_commit", "commit_index"),
         }
 
-    def _hidden_entries(self, content: _Content) -> list[Json]:
+    def _hidden_entries(self, content: Content) -> list[Json]:
         """The entries whose commands a request has anywhere but in its path or method."""
         parts = content.body if type(content.body) is list else [content.body]
         commands = commands_in([each for each in parts if not isinstance(each, str)])
@@ -361,7 +188,7 @@ class MessageReader:
             fields["prev_log_term"] = state.term_at(index)
         fields.setdefault("leader_commit", None)
 
-    def _answers_snapshot(self, peer: int, content: _Content, channel: Hashable) -> bool:
+    def _answers_snapshot(self, peer: int, content: Content, channel: Hashable) -> bool:
         """Whether a message that looks like a snapshot only repeats the fields of one."""
         request = self._request(peer, content, channel)
         if request is None or request.kind != SNAPSHOT:
@@ -369,7 +196,7 @@ class MessageReader:
         is_direct = channel is not None and request.channel == channel
         return is_direct or not content.has("last_included_term") or request is self.arriving
 
-    def _snapshot(self, content: _Content) -> Json:
+    def _snapshot(self, content: Content) -> Json:
         content.require(SNAPSHOT, "term", "last_included_index", "last_included_term")
         fields = content.fields
         return {
@@ -378,7 +205,7 @@ class MessageReader:
             "last_included_term": fields["last_included_term"],
         }
 
-    def _snapshot_reply(self, content: _Content, request: Message) -> Json:
+    def _snapshot_reply(self, content: Content, request: Message) -> Json:
         """Many replies have only a term, and look the same for each chunk. So the server's state
         shows whether one acknowledges the snapshot."""
         state, asked = self._states.read(), request.fields
@@ -391,7 +218,7 @@ class MessageReader:
         return {"term": term, "success": agrees, "match_index": match}
 
     def _reply(
-        self, family: str, content: _Content, request: Message | None, is_direct: bool
+        self, family: str, content: Content, request: Message | None, is_direct: bool
     ) -> Json:
         fields = content.fields
         names = ("success", "vote_granted") if family == APPEND else ("vote_granted", "success")

@@ -1,0 +1,143 @@
+"""The events, features and limits that the kit declares for a Raft, from its `Traits`."""
+
+from __future__ import annotations
+
+from raft_ref.adapter import AdapterServer, Json
+from raft_ref.aio import election_timer
+from raft_ref.aio.client_reports import left_out_of_clients
+from raft_ref.aio.clients import shows_clients
+from raft_ref.aio.machine import Setup
+from raft_ref.aio.messages import OTHER
+from raft_ref.aio.server import defines
+from raft_ref.aio.threads.preemption import LAST_NUMBER
+
+CALL_TIMEOUT = {
+    "name": "CallTimeout",
+    "description": "its oldest open call to that server times out",
+    "like": "request_timeout",
+    "argument": "server",
+    "listed_only": True,
+    "weight": 2,
+}
+EXECUTOR_DONE = {
+    "name": "ExecutorDone",
+    "description": "work in a thread, or a short sleep, ends",
+    "argument": "number",
+    "max": 7,
+    "listed_only": True,
+}
+PREEMPT = {
+    "name": "Preempt",
+    "description": "its next few threads will stop at a lock or at their start",
+    "argument": "number",
+    "max": LAST_NUMBER,
+    "arms": True,
+    "weight": 6,
+}
+PREEMPT_APPLY = {
+    "name": "PreemptApply",
+    "description": "the thread that applies its entries will stop a few times",
+    "arms": True,
+    "weight": 2,
+}
+THREAD_RESUMES = {
+    "name": "ThreadResumes",
+    "description": "a preempted thread goes on",
+    "argument": "number",
+    "max": 7,
+    "listed_only": True,
+}
+NEXT_TASK = {"name": "NextTask", "description": "its next ready task runs", "listed_only": True}
+POWER_LOSS = {
+    "name": "PowerLoss",
+    "description": "it restarts, and its files lose what had no fsync",
+    "like": "restart",
+}
+SHORT_WAIT = {
+    "name": "ShortWait",
+    "description": "a short time passes for tasks that poll",
+    "listed_only": True,
+}
+LATE_READ = {
+    "name": "LateRead",
+    "description": "a client reads so late that no lease may be left",
+    "like": "read",
+    "roles": ["leader"],
+    "weight": 4,
+}
+_FOR_COMPACTIONS = ["last_included", "take_snapshot"]
+
+
+class Declarations(AdapterServer):
+    """The part of the adapter that no event changes."""
+
+    def __init__(self, setup: Setup, node: int) -> None:
+        self._setup, self._node = setup, node
+        self._shows_clients = shows_clients(setup.server_type, setup.traits.clients)
+        self.quick_share = _quick_share(setup)
+
+    def sample_election_timeouts(self) -> list[float]:
+        return election_timer.sample_timeouts(self._setup, self._node)
+
+    def provides(self, method: str) -> bool:
+        if method == "restart":
+            restarts = self._setup.server_type.restarts
+            return self._setup.traits.stores if restarts is None else restarts
+        if method == "request_timeout":
+            return self._setup.traits.awaits_replies
+        if method == "write_answers":
+            return self._shows_clients
+        if needed := {"read": ["client_read"], "compact": _FOR_COMPACTIONS}.get(method):
+            return all(defines(self._setup.server_type, each) for each in needed)
+        return super().provides(method)
+
+    def custom_events(self) -> list[Json]:
+        timeouts = [CALL_TIMEOUT] if self.provides("request_timeout") else []
+        crashes = [POWER_LOSS] if self._loses_power() else []
+        clients = self._setup.traits.clients
+        waits = [SHORT_WAIT] if clients.applies_late or clients.answers_late else []
+        reads = [LATE_READ] if clients.has_lease else []
+        switches = [PREEMPT, THREAD_RESUMES] if self._setup.traits.uses_threads else []
+        switches += [PREEMPT_APPLY] if switches and self._shows_clients else []
+        return [*timeouts, EXECUTOR_DONE, NEXT_TASK, *crashes, *waits, *reads, *switches]
+
+    def _loses_power(self) -> bool:
+        is_wanted = self._setup.server_type.power_loss and self.provides("restart")
+        return is_wanted and self._setup.traits.writes_files
+
+    def features(self) -> list[str]:
+        has_feature = {
+            "noop": self._setup.traits.appends_noop,
+            "snapshots": defines(self._setup.server_type, "last_included"),
+            "read_index": self.provides("read"),
+            "key_value": self._shows_clients,
+        }
+        return [name for name in has_feature if has_feature[name]]
+
+    def progress_capabilities(self) -> list[str]:
+        return ["partial_fingerprints", "no_unknown_fetches", "slow_start"]
+
+    def harmless_kinds(self) -> list[str]:
+        return [OTHER]
+
+    def left_out(self) -> list[str]:
+        setup, restarts = self._setup, self.provides("restart")
+        has_whole_frames = setup.traits.uses_streams and not setup.server_type.split_frames
+        faults = {
+            "crashes during a write": restarts,
+            "a missing fsync": restarts and not self._loses_power(),
+            "frames that arrive in pieces": has_whole_frames,
+            "a switch of threads between two plain lines": setup.traits.uses_threads,
+        }
+        return [
+            *left_out_of_clients(setup.server_type, setup.traits.clients),
+            *(fault for fault in faults if faults[fault]),
+        ]
+
+
+def _quick_share(setup: Setup) -> float:
+    if (share := setup.server_type.quick_share) is not None:
+        return share
+    server, traits = setup.server_type, setup.traits
+    has_more = shows_clients(server, traits.clients) or defines(server, "last_included")
+    return 0.4 if has_more or traits.uses_threads else 0.125

@@ -1,0 +1,57 @@
+"""The kinds of messages, and a message in the terms of the protocol."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Hashable
+from dataclasses import dataclass, field
+from typing import Any
+
+from raft_ref.adapter import Json
+from raft_ref.aio.values import first
+
+VOTE, PRE_VOTE, APPEND, OTHER = "RequestVote", "raft.PreVote", "AppendEntries", "Other"
+SNAPSHOT = "raft.InstallSnapshot"
+LEADER_REQUESTS = APPEND, SNAPSHOT
+REQUESTS = VOTE, PRE_VOTE, *LEADER_REQUESTS
+VOTE_REPLY, PRE_VOTE_REPLY, APPEND_REPLY = REPLIES = tuple(f"{kind}Reply" for kind in REQUESTS[:3])
+_COMPACT = json.JSONEncoder(separators=(",", ":"))
+
+
+@dataclass(eq=False)
+class Message:
+    """A message to or from ``peer``."""
+
+    peer: int
+    kind: str
+    fields: Json
+    tag: Any = None
+    """The Raft's own number for a call."""
+    packet: Json = field(default_factory=dict)
+    """The data that the receiver's transport needs."""
+    channel: Hashable = None
+    """The call or connection by which it arrived."""
+    request: Message | None = None
+    """The request that it answers."""
+    is_late: bool = False
+
+    @property
+    def agrees(self) -> bool:
+        """Whether it grants a real vote, or acknowledges entries."""
+        return self.kind != PRE_VOTE_REPLY and bool(first(self.fields, ("success", "vote_granted")))
+
+    @property
+    def last_index(self) -> int:
+        """The index at which the entries of an AppendEntries, or a snapshot, end."""
+        if self.kind == SNAPSHOT:
+            return int(self.fields["last_included_index"])
+        return int(self.fields["prev_log_index"]) + len(self.fields["entries"])
+
+    def payload(self) -> str:
+        """The message as a string."""
+        return _COMPACT.encode([self.kind, self.fields, self.tag, self.packet])
+
+    @staticmethod
+    def parse(source: int, payload: str) -> Message:
+        """The inverse of `payload`."""
+        return Message(source, *json.loads(payload))
