@@ -131,7 +131,7 @@ class AsyncioAdapter(Declarations):
             self._step.notes = [*(f"{name}: {job}" for job in jobs), *self._step.notes]
             return messages
         if name == SHORT_WAIT["name"]:
-            if self._due() or not self._clients.awaits_time():
+            if not self._may_wait():
                 return self._show(is_next=False)
             self._clients.note_wait()
             self._record(name)
@@ -248,12 +248,14 @@ class AsyncioAdapter(Declarations):
             state["role"] = "follower"
         if not state["snapshot_index"]:
             del state["snapshot_index"], state["snapshot_term"]
+        if self._setup.traits.lacks_commit_index:
+            del state["commit_index"]
         if self.provides("read"):
             state["reads"] = {"pending": self._clients.pending_reads(), "round": 0}
-        if self._clients.awaits_time():
+        if self._may_wait():
             state["due"] = [_listed(SHORT_WAIT, 0)]
         if due := self._due():
-            state["due"] = due
+            state["due"] = [*state.get("due", ()), *due]
             # During a write, memory and disk may differ, unless the server has said otherwise.
             if self._process.steps.finished or self._process.state != self._promised:
                 state["busy"] = True
@@ -261,6 +263,11 @@ class AsyncioAdapter(Declarations):
         if peers and self._setup.traits.awaits_replies:
             state["offered"] = [_listed(CALL_TIMEOUT, peer) for peer in sorted(peers)]
         return state
+
+    def _may_wait(self) -> bool:
+        process = self._process
+        is_busy = process.steps.finished or process.loop.is_working()
+        return not is_busy and self._clients.awaits_time()
 
     def _due(self) -> list[Json]:
         if self._process.steps.finished:

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import traceback
 from contextlib import ExitStack
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
 from raft_ref.aio.client_trial import try_clients
 from raft_ref.aio.clients import shows_clients
+from raft_ref.aio.errors import is_mistake, is_ours, place, source_line
 from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Machine, Setup, spare_machine
 from raft_ref.aio.messages import APPEND, REQUESTS, VOTE
-from raft_ref.aio.process import Process
+from raft_ref.aio.process import NotStarted, Process
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.sleeps import Site
 from raft_ref.aio.states import Snapshot
@@ -28,6 +30,7 @@ from raft_ref.aio.trial import (
 )
 
 _LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
+_OF_CLIENTS = "propose", "client_write", "client_read", "client_delete"
 
 
 def calibrate(setup: Setup) -> None:
@@ -36,24 +39,44 @@ def calibrate(setup: Setup) -> None:
     Raises:
         Unsupported: if the kit cannot run the Raft, or cannot read its messages.
     """
-    isolated = -1
+    isolated, traced = -1, set[object]()
     while isolated < _isolated():  # again if a server may have seen data that is not its own
         isolated, old = _isolated(), setup.traits
-        setup.traits = Traits(warm_up=old.warm_up, hides_entries=old.hides_entries)
+        setup.traits = Traits(
+            warm_up=old.warm_up, hides_entries=old.hides_entries, accepted_early=old.accepted_early
+        )
         try:
-            _measure_timeouts(setup)
-            if isolated == _isolated():
-                _classify_sleeps(setup)
-            if isolated == _isolated() and shows_clients(setup.server_type, setup.traits.clients):
-                try_clients(setup)
+            for phase in _measure_timeouts, _classify_sleeps, _try_clients:
+                if isolated == _isolated():
+                    setup.is_traced = phase not in traced
+                    phase(setup)
+                    traced.add(phase)
         except NewTrait:
             isolated = -1
         except Unsupported:
             if isolated == _isolated():
                 raise
-        except Exception:  # noqa: S112 - the check meets it again, and reports it with a run
-            continue
-    setup.traits.is_learning, setup.traits.sleeps.begun = False, None
+        except Exception as error:  # the check meets the Raft's again, and reports it with a run
+            if isolated == _isolated():
+                _refuse_own_mistake(setup, error)
+    setup.traits.is_learning, setup.traits.sleeps.begun, setup.is_traced = False, None, False
+
+
+def _try_clients(setup: Setup) -> None:
+    if shows_clients(setup.server_type, setup.traits.clients):
+        try_clients(setup)
+
+
+def _refuse_own_mistake(setup: Setup, error: Exception) -> None:
+    """Raise `Unsupported` if a line of a client's method in the user's class has failed."""
+    lines = traceback.walk_tb(error.__traceback__)
+    own = [getattr(getattr(setup.server_type, it, None), "__code__", None) for it in _OF_CLIENTS]
+    for frame, line in [each for each in lines if not is_ours(each[0].f_code.co_filename)][-1:]:
+        if frame.f_code in own and is_mistake(error):
+            raise Unsupported(
+                f"{place(frame, line)}: `{source_line(frame, line)}` raises {error!r} at a leader: "
+                f"correct {setup.server_type.__name__}.{frame.f_code.co_name}()"
+            ) from error
 
 
 def _isolated() -> int:
@@ -63,13 +86,7 @@ def _isolated() -> int:
 
 
 def _measure_timeouts(setup: Setup) -> None:
-    traits, times = setup.traits, dict[int, float]()
-    for node in reversed(setup.nodes):
-        # A server may wait until a peer has connected.
-        limit = min([_LONGEST_TIMEOUT, *(_WIDEST_SPREAD * max(it, 1) for it in times.values())])
-        with spare_machine(setup, node) as machine:
-            if (time := machine.run(_time_to_election, limit)) is not None:
-                times[node] = time
+    traits, times = setup.traits, _first_elections(setup)
     if times:
         traits.reads_clock, node = False, min(times)
         with spare_machine(setup, node) as machine:
@@ -82,6 +99,26 @@ def _measure_timeouts(setup: Setup) -> None:
             waits = [each.run(_time_to_election, _LONGEST_TIMEOUT) for each in cluster.values()]
         traits.election_timeout = min(filter(None, waits), default=traits.election_timeout)
     traits.sleeps.longest = traits.election_timeout / 3
+
+
+def _first_elections(setup: Setup) -> dict[int, float]:
+    """The time until each server campaigns when it is alone, if it does."""
+    traits, times, refusals = setup.traits, dict[int, float](), list[Unsupported]()
+    for node in reversed(setup.nodes):
+        # A server may wait until a peer has connected.
+        limit = min([_LONGEST_TIMEOUT, *(_WIDEST_SPREAD * max(it, 1) for it in times.values())])
+        try:
+            with spare_machine(setup, node) as machine:
+                if (time := machine.run(_time_to_election, limit)) is not None:
+                    times[node] = time
+        except NotStarted as error:
+            refusals.append(error)
+    if len(times) < len(setup.nodes) and traits.silent - traits.accepted_early:
+        traits.accepted_early |= traits.silent
+        raise NewTrait
+    if refusals:
+        raise refusals[0]
+    return times
 
 
 def _time_to_election(process: Process, limit: float) -> float | None:
@@ -131,6 +168,8 @@ def _replicate(setup: Setup) -> None:
         if leader := elect(cluster):
             traits.lacks_vote |= not traits.shows_vote
             _commit(cluster, leader)
+            is_needed = shows_clients(setup.server_type, traits.clients)
+            traits.lacks_commit_index = not traits.shows_commit_index and not is_needed
             _note_storage(cluster, traits)
             _crash_after_a_command(leader)
 
@@ -143,7 +182,7 @@ def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
         if not any(each.kind == APPEND for each in leader.process.sent):
             refuse_unreadable(leader.process, APPEND)
         exchange(cluster, leader)
-        if number == 0:
+        if number == 0 and leader.setup.traits.shows_log:
             try:
                 leader.run(Process.propose, "v1")
             except ValueError as error:
@@ -168,7 +207,7 @@ def _correct_commit_offset(leader: Snapshot, setup: Setup) -> None:
 
 def _crash_after_a_command(leader: Machine) -> None:
     traits, server = leader.setup.traits, leader.process.server
-    if traits.stores and server.restarts is not False:
+    if traits.stores and traits.shows_log and server.restarts is not False:
         leader.run(Process.propose, "v2")
         leader.run(Process.finish_jobs)
         last = leader.process.state.last_index

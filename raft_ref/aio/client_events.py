@@ -34,6 +34,6 @@ def short_wait(process: Process) -> None:
     """Let time pass for the tasks that poll the commit index, but less than an election takes."""
     end = process.loop.now + process.traits.election_timeout / 2
     for _ in timers.ticks(process, end - process.loop.now):
-        if process.sent or process.loop.jobs:
+        if process.sent or process.loop.is_working():
             return
     process.loop.now = max(process.loop.now, end)  # so that several waits outlast a longer sleep

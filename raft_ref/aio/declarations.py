@@ -83,6 +83,8 @@ class Declarations(AdapterServer):
         if method == "restart":
             restarts = self._setup.server_type.restarts
             return self._setup.traits.stores if restarts is None else restarts
+        if method == "propose":
+            return self._setup.traits.shows_log
         if method == "request_timeout":
             return self._setup.traits.awaits_replies
         if method == "write_answers":
@@ -120,10 +122,14 @@ class Declarations(AdapterServer):
     def harmless_kinds(self) -> list[str]:
         return [OTHER]
 
+    def slow_part(self) -> str:
+        return self._setup.slow_part
+
     def left_out(self) -> list[str]:
         setup, restarts = self._setup, self.provides("restart")
         has_whole_frames = setup.traits.uses_streams and not setup.server_type.split_frames
         faults = {
+            "the terms in entries, as none is found (add entry)": setup.traits.lacks_terms,
             "crashes during a write": restarts,
             "a missing fsync": restarts and not self._loses_power(),
             "frames that arrive in pieces": has_whole_frames,

@@ -211,6 +211,10 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
             else:
                 self.timers.append(timer)
 
+    def is_working(self) -> bool:
+        """Whether a job is unfinished that is no preempted thread, which may stay for long."""
+        return any(type(each) is not Preempted for each in self.jobs)
+
     def started_jobs(self) -> list[int]:
         """The positions of the `jobs` that have a worker, and so can finish next."""
         executors = [job.executor for job in self.jobs[:8]]

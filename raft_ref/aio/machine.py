@@ -35,6 +35,9 @@ class Setup:
     nodes: list[int]
     options: dict[str, str]
     traits: Traits = field(default_factory=Traits)
+    is_traced: bool = False
+    """Whether spare servers look for denied calls that the Raft catches. That is slow."""
+    slow_part: str = ""
 
 
 class Machine:
@@ -104,7 +107,7 @@ def spare_machine(setup: Setup, node: int, seed: int = 0) -> Iterator[Machine]:
     """Provide a server for an experiment. It runs without the probes, so that locations and
     coverage do not attribute its code to a step of the check."""
     trace = sys.gettrace()
-    sys.settrace(trace_denials if setup.traits.is_learning else None)
+    sys.settrace(trace_denials if setup.is_traced else None)
     try:
         with closing(Machine(setup, node, seed)) as machine:
             yield machine

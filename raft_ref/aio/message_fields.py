@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import ast
 import enum
 import json
 import re
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from functools import lru_cache
 from itertools import product
 from typing import Any
 
@@ -46,13 +49,41 @@ _MEANINGS = {
     name: (meaning, rank) for meaning, names in _FIELDS.items() for rank, name in enumerate(names)
 }
 _TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
-_IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer")
+_IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer|granted|denied|reject|succe|fail")
+_OWNER = re.compile(r"^(?:candidates?|cand|leaders?|follower|sender|node|peer|my|request|req|c|l)")
+_NO = re.compile(r"den[iy]|reject|refus|fail|nack|notgrant|^(?:no|false|error)$")
+_YES = re.compile(r"granted|accept|succe|approv|^(?:ok|yes|true|grant)$")
+_NUMBER = re.compile(r"-?\d+")
 _SNAPSHOT_FIELDS = frozenset({"snapshot", "snap", "meta", "metadata", "snapshotmeta"})
 _IS_ABOUT_SERVER = re.compile(
     r"id$|port|sender|source|src|from|origin|candidate$|leader$|node|server|peer|^to$|dest|dst"
     r"|target|time|addr|host"
 )
 """Matches the names of fields that say nothing about a log or a vote."""
+
+
+@lru_cache(maxsize=4096)
+def _meaning(name: str) -> tuple[str, int]:
+    """The field of Figure 2 that a name stands for, and its rank among the names of that field.
+
+    >>> [_meaning(name)[0] for name in ("cloglength", "leaderprevlogterm", "termid", "color")]
+    ['last_log_index', 'prev_log_term', 'term', '']
+    """
+    if name in _MEANINGS:
+        return _MEANINGS[name]
+    bare = re.sub("term(?:id|no|num)$", "term", _OWNER.sub("", name))
+    meaning = _MEANINGS.get(bare, ("", 0))[0]
+    is_certain = meaning.endswith(("term", "_index", "_commit"))
+    return meaning if is_certain else "", len(_MEANINGS) - 1
+
+
+def _parsed(value: object) -> object:
+    """The number or truth value that a text stands for; otherwise the value itself."""
+    if type(value) is not str:
+        return value
+    if _NUMBER.fullmatch(value):
+        return int(value)
+    return {"true": True, "false": False}.get(value.lower(), value)
 
 
 class Content:
@@ -64,6 +95,10 @@ class Content:
         self.label = ""
         self.unknown: set[type] = set()
         """The types of the values whose meaning is not known."""
+        self.names: list[str] = []
+        """The names of the other plain fields."""
+        self._others: list[object] = []
+        """The values whose meaning is not known."""
         self._ranks: dict[str, int] = {}
         self._collect(body, 6)
         for name in "last", "prev":  # such a name is an index only beside its term
@@ -92,20 +127,32 @@ class Content:
                 self._collect_field("type", each, depth - 1)
 
     def _collect_field(self, name: str, value: Any, depth: int) -> None:
-        meaning, rank = _MEANINGS.get(name, ("", 0))
+        meaning, rank = _meaning(name)
         if name in _SNAPSHOT_FIELDS and self._collect_snapshot(value):
             return
-        is_scalar = type(value) in SCALARS
+        if meaning not in ("", "entries", "tag"):
+            value = _parsed(value)
+        if meaning == "match_index" and type(value) is bool:  # as in ``{"ack": true}``
+            meaning, rank = "success", len(_MEANINGS) - 1
         if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
             if rank < self._ranks.get(meaning, len(_MEANINGS)):
                 self.fields[meaning], self._ranks[meaning] = value, rank
-            return
+        else:
+            self._collect_other(name, value, depth)
+
+    def _collect_other(self, name: str, value: Any, depth: int) -> None:
+        is_scalar = type(value) in SCALARS
         if name in _TYPE_FIELDS and isinstance(value, str | enum.Enum):
             self.label += f" {normalized(getattr(value, 'name', value))}"
         elif not is_scalar and ("vote" in name or "append" in name):
             self.label += f" {name}"
-        elif is_scalar and not _IS_ABOUT_SERVER.search(name):
-            self.unknown.add(type(value))
+        elif is_scalar:
+            self.names.append(name)
+            if name not in _TYPE_FIELDS and not _IS_ABOUT_SERVER.search(name):
+                self.unknown.add(type(value))
+                self._others.append(value)
+        elif isinstance(value, enum.Enum):
+            self._others.append(value.name)
         # The keys in the data of a snapshot are no fields of the message.
         if not (self._states.has_snapshots and self.has("last_included_term") and self.has("term")):
             self._collect(value, depth)
@@ -122,9 +169,41 @@ class Content:
         return self.has("last_included_index") and self.has("term")
 
     def has(self, *names: str) -> bool:
+        """Whether any of these fields has a value."""
         return first(self.fields, names) is not None
 
+    def entries(self) -> list[Any]:
+        """The Raft's entries in it, which may be text, a single one, or a dict by index."""
+        raw = self.fields.get("entries")
+        if isinstance(raw, str | bytes):
+            text = raw if isinstance(raw, str) else raw.decode("latin-1")
+            for parse in json.loads, ast.literal_eval:
+                with suppress(ValueError, SyntaxError):
+                    raw = parse(text)
+                    break
+        if not raw or isinstance(raw, int):
+            return []
+        if isinstance(raw, Mapping) and all(type(_parsed(key)) is int for key in raw):
+            return [raw[key] for key in sorted(raw, key=int)]
+        if isinstance(raw, str | bytes) or not isinstance(raw, Iterable):
+            return [raw]
+        if not isinstance(raw, list | tuple):
+            return [raw] if fields_of(raw) and not hasattr(raw, "append") else [*raw]
+        return [raw] if fields_of(raw) or any(type(each) is int for each in raw) else [*raw]
+
+    def unnamed_verdict(self) -> bool | None:
+        """The verdict of a reply that has no usual field for it: its only other truth value, or
+        else a word in its type or values."""
+        flags = [each for each in map(_parsed, self._others) if type(each) is bool]
+        if flags:
+            return flags[0] if len(flags) == 1 else None
+        words = [*self.label.split(), *(normalized(it) for it in self._others if type(it) is str)]
+        if any(map(_NO.search, words)):
+            return False
+        return any(map(_YES.search, words)) or None
+
     def require(self, kind: str, *names: str) -> None:
+        """Refuse a message of this ``kind`` unless it has all these fields."""
         if missing := [name for name in names if name not in self.fields]:
             refuse(
                 f"{self.body!r:.300} looks like {kind}, but has no {' or '.join(missing)}: "

@@ -63,6 +63,8 @@ class MessageReader:
         """Note that a message has reached the Raft."""
         message.channel, self.arriving = channel, message
         self.terms.add(message.fields.get("term"))
+        if message.kind == APPEND:
+            self._states.entry_terms.receive(message.fields)
         self.has_entries |= message.kind == SNAPSHOT or bool(message.fields.get("entries"))
         if message.kind in REQUESTS:
             self.unanswered = [*self.unanswered[-_MOST_UNANSWERED:], message]
@@ -76,7 +78,9 @@ class MessageReader:
             refuse("the Raft sends a snapshot: return its index and term from last_included()")
         if content.is_snapshot() and not self._answers_snapshot(to, content, channel):
             return Message(to, SNAPSHOT, self._snapshot(content), tag)
-        if content.is_reply() or family is None or isinstance(body, bool):
+        is_reply = content.is_reply() or self._is_bare_reply(to, content, family)
+        family = family if family or is_reply else self._family_by_role(to, content, channel)
+        if is_reply or family is None or isinstance(body, bool):
             request = self._request(to, content, channel)
             is_direct = bool(request and channel is not None and request.channel == channel)
             if isinstance(body, bool):
@@ -99,6 +103,29 @@ class MessageReader:
             return Message(to, family, self._append(content), tag)
         fields = {"term": content.fields["term"]} if content.has("term") else {}
         return Message(to, OTHER, fields | {"content": f"{json.dumps(body, default=as_json):.200}"})
+
+    def _is_bare_reply(self, peer: int, content: Content, family: str | None) -> bool:
+        """Whether a follower answers with a message whose type, such as ``Vote``, is no reply's."""
+        request = self.arriving
+        if not request or (request.kind, request.peer) != (family, peer) or "req" in content.label:
+            return False
+        if content.has("last_log_term", "prev_log_term", "entries") or not content.has("term"):
+            return False
+        return request in self.unanswered and self._states.read().role == "follower"
+
+    def _family_by_role(self, peer: int, content: Content, channel: Hashable) -> str | None:
+        """The request that a message without a type is, if it names its sender by its role."""
+        if not content.has("term") or self._request(peer, content, channel):
+            return None
+        state = self._states.read()
+        is_named = any(each.startswith(state.role) for each in content.names)
+        if (
+            not is_named
+            or content.fields["term"] != state.current_term
+            or commands_in(content.body)
+        ):
+            return None
+        return {"candidate": VOTE, "leader": APPEND}.get(state.role)
 
     def _request(self, peer: int, content: Content, channel: Hashable) -> Message | None:
         """The request that a reply most likely answers."""
@@ -142,8 +169,7 @@ class MessageReader:
 
     def _append(self, content: Content) -> Json:
         fields = content.fields
-        raw = fields.get("entries") or []
-        entries = self._states.entries([raw] if fields_of(raw) else raw)
+        entries = self._states.sent_entries(content.entries(), fields.get("prev_log_index") or 0)
         content.require(APPEND, "term")
         if "entries" not in fields and self._traits.hides_entries:
             entries = self._hidden_entries(content)
@@ -223,11 +249,9 @@ class MessageReader:
         fields = content.fields
         names = ("success", "vote_granted") if family == APPEND else ("vote_granted", "success")
         is_heartbeat = family == APPEND and request is not None and not request.last_index
-        if family == VOTE and request and not content.has(*names) and not content.unknown:
-            state = self._states.read()  # a Raft that refuses by silence needs no verdict
-            asked = request.fields["term"]
-            is_late = fields.get("term") == asked < state.current_term
-            fields["vote_granted"] = is_late or state[:2] == (asked, request.peer)
+        if request and not content.has(*names):
+            verdict = self._implied_verdict(content, request)
+            fields |= {} if verdict is None else {names[0]: verdict}
         if not content.has(*names) and not is_heartbeat:
             content.require(f"{family}Reply", names[0])
         agrees = bool(first(fields, names))
@@ -245,6 +269,26 @@ class MessageReader:
                 self._traits.learn_offset("match_index", match - fields["match_index"])
             match = self._index(content, "match_index", "prev_log_index")
         return {"term": term, "success": agrees, "match_index": match}
+
+    def _implied_verdict(self, content: Content, request: Message) -> bool | None:
+        """The verdict of a reply without the usual field. A Raft that refuses by silence, or by
+        its term alone, needs none: its state shows whether it has agreed."""
+        state, asked = self._states.read(), request.fields
+        term = content.fields.get("term")
+        if (verdict := content.unnamed_verdict()) is not None:
+            return verdict and (term or 0) <= asked["term"]
+        if request.kind == APPEND and request.last_index:
+            last = asked["entries"][-1]["term"] if asked["entries"] else asked["prev_log_term"]
+            is_current = (term or state.current_term) == asked["term"]
+            return is_current and state.holds(request.last_index, last)
+        if request.kind != VOTE or content.unknown:
+            return None
+        if not self._traits.shows_vote:
+            return bool((term or state.current_term) == asked["term"])
+        return term == asked["term"] < state.current_term or state[:2] == (
+            asked["term"],
+            request.peer,
+        )
 
 
 def _is_of(request: Message, family: str, label: str) -> bool:

@@ -37,6 +37,10 @@ _CRASHES_PER_COLLECTION = 32
 _crashes = count(1)
 
 
+class NotStarted(Unsupported):
+    """A server has no state after its start, or does not listen."""
+
+
 class Process:
     """Runs the code of ``server``, and records its steps. Use it inside `entered`."""
 
@@ -121,7 +125,7 @@ class Process:
         if (first := next(iter(self.threads.threads), None)) and not main.done():
             for frame in [*first.frames()][-1:]:
                 problem += f". start() still waits at {place(frame)}: `{source_line(frame)}`"
-        refuse(f"after {type(self.server).__name__}.start(), {problem}")
+        raise NotStarted(f"after {type(self.server).__name__}.start(), {problem}")
 
     def _warms_up(self) -> bool:
         timer = self.loop.next_timer()
@@ -200,6 +204,10 @@ class Process:
         """Whether the state differs from the last observation."""
         return self._has_started and self._read() is not self.state
 
+    def commit_index(self) -> int:
+        """The commit index at the last observation."""
+        return self.state.commit_index if self._has_started else 0
+
     def is_whole(self) -> bool:
         """Whether the state may be observed, although a thread is amid a handler."""
         terms = self.outbox.messages.terms
@@ -214,6 +222,8 @@ class Process:
         """Run until every task waits, and raise any exception that nothing has caught."""
         self._is_on_timer, streams = on_timer, self.network.streams
         self._run_ready()
+        while self.traits.accepted_early and streams.accept_early():
+            self._run_ready()
         self.threads.poll(self._run_ready)
         while self._halfway and self.threads.preemption.end():  # the update may wait for it
             self._run_ready()

@@ -24,8 +24,10 @@ class State(NamedTuple):
     role: Any
     """A string, enum or object whose name has ``follower``, ``candidate`` or ``leader`` in it."""
     log: Any
-    """The entries, in a sequence or in a dict by index. A sentinel of term 0 may come first."""
+    """The entries, in a sequence or in a dict by index. A sentinel of term 0 may come first.
+    None if the Raft only elects leaders."""
     commit_index: int | None
+    """None if the Raft has none, or none yet."""
 
 
 class Server(ABC):

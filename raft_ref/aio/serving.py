@@ -7,6 +7,7 @@ import logging
 import os
 import sys
 import tempfile
+import time
 import traceback
 import warnings
 from contextlib import suppress
@@ -31,10 +32,13 @@ from raft_ref.aio.sandbox import (
 )
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import Server
+from raft_ref.aio.slowness import slow_part
 from raft_ref.aio.threads import grpc as blocking_grpc
 from raft_ref.aio.threads import libraries, polling, sockets, standard
 
 _TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
+_SLOW_TRIAL = 0.5
+"""In processor seconds."""
 _LOADED_FILES = "RAFT_REF_LOADED"
 """The variable that names the file in which raft-ref's probes list the loaded modules."""
 
@@ -117,7 +121,10 @@ class _Starter:
         raise_refusal()  # that of an import or a destructor
         if (key := repr((nodes, options))) not in self._setups:
             _direct_output(None)
+            start = time.process_time()
             calibrate(setup := Setup(self._type, nodes, options))
+            if time.process_time() - start > _SLOW_TRIAL:
+                setup.slow_part = slow_part(setup)
             self._setups[key] = setup
             gc.freeze()  # the modules that the Raft has imported meanwhile
             _direct_output(options.get("output"))
@@ -127,5 +134,7 @@ class _Starter:
 def _direct_output(path: str | None) -> None:
     sys.stdout = wall.outside(open, path or os.devnull, "a", 1 if path else -1, "utf-8")
     logging.disable(logging.NOTSET if path else logging.CRITICAL)
+    if loguru := sys.modules.get("loguru"):
+        (loguru.logger.enable if path else loguru.logger.disable)("")
     if path:
         logging.basicConfig(stream=sys.stdout, level=logging.DEBUG, force=True)

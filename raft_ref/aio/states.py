@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Hashable, Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
 from raft_ref.adapter import Json
+from raft_ref.aio.entry_terms import EntryTerms
 from raft_ref.aio.errors import refuse
 from raft_ref.aio.server import Server, defines
 from raft_ref.aio.traits import Traits
@@ -82,9 +84,10 @@ INITIAL = Snapshot(0, None, "follower", [], 0)
 
 
 class StateReader:
-    """Reads the state of ``server``."""
+    """Reads the state of ``server``. ``stored`` outlives its crashes."""
 
-    def __init__(self, server: Server, traits: Traits) -> None:
+    def __init__(self, server: Server, traits: Traits, stored: Counter[str] | None = None) -> None:
+        self.entry_terms = EntryTerms(Counter() if stored is None else stored)
         self._server, self._traits = server, traits
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
         self.has_snapshots = defines(server, "last_included")
@@ -107,6 +110,10 @@ class StateReader:
         notices an entry that was changed in place."""
         term, vote, role, log, commit = self._server.state()
         included, first_key = self._server.last_included() if self.has_snapshots else None, None
+        if self._traits.is_learning:
+            self._traits.shows_log |= log is not None
+            self._traits.shows_commit_index |= commit is not None
+        vote, log = None if type(vote) is bool else vote, [] if log is None else log
         if type(log) is not list and isinstance(log, Mapping):
             first_key = min(map(int, log), default=None)
             log = [log[index] for index in sorted(log, key=int)]
@@ -126,7 +133,7 @@ class StateReader:
         elif self.has_snapshots:
             entries, base = self._after_snapshot(raw[3], included, first_key)
         else:
-            entries, base = self.entries(raw[3]), (0, 0)
+            entries, base = self._log(raw[3], int(term) + self.term_offset, role), (0, 0)
         if commit is not None:
             # A commit index that begins as None shows its offset with the first commit. Any other
             # begins before the log, or at an entry with which every server starts.
@@ -193,10 +200,21 @@ class StateReader:
         found = _OWN_KEY.search(text_of(value))
         return f"v{found[1]}" if found else None
 
-    def entries(self, raw: Any) -> Log:
-        """The entries of a log or message, without a sentinel."""
+    def _log(self, raw: list[Any], term: int, role: Any) -> Log:
         entries = [self._entry(each) for each in raw]
-        return entries[1:] if entries and entries[0]["term"] <= 0 else entries
+        if self._traits.lacks_terms or _lack_terms(entries):
+            self._traits.lacks_terms |= self._traits.is_learning
+            entries = self.entry_terms.in_log(entries, raw, term, leads=_role(role) == "leader")
+        return _without_sentinel(entries)
+
+    def sent_entries(self, raw: list[Any], previous: int) -> Log:
+        """The entries of a request, which follow the Raft's index ``previous``."""
+        entries = [self._entry(each) for each in raw]
+        if _lack_terms(entries):
+            state, offset = self.read(), self._traits.offsets.get("prev_log_index", 0)
+            given = entries, state.log, previous + offset, state.current_term
+            entries = self.entry_terms.in_request(*given)
+        return _without_sentinel(entries)
 
     def _entry(self, raw: Any) -> Json:
         if raw is None or (type(raw) is dict and not raw):
@@ -222,12 +240,15 @@ class StateReader:
                 term, command = first(named, _ENTRY_TERM), first(named, _ENTRY_COMMAND)
         elif isinstance(entry, tuple | list) and len(entry) == 2:
             term, command = entry if isinstance(entry[0], int) else entry[::-1]
-        if not isinstance(term, int):
+        if isinstance(term, str) and term.isdecimal():
+            term = int(term)
+        if not isinstance(term, int) and self.has_snapshots:
             refuse(f"no term is found in the entry {raw!r}: return (term, command) from entry()")
         if type(command) is not str or not COMMAND.fullmatch(command):
             found = _command_in(command) or self.client_command(entry)
             command = found or _other_command(command)
-        return {"term": term + self.term_offset, "command": command}
+        term = term + self.term_offset if isinstance(term, int) else None
+        return {"term": term, "command": command}
 
     def name(self, field: object) -> str:
         """The usual name of a field, normalized."""
@@ -268,6 +289,14 @@ class StateReader:
         return found.pop() if len(found) == 1 else None
 
 
+def _lack_terms(entries: Log) -> bool:
+    return any(each["term"] is None for each in entries)
+
+
+def _without_sentinel(entries: Log) -> Log:
+    return entries[1:] if entries and entries[0]["term"] <= 0 else entries
+
+
 def _command_in(value: Any) -> str | None:
     """The checker's command, wherever `Server.propose` has put it."""
     if value is None:
@@ -290,6 +319,6 @@ def _role(role: Any) -> str:
     names = getattr(role, "name", role), getattr(role, "__name__", type(role).__name__)
     for name in names:
         for stem, known in _ROLES.items():
-            if isinstance(name, str) and stem in name.lower():
+            if isinstance(name, str) and (stem in name.lower() or name.lower() == stem[0]):
                 return known
     return refuse(f"the role {role!r} is unknown: state() must say follower, candidate or leader")

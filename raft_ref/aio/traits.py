@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import TypeAlias
 
 from raft_ref.aio.sleeps import Site, Sleeps
+
+Link: TypeAlias = tuple[int, int, int]
+"""The server that connects, the one that accepts, and its port."""
 
 
 @dataclass
@@ -46,6 +50,16 @@ class Traits:
     shows_vote: bool = False
     lacks_vote: bool = False
     """Whether it has no votedFor, as when it votes only as its term rises."""
+    lacks_terms: bool = False
+    """Whether its entries show no terms, so that `entry_terms` supplies them."""
+    shows_log: bool = False
+    shows_commit_index: bool = False
+    lacks_commit_index: bool = False
+    """Whether a leader shows none even after it has replicated a command."""
+    silent: set[Link] = field(default_factory=set)
+    """The connections that a server has opened without writing to them."""
+    accepted_early: frozenset[Link] = frozenset()
+    """Those that are accepted without a message, since a server waits for them."""
     hides_entries: bool = False
     """Whether an entry is spread over its request, or the entries have an unusual name."""
     listens: bool = False

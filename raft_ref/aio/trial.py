@@ -34,7 +34,7 @@ def refuse_unreadable(process: Process, kind: str) -> None:
 
 
 class NewTrait(Exception):
-    """The trial must begin again, with a `Traits.warm_up` or with `Traits.hides_entries`."""
+    """The trial must begin again, with a trait that changes how servers start or are read."""
 
 
 class NewSleeps(Exception):

@@ -53,7 +53,7 @@ class Network:
             reader = endpoint.get_protocol()
         else:
             return self.calls.is_served
-        return bool(getattr(reader, "is_served", True))
+        return bool(getattr(reader, "is_served", True) or self._outbox.traits.accepted_early)
 
     def host(self) -> str:
         """The host at which the others reach this server."""

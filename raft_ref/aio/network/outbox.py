@@ -28,7 +28,7 @@ class Outbox:
         on_send: Callable[[Message], None],
     ) -> None:
         self.server, self.loop, self.traits = server, loop, traits
-        self.states = StateReader(server, traits)
+        self.states = StateReader(server, traits, tokens)
         self.messages = MessageReader(self.states, traits)
         self.tokens, self._on_send = tokens, on_send
 

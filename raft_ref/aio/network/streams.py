@@ -4,6 +4,8 @@ Connecting always succeeds at once, and the other end accepts when the first fra
 TCP, no frame arrives twice, or after a later one of its connection. A lost frame stands for a
 broken connection: a caller that would otherwise read the wrong reply finds its connection reset.
 A connection outlives the peer's restart.
+
+If a server waits for peers that connect and send nothing, it accepts them as soon as it listens.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from raft_ref.aio.errors import CallFailed, refuse
 from raft_ref.aio.messages import OTHER, REPLIES, REQUESTS, Message
 from raft_ref.aio.network.framing import Decoder
 from raft_ref.aio.network.outbox import Outbox
+from raft_ref.aio.traits import Link
 
 _LONGEST_TRAILER = 16
 _NO_GREETING = re.compile(r" HTTP/1\.|\bv[1-9]")
@@ -84,7 +87,14 @@ class Listener(asyncio.AbstractServer):
 class Connection(asyncio.Transport):
     """One end of a connection. The end that has connected has the ``port`` of the other."""
 
-    def __init__(self, streams: Streams, peer: int, protocol: Any, port: int | None) -> None:
+    def __init__(
+        self,
+        streams: Streams,
+        peer: int,
+        protocol: Any,
+        port: int | None,
+        early: Link | None = None,
+    ) -> None:
         self._streams, self._outbox, self._protocol = streams, streams.outbox, protocol
         own, other = map(self._outbox.server.address, (self._outbox.server.id, peer))
         other = other[0], port or 32768 + next(self._outbox.loop.numbers) % 32768
@@ -103,7 +113,21 @@ class Connection(asyncio.Transport):
         self._last: Message | None = None
         """The last frame of this step, to which a trailer or the end of the stream is added."""
         self._is_closed = self._has_ended = self._has_gap = self._owes_response = False
+        self._count = ""
+        """Names the number of its frames in `Outbox.tokens`, if it is accepted early."""
+        if port:
+            streams.note_opened(self, (self._outbox.server.id, peer, port))
+        elif early:
+            self.resume(early)
         protocol.connection_made(self)
+
+    def resume(self, link: Link) -> None:
+        """Be an end of a connection that both servers open at each of their starts."""
+        self.token = token = ".".join(map(str, link))
+        self._streams.connections[token, self._port is not None] = self
+        self._count, tokens = f"sent {token}", self._outbox.tokens
+        self._sent = tokens[self._count]
+        self._received = tokens[f"received {token} {None if self._port else link[2]}"]
 
     def write(self, data: Any) -> None:
         if data and not self._has_ended:
@@ -125,6 +149,8 @@ class Connection(asyncio.Transport):
             self._append_to_last(self._ends[0])
         data, self._sent = self._take(length), self._sent + 1
         packet = {"data": data, "number": self._sent, "port": self._port, "gap": self._has_gap}
+        if self._count:
+            self._outbox.tokens[self._count] = self._sent
         packet["greeting"] = [*self._greeting]
         self._last = message = self._outbox.send(self.peer, body, packet, self)
         if self.token is None:
@@ -134,6 +160,7 @@ class Connection(asyncio.Transport):
         is_first = self._port and self._sent == 1 and message.kind == OTHER
         if is_first and not _NO_GREETING.search(data):
             self._greeting.append(data)
+            self._outbox.traits.silent.discard((self._outbox.server.id, self.peer, self._port or 0))
         elif message.kind not in REPLIES:
             self.unanswered += 1
         if message.request and message.request.channel is self and self._outbox.traits.is_learning:
@@ -147,6 +174,9 @@ class Connection(asyncio.Transport):
 
     def flush(self) -> None:
         """End a step: send the bytes that are no frame, unless more of them may follow."""
+        is_silent = not (self._sent or self.unsent or self._has_ended)
+        if self._port and is_silent and self._outbox.traits.is_learning:
+            self._outbox.traits.silent.add((self._outbox.server.id, self.peer, self._port))
         if self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
         elif self.unsent and (self._has_ended or self.is_awaited):
@@ -251,6 +281,26 @@ class Streams:
         self.written: dict[Connection, None] = {}
         self.following: list[Callable[[], None]] = []
         """Pass on the rest of a frame, or the end of a stream, once the earlier bytes are read."""
+        self._awaited = sorted(outbox.traits.accepted_early)
+        """The early connections that this start has yet to open or accept."""
+
+    def note_opened(self, connection: Connection, link: Link) -> None:
+        """Note a connection to another server."""
+        if self.outbox.traits.is_learning:
+            self.written[connection] = None  # its `flush` notices if it stays silent
+        if link in self._awaited:
+            self._awaited.remove(link)
+            connection.resume(link)
+
+    def accept_early(self) -> bool:
+        """Accept the next peer that connects and sends nothing. Return whether there was one."""
+        for link in self._awaited:
+            if link[1] == self.outbox.server.id and (listener := self.listeners.get(link[2])):
+                self._awaited.remove(link)
+                connection = Connection(self, link[0], listener.factory(), None, link)
+                connection.listener, listener.clients[connection] = listener, None
+                return True
+        return False
 
     def deliver(self, message: Message) -> None:
         """Pass a frame to its connection, which is accepted if it is new."""

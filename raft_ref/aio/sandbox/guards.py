@@ -31,6 +31,7 @@ _SOCKET = (
     f"{SOCKET_ADVICE}. If a module opens one, import it only with self.import_fresh() in start()",
 )
 _THREAD = "starts a real thread", "Use threading.Thread, or replace that part in start()"
+_ALARM = "sets a timer that sends a signal", "In start(), replace it by a threading.Timer"
 _SENDING = "socket.connect", "socket.sendto", "socket.sendmsg"
 _IN_SERVERS = {
     **dict.fromkeys(["socket.getaddrinfo", "socket.gethostbyname"], _SOCKET),
@@ -70,6 +71,8 @@ def install() -> None:
         when_imported(library, partial(_guard_store, opener))
     wrap(atexit, "register", _register)
     replace_in_servers(signal, "signal", lambda *_: signal.SIG_DFL)
+    for name in "alarm", "setitimer":
+        replace_in_servers(signal, name, lambda *_: refuse_here(*_ALARM))
 
 
 def _register(real: Any, function: Any, /, *args: Any, **kwargs: Any) -> Any:

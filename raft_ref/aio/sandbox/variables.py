@@ -10,6 +10,7 @@ import asyncio
 import copy
 import enum
 import itertools
+import operator
 import queue
 import sched
 import sys
@@ -17,7 +18,7 @@ import threading
 import time
 from ast import literal_eval
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from types import BuiltinFunctionType, ModuleType
 from typing import Any, ClassVar, TypeAlias
@@ -41,6 +42,8 @@ _initial: dict[_Place, Any] = {}
 _originals: dict[_Place, Any] = {}
 """The dicts and lists among the variables. Only their contents are exchanged, since a default
 argument or a closure may refer to them."""
+_last_seen: dict[int, tuple[Sequence[Any], Sequence[str]]] = {}
+"""For each owner: its values, and the names of those that may differ from the initial ones."""
 _imported = 0
 
 
@@ -81,7 +84,14 @@ class Variables:
             return
         record_initial_values()  # an import happens only once, so its effects must last
         for number, owner in _owners.items():
-            for name, value in vars(owner).items():
+            names, (values, mutable) = vars(owner), _last_seen.get(number, ((), ()))
+            if len(names) != len(values) or not all(map(operator.is_, names.values(), values)):
+                mutable = [
+                    it for it in names if names[it] is not _initial.get((number, it), _UNSET)
+                ]
+                _last_seen[number] = [*names.values()], mutable
+            for name in mutable:
+                value = names[name]
                 first = _initial.get(where := (number, name), _UNSET)
                 is_new = value is not first and _is_variable(name, value)
                 if is_new and where not in self.private and _differs(first, value):
@@ -95,6 +105,7 @@ def record_initial_values() -> None:
     modules = dict(_project_modules()) if is_new else {}
     if all(id(each) in _owners for each in modules.values()):
         return
+    _last_seen.clear()
     waiting, copies, seen = list[Any](modules.values()), dict[int, Any](), set[int]()
     while waiting:
         if id(owner := waiting.pop()) in seen:

@@ -42,6 +42,9 @@ class Observed(Protocol):
     def has_changed(self) -> bool:
         """Whether the state has changed since its last observation."""
 
+    def commit_index(self) -> int:
+        """The commit index at the last observation."""
+
     def is_whole(self) -> bool:
         """Whether the state is one that a handler may end with."""
 

@@ -123,7 +123,10 @@ class Threads(Scheduler):
         else:
             frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
             sleeper = next((each for each in frames if not is_ours(each.f_code.co_filename)), None)
+            committed = self._state.commit_index()
             thread.wait(self.loop.now + seconds, sleeper)
+            if self._state.commit_index() > committed:
+                self.preemption.stops_applier(thread)
 
     def step_aside(self) -> None:
         """Let the threads that are ready run before the running one, unless that holds a lock."""
