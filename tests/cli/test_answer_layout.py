@@ -181,3 +181,18 @@ def test_unreached_changes_keep_their_row_in_a_crowded_pass():
     caveats = [*((f"kind {at}", "x") for at in range(9)), ("not run", "raft.go:7")]
     lines, _ = fitted_answer(ShortAnswer(headline="ok", is_pass=True, checked="x", caveats=caveats))
     assert lines[2].split() == ["not", "run", "raft.go:7"]
+
+
+@pytest.mark.parametrize(
+    ("places", "length", "row"),
+    [
+        (["1", "2-9", "2-9", "10"], 10, ""),
+        (["1", "3-9", "10"], 10, "steps 9 of 10 are shown"),
+        ([*map(str, range(1, 21))], 20, "steps 14 of 20 are shown"),
+    ],
+)
+def test_a_gap_in_the_numbers_of_steps_is_explained(places, length, row):
+    steps = [KeyStep(place, f"step {at}") for at, place in enumerate(places)]
+    cause = AnswerCause(severity="CRASH", title="crash", steps=steps, run_length=length)
+    lines = fitted_answer(ShortAnswer(headline="failed", is_pass=False, causes=[cause])).lines
+    assert "".join(re.findall(r"steps .* are shown", flat(" ".join(lines)))) == row

@@ -2,12 +2,13 @@
 
 from dataclasses import replace
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
 from model_check.stepped.protocol import reuse
 from model_check.stepped.protocol.cluster import Adapter, Cluster
-from model_check.stepped.protocol.declarations import WIDE_LIMITS
+from model_check.stepped.protocol.declarations import SLOW_START, WIDE_LIMITS
 from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess
 from model_check.stepped.protocol.reuse import start_or_reuse
 
@@ -88,3 +89,11 @@ def test_the_oldest_idle_process_ends_first(ended):
     assert ended == [0]
     reuse.end_idle_processes()
     assert ended == [*range(reuse.MOST_IDLE + 1)]
+
+
+@pytest.mark.parametrize(("provided", "is_reused"), [({SLOW_START}, True), (set(), False)])
+def test_an_adapter_can_ask_for_reuse(provided, is_reused, monkeypatch):
+    monkeypatch.setattr(Adapter, "reuses_processes", False)
+    monkeypatch.setattr(Cluster, "_start_servers", lambda *_: SimpleNamespace(provided=provided))
+    (first := start_or_reuse(ADAPTER)).close()
+    assert (start_or_reuse(ADAPTER).id == first.id) == is_reused

@@ -1,0 +1,74 @@
+"""A check that runs out of time, or is interrupted, still says where to look and what was slow."""
+
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+from model_check.cli import output
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.plan import worse
+from model_check.plan.consequences import _ConsequenceAnalysis
+from model_check.plan.results import SearchFinding
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.speed import AdapterSpeed
+from tests.support import projects
+from tests.support.partial_plans import use_only
+
+repository, raft_ref = projects.repository, projects.raft_ref
+
+
+@pytest.mark.expensive
+@pytest.mark.usefixtures("repository")
+def test_a_finding_is_located_before_its_consequences_are_sought(raft_ref, monkeypatch):
+    def interrupted(*_):
+        monkeypatch.setattr(Adapter, "start", lambda _: pytest.fail("a start after the interrupt"))
+        raise KeyboardInterrupt
+
+    use_only(monkeypatch, lambda plan: [search for search in plan if search.name == "known-runs"])
+    monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
+    monkeypatch.setattr("model_check.targets.locating.recording.PASSING_STEPS", 100)
+    monkeypatch.setattr(_ConsequenceAnalysis, "search_all", interrupted)
+    projects.write({"adapter.py": projects.VOTES_TWICE})
+    flags = "--depth=quick", "--stop-at-first", "--workers=1", "--budget=1h"
+    code, printed = raft_ref("conform", *flags, "--", sys.executable, "adapter.py")
+    assert code == 1
+    assert "look at ExampleServer._request_vote" in printed
+    assert "not all causes were located" not in printed
+
+
+@pytest.mark.parametrize(
+    ("name", "budget", "expected"),
+    [
+        ("VOTE-SELF", 30, ["worse bug", "consequences"]),
+        ("VOTE-SELF", 3000, ["consequences"]),
+        ("VOTE-SELF", None, ["consequences"]),
+        ("ElectionSafety", 30, ["consequences"]),
+    ],
+)
+def test_a_tight_budget_goes_to_a_worse_bug_first(name, budget, expected, monkeypatch):
+    order = []
+    result = SimpleNamespace(search_findings=[SearchFinding((name,), 1, "")], consequences=())
+    monkeypatch.setattr(worse, "_with_further_findings", lambda *_: order.append("worse bug"))
+    deadline = Deadline(budget, started=0, clock=lambda: 10)
+    worse.with_worse_bugs(
+        result, lambda _: order.append("consequences") or result, deadline, lambda: None
+    )
+    assert order == expected
+
+
+def test_an_inner_reserve_does_not_use_up_an_outer_one():
+    deadline = Deadline(100, started=0, clock=lambda: 90)
+    with deadline.sparing(20), deadline.sparing(1), pytest.raises(OutOfTime):
+        deadline.check()
+
+
+def test_only_a_slow_adapter_is_mentioned_and_its_explanation_comes_once(monkeypatch, capsys):
+    monkeypatch.setattr(output, "SPEED", speed := AdapterSpeed(explanation="state() is slow"))
+    status = output.WithSpeed("searching")
+    for seconds, expected in ((0.001, ""), (0.079, "; the adapter takes 40 ms a step")):
+        for _ in range(50):
+            speed.record(seconds, is_start=False)
+        assert str(status) == f"searching{expected}"
+        output.explain_slowness()
+    assert capsys.readouterr().err == "note: state() is slow\n"
