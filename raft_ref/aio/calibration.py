@@ -39,7 +39,7 @@ def calibrate(setup: Setup) -> None:
     Raises:
         Unsupported: if the kit cannot run the Raft, or cannot read its messages.
     """
-    isolated, traced = -1, set[object]()
+    isolated, traced = -1, set[object]([_try_clients])  # `_commit` has shown a write
     while isolated < _isolated():  # again if a server may have seen data that is not its own
         isolated, old = _isolated(), setup.traits
         setup.traits = Traits(

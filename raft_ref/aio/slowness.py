@@ -19,7 +19,7 @@ _OBSERVERS = "state", "applied_state", "last_included", "entry", "decode"
 
 
 def slow_part(setup: Setup) -> str:
-    """A sentence on where the time of an event goes; empty unless events are slow."""
+    """A sentence on where the time of an event goes; empty unless one part makes events slow."""
     samples, name = Counter[str](), setup.server_type.__name__
     methods = (getattr(setup.server_type, each, None) for each in _OBSERVERS)
     observers = {getattr(each, "__code__", None) for each in methods}
@@ -50,7 +50,7 @@ def slow_part(setup: Setup) -> str:
         seconds = (process_time() - start) / _HEARTBEATS / (2 * len(cluster) - 1)
         total = samples.total()
         del samples[""]
-        if seconds > _SLOW_SECONDS and samples:
+        if seconds > _SLOW_SECONDS and 3 * max(samples.values(), default=0) > total:
             [(part, count)] = samples.most_common(1)
             return f"an event takes {1000 * seconds:.0f} ms, {count / total:.0%} of it in {part}"
     return ""
