@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +25,8 @@ type recovery struct {
 	// commitBefore is the highest commit index at the end of the faults.
 	commitBefore int64
 	began        time.Duration
+	// firstOperation is the index of the first call of this phase.
+	firstOperation int
 	// retries says why the latest step was given up before the end of the patience, if it was.
 	retries string
 }
@@ -37,10 +38,10 @@ func (w *world) patience() time.Duration { return max(100*w.unit, 150*time.Secon
 // awaitRecovery checks that the cluster commits again, that all members catch up, and that it still
 // has all values. It notes a stall if not.
 func (w *world) awaitRecovery() {
-	r := &recovery{world: w, commitBefore: w.highestCommit, began: now()}
+	r := &recovery{world: w, commitBefore: w.highestCommit, began: now(), firstOperation: len(w.operations)}
 	w.traffic = newTraffic()
 	r.awaitStarts()
-	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.compareMachines() {
+	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.readAgain() && r.compareMachines() {
 		steering.Note("recovered", "")
 		if w.wasTooSlow {
 			steering.Note("cut", fmt.Sprintf("it has no faults, since the cluster has committed nothing in its first %v", w.patience()))
@@ -291,94 +292,6 @@ func (r *recovery) awaitMembers() bool {
 	return false
 }
 
-// writtenKeys returns the keys of all writes, and whether each has an acknowledged one.
-func (r *recovery) writtenKeys() map[string]bool {
-	keys := map[string]bool{}
-	for _, op := range r.operations {
-		if op.Value != "" {
-			keys[op.Key] = keys[op.Key] || op.Kind == protocol.Write && op.hasSucceeded()
-		}
-	}
-	return keys
-}
-
-// readBack reads each key that has an acknowledged write, so that the history shows a lost one.
-func (r *recovery) readBack() bool {
-	if !r.has[protocol.Read] {
-		return true
-	}
-	keys, first := r.writtenKeys(), len(r.operations)
-	unread := func() (result []string) {
-		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			isRead := func(op *operation) bool { return op.Kind == protocol.Read && op.Key == key && op.hasSucceeded() }
-			if keys[key] && !slices.ContainsFunc(r.operations[first:], isRead) {
-				result = append(result, key)
-			}
-		}
-		return result
-	}
-	read := func(round int) {
-		for _, s := range r.targets(round) {
-			for _, key := range unread() {
-				if s.offers(protocol.Read) {
-					r.ask(s, item{Kind: protocol.Read, Key: key})
-				}
-			}
-		}
-		if round > 0 { // a new leader may need a commit in its term before it reads
-			r.probe(round)
-		}
-	}
-	if r.persistDespiteRemoval(read, func() bool { return len(unread()) == 0 }, nil) {
-		return true
-	}
-	r.stall("no-read", r.those((*server).isUp), "the cluster commits, but has answered no read of %s%s", unread()[0], r.lastErrors(protocol.Read))
-	return false
-}
-
-// compareMachines waits until the state machines of all members have the same values. A late write
-// may still change them.
-func (r *recovery) compareMachines() bool {
-	var reads []*operation
-	readAll := func(round int) {
-		if round > 0 { // followers may learn of a commit only with the next entry
-			r.probe(round)
-		}
-		reads = nil
-		for _, key := range slices.Sorted(maps.Keys(r.writtenKeys())) {
-			for _, s := range r.those(func(s *server) bool { return s.mustRun() && s.offers(protocol.Local) && key != probeKey }) {
-				reads = append(reads, r.ask(s, item{Kind: protocol.Local, Key: key}))
-			}
-		}
-	}
-	difference := func() (a, b *operation) {
-		for i, read := range reads[min(1, len(reads)):] {
-			if last := reads[i]; last.Key == read.Key && last.answer != nil && read.answer != nil && last.answer.Value != read.answer.Value {
-				return last, read
-			}
-		}
-		return nil, nil
-	}
-	areEqual := func() bool {
-		a, _ := difference()
-		return a == nil && !slices.ContainsFunc(reads, func(op *operation) bool { return op.answer == nil })
-	}
-	readAll(0)
-	if r.persist(r.patience(), readAll, areEqual, nil) {
-		return true
-	}
-	if a, b := difference(); a != nil {
-		const format = "after the faults, both have caught up, but server %d has %s=%q and server %d has %s=%q"
-		note("finding", object{
-			"rule": "StateMachineSafety", "key": "machines-differ", "steps": []object{}, "format": format,
-			"summary": fmt.Sprintf(format, a.Servers[0], a.Key, a.answer.Value, b.Servers[0], b.Key, b.answer.Value),
-		})
-	} else {
-		r.stall("no-read", r.those((*server).isUp), "Raft.Local has not returned")
-	}
-	return false
-}
-
 // lastErrors returns the last error of each server for calls of these kinds, as the end of a sentence.
 func (r *recovery) lastErrors(kinds ...string) (text string) {
 	for _, s := range r.servers {
@@ -404,7 +317,7 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	}
 	text += fmt.Sprintf(format, values...) + r.retries
 	// A cluster that commits on all its members has the connections that it needs.
-	mayLackLinks := key != "no-read" && r.retries == ""
+	mayLackLinks := !strings.HasSuffix(key, "-read") && r.retries == ""
 	if unreached := r.network.Unreached(); mayLackLinks && len(unreached) > 0 {
 		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
 	}
