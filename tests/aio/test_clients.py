@@ -117,6 +117,22 @@ def test_a_read_overtakes_the_thread_that_applies(threaded, bug, steps, value):
     assert [each["value"] for each in reads] == [value]
 
 
+@pytest.mark.parametrize(("bug", "value"), [(None, "v3"), ("read-before-apply", "v1")])
+def test_a_read_that_polls_overtakes_a_thread_that_polls(threaded, bug, value):
+    threaded.init(polls="yes", **{"bug": bug} if bug else {})
+    threaded.commit()
+    threaded.custom(1, "PreemptApply")
+    replies = []
+    for event, fields in ("propose", {"command": "v3"}), ("read", {"read": 1}):
+        threaded.in_flight.clear()
+        threaded.event(event, 1, **fields)
+        threaded.deliver(1, 2)
+        replies += [threaded.deliver(2, 1), threaded.custom(1, "ShortWait")]
+    replies += [*threaded.finish(1), threaded.event("heartbeat_timeout", 1)]
+    reads = [read for each in replies for read in each.get("key_value", {}).get("reads", ())]
+    assert [each["value"] for each in reads] == [value]
+
+
 def test_a_forwarded_write_is_handled_once(tmp_path):
     with driving(tmp_path, STORE / "check.py", "forwards=yes") as driver:
         driver.init()

@@ -58,9 +58,18 @@ def test_a_planted_bug_is_found(tmp_path, bug):
     assert "SAFETY BUG" in result.stdout or "SNAPSHOT-" in result.stdout or "CRASH" in result.stdout
 
 
-@pytest.mark.parametrize("bug", ["", "read-before-apply", "applied-before-stored"])
-def test_a_store_with_threads_fails_only_with_a_bug(tmp_path, bug):
+@pytest.mark.parametrize(
+    ("bug", "polls"),
+    [
+        ("", False),
+        ("read-before-apply", False),
+        ("read-before-apply", True),
+        ("applied-before-stored", False),
+    ],
+)
+def test_a_store_with_threads_fails_only_with_a_bug(tmp_path, bug, polls):
     flags = f"--stop-at-first --option bug={bug}" if bug else ""
+    flags += " --option polls=yes" * polls
     result = test_threads.check(tmp_path, flags, THREADED_STORE)
     assert result.returncode == bool(bug), result.stdout + result.stderr
     assert ("LinearizableReads" in result.stdout.partition("\n")[0]) == bool(bug)
