@@ -5,11 +5,13 @@ from __future__ import annotations
 import sys
 import weakref
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
+from model_check.plan.adapter.declared import DeclaredSubject
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
@@ -29,6 +31,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.shortcuts import Shortcuts
 from model_check.stepped.setup import AdapterSetup
 from spec.monitor.profiles import PAPER
+from spec.observation.key_value import KEY_VALUE
 from tests.plan.test_plan import search_named
 from tests.support import in_process, odd_raft
 from tests.support.conversations import setup_of
@@ -187,3 +190,22 @@ def test_played_schedules_end_with_their_first_violation(words, names, actions, 
     with adapter_subject(setup_of(words), Deadline()) as subject:
         result = subject.search(search_named("adapter", "known-runs"), frozenset(), Deadline())
     assert [(each.names, each.actions) for each in result.findings] == [(names, actions)]
+
+
+@pytest.mark.parametrize(
+    ("features", "hidden", "missing"),
+    [
+        ([], [], set()),
+        ([KEY_VALUE], [], {"apply", "noop_committed"}),
+        ([], ["applied", "redirect"], {"apply", "noop_committed", "redirect"}),
+    ],
+)
+def test_a_milestone_that_the_adapter_cannot_show_is_not_expected(features, hidden, missing):
+    subject = SimpleNamespace(
+        features={"noop"},
+        _has_disk=False,
+        init=SimpleNamespace(features=features),
+        tested=SimpleNamespace(hidden=frozenset(hidden)),
+    )
+    expected = {milestone.name for milestone in DeclaredSubject.milestones.fget(subject)}
+    assert {"apply", "noop_committed", "redirect", "commit"} - expected == missing

@@ -25,6 +25,9 @@ from raft_ref import ContactLost
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.observation.key_value import KEY_VALUE
 
+_SEEN_THROUGH = {"apply": "applied", "noop_committed": "applied", "redirect": "redirect"}
+"""For each milestone that is an optional output, the field of a reply that reports it."""
+
 
 @dataclass
 class DeclaredSubject(Subject[Finding]):
@@ -83,11 +86,11 @@ class DeclaredSubject(Subject[Finding]):
 
     @property
     def milestones(self) -> Sequence[RaftMilestone]:
-        """The notable events, such as a commit, that runs with the declared features can reach."""
+        """The notable events, such as a commit, that runs with the declared features can show."""
         milestones = reachable_milestones(self.features, has_disk=self._has_disk)
         # A key-value store reports its contents in place of the entries that it applies.
-        unseen = ("apply", "noop_committed") if KEY_VALUE in self.init.features else ()
-        return [milestone for milestone in milestones if milestone.name not in unseen]
+        hidden = self.tested.hidden.union(["applied"] if KEY_VALUE in self.init.features else [])
+        return [each for each in milestones if _SEEN_THROUGH.get(each.name) not in hidden]
 
     @property
     def events(self) -> frozenset[type]:
