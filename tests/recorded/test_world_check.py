@@ -189,6 +189,26 @@ def test_a_crash_in_two_long_runs_does_not_make_them_one_cause(world, report):
     assert len(report(1)["causes"]) == 2
 
 
+def with_stale_read(notes):
+    return notes.write(1, "v0002").read(2, "v0001")
+
+
+def with_panic(notes):
+    return notes.note("failure", server=1, kind="panic", message="nil map")
+
+
+@pytest.mark.parametrize("with_harm", [with_stale_read, with_panic])
+def test_a_violation_that_also_occurs_alone_is_no_consequence(with_harm, world, answer, report):
+    script = two_votes()
+    script.records = [record | {"t": 0} for record in script.records]
+    both = with_harm(healthy(script)).given()
+    world(both)
+    assert "after it breaks VOTE-ONCE" in flat(answer(1, CONFORM))
+    world(both, with_harm(healthy()).given())
+    assert "after it breaks" not in flat(answer(1, CONFORM))
+    assert [(it["runs"], it["also"]) for it in report(1)["causes"]] == [(1, []), (1, [])]
+
+
 def test_a_failed_check_does_not_wait_for_every_stall(world, report):
     stalled = healthy().note("stall", key="no-commit", text="nothing commits")
     world(*[stalled.given(t=150_000, election_timeout_ms=500)] * 3)

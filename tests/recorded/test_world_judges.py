@@ -444,6 +444,20 @@ def test_a_story_calls_no_sender_a_leader_unless_its_states_do(tmp_path):
     assert judged.reached["leaders"] == 1
 
 
+def test_a_story_of_a_deposed_leader_has_its_election_and_no_old_vote(tmp_path):
+    script = led()
+    script.offer(0, 1, 4, (2, 1))
+    run = WorldNotes(script).state(0, t=0, term=1, role="leader")
+    for term in (2, 3):
+        run.state(2, t=0, term=term, role="follower").state(2, t=0, vote=2, role="leader")
+    judged = run.judged(tmp_path)
+    story = story_of(judged.found[0], judged.world.events)
+    assert [(event.kind, event.is_decisive) for event in story] == [
+        *[("election", True)] * 3,
+        ("violation", False),
+    ]
+
+
 def test_a_story_keeps_the_last_crash_of_a_server_at_fault(tmp_path):
     run = leading()
     for text in "1 is killed", "1 loses power", "1 restarts", "3 is killed", "1 stands still":

@@ -38,7 +38,7 @@ from model_check.recorded.threaded.causes import (
     consequence_of,
 )
 from model_check.recorded.threaded.examples.keeping import shortened_examples, with_saved_runs
-from model_check.recorded.threaded.examples.merging import merged
+from model_check.recorded.threaded.examples.merging import merged, without_foreign_harm
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
@@ -230,6 +230,8 @@ class _Batch:
         if comparison := self._comparison:
             self._tally.keep_only(comparison.why_new)
         groups = self._tally.groups()
+        if self._search.harness.is_world:
+            groups = without_foreign_harm(groups)
         signatures = (group.finding.signature for group in groups)
         return groups, [comparison.why_new(it) if comparison else "" for it in signatures]
 

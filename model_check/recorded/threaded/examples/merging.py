@@ -8,15 +8,46 @@ a wrong guess hides nothing for good.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
-from model_check.findings.consequence import CONSEQUENCES, SAFETY_VIOLATIONS
+from model_check.findings.consequence import CLIENT_ANSWERS, CONSEQUENCES, SAFETY_VIOLATIONS
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.sources import STALE_READ
 from model_check.recorded.threaded.world.messages import UNELECTED
 
 _CRASHES = "power", "kill"
 """The kinds of faults that test what a server has stored, the hardest first."""
 _MOST_FAULTS = 8
 """A run with more faults was not shortened enough to show that it needs its crashes."""
+_ABOVE_THE_LOG = CLIENT_ANSWERS, STALE_READ, "StateMachineOrder"
+"""The violations that a Raft can show although its committed log is intact."""
+
+
+def without_foreign_harm(groups: Sequence[FindingGroup]) -> list[FindingGroup]:
+    """Return ``groups``, in which no example has a consequence that is a bug of its own.
+
+    A run shows only that one violation came before another. If the later one also occurs alone, it
+    would probably have occurred without the first.
+    """
+    own = {
+        (it.finding.rule, it.finding.signature.key)
+        for it in groups
+        if it.finding.rule not in SAFETY_VIOLATIONS or _has_intact_log(it)
+    }
+
+    def cleared(group: FindingGroup) -> FindingGroup:
+        harm = group.finding.harm
+        if harm is None or (harm.rule, harm.signature.key) not in own:
+            return group
+        return replace(group, finding=replace(group.finding, harm=None, consequence=None))
+
+    return sorted(map(cleared, groups), key=lambda group: (group.severity, group.order))
+
+
+def _has_intact_log(group: FindingGroup) -> bool:
+    """Return whether the example goes wrong although states show no loss of a committed entry."""
+    checks = group.run.world.checks if group.run.world else ()
+    return group.finding.rule in _ABOVE_THE_LOG and "LeaderCompleteness" in checks
 
 
 def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
@@ -37,9 +68,15 @@ def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
         return False
     if {first.finding.rule, second.finding.rule} == UNELECTED:
         return True
+    if any(map(_has_intact_log, (first, second))):
+        return all(map(_has_intact_log, (first, second))) and _one_follows(first, second)
     is_of_storage = all(map(_concerns_storage, (first, second)))
     if is_of_storage and _crash(first) and _crash(first) == _crash(second):
         return True
+    return _one_follows(first, second)
+
+
+def _one_follows(first: FindingGroup, second: FindingGroup) -> bool:
     return _follows(first, second) or _follows(second, first)
 
 

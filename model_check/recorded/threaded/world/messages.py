@@ -119,8 +119,12 @@ def _describe(record: QuotedRecord) -> str:
 def _timed(finding: WireFinding) -> RunFinding:
     """Return a finding with the times of its messages, and the server that is at fault."""
     moments = []
-    # The story has each restart already.
-    for record in (it for it in finding.messages if it.method or it.line == finding.line):
+    # The story has each restart already, and each election, which says more than an old vote.
+    is_alone = finding.rule == "APPEND-LEADER"
+    quoted = (
+        it for it in finding.messages if (it.method and not is_alone) or it.line == finding.line
+    )
+    for record in quoted:
         actor = record.destination if record.event in ("deliver", "return") else record.source
         server = int(actor) if actor and actor.isdecimal() else None
         moments.append(Moment(record.time or 0, record.line, server, _describe(record)))

@@ -8,6 +8,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import Moment, RunFinding
+from model_check.recorded.threaded.world.messages import UNELECTED
 from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemNote, Note
 
 EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "evidence", "violation"]
@@ -70,14 +71,12 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     story = [
         event._replace(kind="evidence") if values & {*_VALUE.findall(event.text)} else event
         for event in sorted(events, key=lambda event: event.time)
-        if event.time <= end and event.text not in texts
+        if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]
     if told[-1].rule == PROGRESS:  # the world has kept asking until it gave up
         probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
         story = [event for event in story if event not in probes[_MOST_PROBES:]]
-    # Who leads explains nearly every finding.
-    for at in [at for at, event in enumerate(story) if event.kind == "election"][-2:]:
-        story[at] = story[at]._replace(is_decisive=True)
+    story = _with_last_elections(story, told)
     for server in {moment.server for each in told for moment in each.moments}:
         story = _with_last_crash(story, server)
     for each in told:
@@ -87,13 +86,29 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     return sorted(dict.fromkeys(story), key=lambda event: event.time)
 
 
+def _repeats(event: StoryEvent, finding: RunFinding) -> bool:
+    """Return whether ``event`` is the request by which ``finding`` leads without an election."""
+    is_same = (event.time, event.leader) == (finding.time, finding.server)
+    return event.kind == "election" and finding.rule in UNELECTED and is_same
+
+
+def _with_last_elections(story: list[StoryEvent], told: Sequence[RunFinding]) -> list[StoryEvent]:
+    """Return ``story`` with these elections as decisive: the last two before each violation, and
+    the last one that its server has won. Who leads explains nearly every finding."""
+    decisive: list[StoryEvent] = []
+    for each in told:
+        elections = [it for it in story if it.kind == "election" and it.time <= each.time]
+        decisive += elections[-2:] + [it for it in elections if it.leader == each.server][-1:]
+    return [it._replace(is_decisive=True) if it in decisive else it for it in story]
+
+
 def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
     """Return ``story`` with the last crash of ``server`` as decisive, and without the further
     attempts to start it after that crash."""
     outage = re.compile(rf"server {server} (?:is killed|loses|restarts|ends)")
     own = [event for event in story if event.kind == "fault" and outage.match(event.text)]
     crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
-    since = own[crashes[-1] :] if crashes else []
+    since = own[crashes[-1] :] if crashes else own
     kept, dropped = since[:_MOST_AFTER_CRASH], since[_MOST_AFTER_CRASH:]
     return [
         it._replace(is_decisive=True) if it in kept else it for it in story if it not in dropped
