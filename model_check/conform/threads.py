@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
+from math import ceil
 
 from msgspec import structs
 
@@ -133,8 +134,11 @@ class ThreadedCheck:
         measurement = Measurement(self.target, options, base, self.session)
         harness, doubt = self._calibrated(base)
         command = tuple(measurement.command)
+        runs = (WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]
+        if options.plan.depth == "quick" and self.target.has_own_adapter:
+            runs = ceil(runs * (self.target.quick_share or 1))
         search = replace(
-            self._search((WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]),
+            self._search(runs),
             harness=replace(harness, command=command, writable=hits_files(command)),
             fail_on=options.plan.fail_on,
             may_end_early=options.baseline.extend is None,
@@ -210,10 +214,10 @@ class ThreadedCheck:
         harness, options = self._harness, dict(self.options.settings.options)
         if not harness.is_world:
             return harness, ""
-        with self.observer.status("making runs without faults"):
-            tested, doubt = calibrated(harness, options)
+        with self.observer.status("making runs without faults") as update:
+            tested, doubt = calibrated(harness, options, update)
             if doubt and base:
-                old, _ = calibrated(replace(harness, command=tuple(base.command)), options)
+                old, _ = calibrated(replace(harness, command=tuple(base.command)), options, update)
                 tested = replace(tested, doubted=tested.doubted & old.doubted)
         return tested, doubt
 

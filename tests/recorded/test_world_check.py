@@ -101,6 +101,16 @@ def test_runs_that_show_nothing_are_inconclusive(notes, reason, world, answer):
     assert reason in flat(answer(4, "adapter test"))
 
 
+def test_a_project_may_ask_for_a_share_of_the_quick_runs(report, monkeypatch):
+    monkeypatch.setattr(LibraryOptions, "target", replace(LibraryOptions.target, quick_share=0.5))
+    assert report(0)["runs"] == 2
+
+
+def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
+    world(other=WorldNotes().write(1, "v0001").read(1, "v0001").given())
+    assert "in virtual time, 3 committed entries" in flat(answer(0, CONFORM))
+
+
 def test_a_pass_shows_the_warnings_of_its_runs(world, answer):
     world(other=healthy().given(warnings={"exit": "a server exits: no peer"}))
     assert "warning in 3 runs, a server exits: no peer" in flat(answer(0, CONFORM))

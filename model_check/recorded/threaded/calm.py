@@ -6,7 +6,7 @@ only the messages show there more probably means that a field was misread.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -21,7 +21,9 @@ from model_check.recorded.threaded.world.messages import doubted_rules
 CALM_RUNS = 4
 
 
-def calibrated(harness: Harness, options: Mapping[str, str]) -> tuple[Harness, str]:
+def calibrated(
+    harness: Harness, options: Mapping[str, str], on_progress: Callable[[str], None]
+) -> tuple[Harness, str]:
     """Return ``harness`` with the rules that are in doubt, and the evidence; empty without any.
 
     A misread field shows in most runs, unlike a race. So a rule must be broken in half of them.
@@ -32,6 +34,7 @@ def calibrated(harness: Harness, options: Mapping[str, str]) -> tuple[Harness, s
     seen: dict[str, list[RunFinding]] = {}
     with TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         for seed in range(CALM_RUNS):
+            on_progress(f"{seed} of {CALM_RUNS} runs without faults")
             spec = RunSpec(seed=seed, is_calm=True)
             ended = start_run(harness, spec, Path(name), options, settings={"OUTPUT": 0})
             found = judge_run(ended, harness, Path(name, "history")).found

@@ -64,6 +64,8 @@ class FindingGroup:
     """For each rule or property, the number of the group's runs that go on to violate it."""
     saved: Path | None = None
     """The file that repeats the example, if the world has made its run."""
+    foreign_harms: frozenset[tuple[str, str]] = frozenset()
+    """The rules and keys of the violations that are bugs of their own, and so no consequence."""
 
     @property
     def runs(self) -> int:
@@ -119,6 +121,12 @@ class FindingGroup:
             if any(accepts(entry, found, unusual) for found in findings)
         )
         return replace(entry, max_rate=max_rate(seen, counts.total()))
+
+    def with_example(self, run: HarnessRun, finding: RunFinding) -> FindingGroup:
+        """Return the group with this example, whose consequence is none of `foreign_harms`."""
+        if finding.harm and (finding.harm.rule, finding.harm.signature.key) in self.foreign_harms:
+            finding = replace(finding, harm=None, consequence=None)
+        return replace(self, run=run, finding=finding)
 
     def merged(self, other: FindingGroup) -> FindingGroup:
         """Return the union of both groups, with the example of this group."""

@@ -191,7 +191,10 @@ def _describe_scope(outcome: ThreadedOutcome) -> str:
     """Return what was checked: the target, the number of runs, and the events in them."""
     result, target = outcome.result, outcome.target
     runs = f"{result.runs:,} of {result.search.runs:,} runs in virtual time"
-    return f"{target.title or target.description}: {runs}, {describe_reached(result.reached)}"
+    reached = describe_reached(result.reached)
+    if result.scope and not {"ElectionSafety", "messages"} & result.scope.checks.keys():
+        reached = reached.removeprefix("0 leaders, ")  # nothing shows them
+    return f"{target.title or target.description}: {runs}, {reached}"
 
 
 def _caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:

@@ -29,19 +29,13 @@ def without_foreign_harm(groups: Sequence[FindingGroup]) -> list[FindingGroup]:
     A run shows only that one violation came before another. If the later one also occurs alone, it
     would probably have occurred without the first.
     """
-    own = {
+    own = frozenset(
         (it.finding.rule, it.finding.signature.key)
         for it in groups
         if it.finding.rule not in SAFETY_VIOLATIONS or _has_intact_log(it)
-    }
-
-    def cleared(group: FindingGroup) -> FindingGroup:
-        harm = group.finding.harm
-        if harm is None or (harm.rule, harm.signature.key) not in own:
-            return group
-        return replace(group, finding=replace(group.finding, harm=None, consequence=None))
-
-    return sorted(map(cleared, groups), key=lambda group: (group.severity, group.order))
+    )
+    cleared = (replace(it, foreign_harms=own).with_example(it.run, it.finding) for it in groups)
+    return sorted(cleared, key=lambda group: (group.severity, group.order))
 
 
 def _has_intact_log(group: FindingGroup) -> bool:

@@ -88,7 +88,7 @@ def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
     bad a consequence."""
     for finding in run.findings:
         found, wanted = finding.signature, group.finding.signature
-        other = replace(group, run=run, finding=finding, needs=group.needs & found.needs)
+        other = replace(group.with_example(run, finding), needs=group.needs & found.needs)
         is_alike = kind_of(found) == kind_of(wanted) and found.needs & run.unusual <= wanted.needs
         if is_alike and other.severity <= group.severity:
             return other
