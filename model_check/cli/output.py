@@ -42,6 +42,8 @@ STATUS_SECONDS = 10.0
 
 _displays: list[Callable[[str], None]] = []
 """For each open progress display, the function that changes its status."""
+_printing: list[threading.Event] = []
+"""For each open `periodic_lines`, the event that ends it. Only the innermost prints."""
 
 
 class WithSpeed(NamedTuple):
@@ -156,17 +158,22 @@ def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
     def report() -> None:
         with suppress(OSError):  # a closed pipe, which the command itself reports
             while not ended.wait(STATUS_SECONDS - (time.monotonic() - started) % STATUS_SECONDS):
+                if _printing[-1:] != [ended]:
+                    continue
                 line = f"[{time.monotonic() - started:.0f} s] {latest[0]}"
                 click.echo(shortened(line, 97), err=True)
-                explain_slowness()
+                if SPEED.remark():
+                    explain_slowness()
 
     thread = threading.Thread(target=report, daemon=True)
+    _printing.append(ended)
     thread.start()
     try:
         yield latest.append
     finally:
         ended.set()
         thread.join()
+        _printing.remove(ended)
 
 
 @contextmanager

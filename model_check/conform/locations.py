@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import Any, TypeVar
 
 from msgspec import structs
@@ -37,7 +38,7 @@ LEAST_SECONDS = 5.0
 """The time for locating if the search has left less of the budget."""
 SLOW_SECONDS = 10.0
 """The duration of the searches above which a check without a budget locates a finding early."""
-COMPARISON_SHARE = 0.25
+COMPARISON_SHARE = 0.15
 """The share of the remaining budget after which no more passing runs are taken for comparison."""
 STARTS = 3
 """The processes that locating starts: to try the probes, for the finding, and for passing runs."""
@@ -98,14 +99,15 @@ class CauseLocator:
         return is_slow and is_cheap and bool(deadline.left != 0 and not deadline.ended)
 
     def locate_first(self, finding: Finding, setup: AdapterSetup, deadline: Deadline) -> str:
-        """Locate ``finding``, and return its likeliest place; an empty string if there is none."""
+        """Locate ``finding``, and return its likeliest line; an empty string if there is none."""
         setup = replace(setup, adapter=self._adapter)
         runs = {1: (finding.run, finding.breach)} if finding.run.moments else {}
         try:
             with enforced(deadline), suppress(*_ERRORS):  # `located` reports an error
                 for location in self._locator_for(setup, deadline).locate(runs):
                     self._first = finding, location
-                    return next((it.brief for it in (*location.stack, *location.functions)), "")
+                    places = *location.stack, *location.functions
+                    return next((f"{Path(it.file).name}:{it.line}" for it in places), "")
         except KeyboardInterrupt as interrupt:
             deadline.interrupted(interrupt)
         return ""

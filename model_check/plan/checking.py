@@ -97,7 +97,8 @@ def check_by_plan(
         )
         if not result.search_findings:
             return result
-        lead = f"suspect: {place}; " if (place := locate(result, on_phase)) else ""
+        name, place = result.search_findings[0].names[0], locate(result, on_phase)
+        lead = f"found {name}, perhaps at {place}; " if place else ""
         stack.enter_context(deadline.sparing(min(LAST_SECONDS, LAST_SHARE * (deadline.left or 0))))
         analysed = partial(
             with_consequences,

@@ -39,6 +39,7 @@ from model_check.plan.verdict import PlanResult, duration_text
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
+from model_check.present.text.causality import without_resumed
 from model_check.present.text.check_answer import with_core_causes
 from model_check.present.text.deviations import describe_deviations
 from model_check.present.text.notes import note_rows
@@ -197,10 +198,11 @@ def _name_of_cause(
 ) -> str:
     """Return a name for a cause: its broken rules or its crash message, followed by the conditions
     that distinguish it from other causes."""
-    violation, name = result.subject.observed(worst.counterexample).run.violation, worst.names[0]
+    run = result.subject.observed(worst.counterexample).run
+    violation, name = run.violation, worst.names[0]
     if violation is not None and name == TOTALITY:
         name = kind_of_failure(violation.explanation)
-    needs = ", ".join(sorted(essential(frozenset(consequence.needs))))
+    needs = ", ".join(sorted(essential(without_resumed(consequence.needs, run.moments))))
     return (", ".join(consequence.rules) or consequence.promise or name) + (
         f" ({needs})" if needs else ""
     )

@@ -83,11 +83,21 @@ def answer_of(
         answer,
         # The verdict is that of the first finding, as in the details.
         headline=text.tolerance or runs[0].headline(verdict_on_finding(outcome.findings[0])),
-        causes=[first, *others],
+        causes=[first, *map(_with_line, others, causes[1:])],
         advice=_advice_on_findings(outcome, text, first),
         replay=[*replay_command(setup, saved_runs.get(1, "1.txt"))],
         runs={f"{cause.number}.txt": schedule_text(setup, cause.worst.run) for cause in causes},
     )
+
+
+def _with_line(described: AnswerCause, cause: Cause[Finding]) -> AnswerCause:
+    """Return a further cause whose fullest summary ends with its likeliest place in the source.
+    That of a crash or a known bug needs none."""
+    if cause.known or not cause.location or cause.location.stack or not cause.location.functions:
+        return described
+    summary = described.summary or described.title
+    with_line = f"{summary}; look at {cause.location.functions[0].brief}"
+    return replace(described, summary=with_line, briefer=[summary, *described.briefer])
 
 
 def _advice_on_findings(outcome: SteppedOutcome, text: VerdictText, worst: AnswerCause) -> str:

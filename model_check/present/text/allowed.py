@@ -109,7 +109,7 @@ def allowed_caveat(profile: Profile) -> Caveat:
     return (
         "allowed",
         f"by {_source(profile)}: {behaviours}" if behaviours else "",
-        f"{total} in {by_topic(rules)}",
+        f"{total} in {by_topic(rules, counted=len(rules) > 1)}",
         f"{total} in {by_topic(rules, counted=False)}",
     )
 

@@ -11,12 +11,14 @@ out of date. `stays_in_memory` follows one server's later steps up to its crash.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from model_check.encoding.messages import AdapterMessage, understood
+from model_check.findings.conditions import DUPLICATE
 from model_check.kernel.actions import Deliver, Occur
 from model_check.stepped.describe import AnyMessage, AnyMoment
-from model_check.stepped.protocol.observed import AdapterSend
+from model_check.stepped.protocol.observed import AdapterSend, Arrival, Continued
 from raft_ref import Leader, Log, ReadRequest, Restart, Send
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import RuleViolation
@@ -50,6 +52,44 @@ def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, MessageOrigin]:
                 origins[sent] = waiting.pop(sent, number), number
                 in_flight[sent] += 1
     return found
+
+
+def resumed_message(moment: AnyMoment) -> AdapterMessage | None:
+    """Return the request whose handler the step resumes, as after an ``await``; None if none."""
+    first = moment.outcome.outputs[0] if moment.outcome and moment.outcome.outputs else None
+    if isinstance(first, Continued) and isinstance(first.event, Arrival):
+        return first.event.message
+    return None
+
+
+def arrival_of_resumed(moments: Sequence[AnyMoment], number: int) -> int | None:
+    """Return the number of the action that delivered the request which action ``number``
+    resumes."""
+    if (message := resumed_message(moments[number - 1])) is None:
+        return None
+    arrivals = (
+        earlier
+        for earlier, moment in enumerate(moments[: number - 1], start=1)
+        if isinstance(moment.action, Deliver)
+        and isinstance(delivered := moment.action.message, AdapterMessage)
+        and delivered.payload == message.payload
+        and (delivered.source, moment.node) == (message.source, message.destination)
+    )
+    return max(arrivals, default=None)
+
+
+def without_resumed(conditions: Iterable[str], moments: Sequence[AnyMoment]) -> frozenset[str]:
+    """Return the ``conditions`` of a run, without a duplicate that is only a resumed handler. The
+    rules take that for a second delivery, and baselines record it so."""
+
+    def names(messages: Iterable[object]) -> set[str]:
+        known = (understood(it) for it in messages if isinstance(it, AdapterMessage))
+        return {DUPLICATE + type(message).__name__ for message in known}
+
+    origins = deliveries_in(moments)
+    repeats = (moments[number - 1].action for number in origins if origins[number].is_repeat)
+    duplicates = names(action.message for action in repeats if isinstance(action, Deliver))
+    return frozenset(conditions) - (names(map(resumed_message, moments)) - duplicates)
 
 
 def is_delayed(moments: Sequence[AnyMoment], number: int, delivery: MessageOrigin) -> bool:

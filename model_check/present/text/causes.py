@@ -34,6 +34,7 @@ from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.present.text.answer import AnswerCause, AnswerRow
+from model_check.present.text.causality import without_resumed
 from model_check.present.text.clauses import event_note
 from model_check.present.text.crashes import brief_crash_line, crash_line, crash_rows
 from model_check.present.text.severity import risk_of, rule_row
@@ -266,13 +267,15 @@ class ExplainedRun:
         node = moments[-1].node if moments else None
         for number, moment in reversed([*enumerate(moments, start=1)]):
             notes = moment.outcome.notes if moment.outcome and moment.node == node else ()
-            if rows := [(f"in step {number}", it) for it in notes if it != event_note(moment)]:
-                return rows
+            if notes := tuple(note for note in notes if note != event_note(moment)):
+                # Rows with one label share their lines, and a cut would run two notes together.
+                return [(f"in step {number}", notes[0]), *(("and", note) for note in notes[1:])]
         return []
 
     def _describe_conditions(self) -> str:
         """Return the circumstances that all runs of the cause share, such as "a restart"."""
-        needs = sorted(essential(frozenset(self.consequence.needs))) if self.consequence else ()
+        needs = self.consequence.needs if self.consequence else ()
+        needs = tuple(sorted(essential(without_resumed(needs, self.run.moments))))
         words = {
             LEADER_WITHOUT_VOTE: "leader that is removed or demoted",
             OLD_CLUSTER: "high term or index",

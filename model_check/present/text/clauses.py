@@ -16,6 +16,7 @@ from typing import NamedTuple, assert_never, cast
 
 from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Occur
+from model_check.present.text.causality import resumed_message
 from model_check.raft.custom_events import TICK, as_custom
 from model_check.stepped.describe import (
     AnyEvent,
@@ -125,6 +126,8 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
         trigger = _event_clause(moment.action.event)
         if isinstance(moment.action.event, HeartbeatTimeout) and _sends_entries(moment):
             trigger = trigger._replace(text="is due to send AppendEntries")
+        if _wins_by_waiting(moment):
+            trigger = trigger._replace(text="waits until one of its timers or calls expires")
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         event = moment.action.event
         is_implied = isinstance(event, requests) and not as_custom(event)
@@ -132,6 +135,9 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
             trigger = trigger._replace(text=f"runs {note.partition(': ')[2]}")
         if _is_next_work(event, moment):  # it explains nothing, unless it overtakes other work
             trigger, is_implied = trigger._replace(weight=NOISE), True
+        if is_decisive and (resumed := resumed_message(moment)):
+            noun, source = _message_noun(resumed).text, server_name(resumed.source)
+            effects.insert(0, StepClause(f"goes on handling {noun} from {source}"))
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
 
 
@@ -148,6 +154,17 @@ def _is_next_work(event: AnyEvent, moment: AnyMoment) -> bool:
     custom, before = as_custom(event), moment.before
     is_first = isinstance(before, ObservedState) and before.due[:1] == (event,)
     return is_first and custom is not None and custom.like is None
+
+
+def _wins_by_waiting(moment: AnyMoment) -> bool:
+    """Return whether time that should bring a new election lets a server win in its old term."""
+    before, outcome = moment.before, moment.outcome
+    is_timeout = isinstance(moment.action, Occur) and type(moment.action.event) is ElectionTimeout
+    if not (is_timeout and before and outcome) or isinstance(before.role, Leader):
+        return False
+    after = outcome.state
+    is_same_term = after.current_term == before.current_term
+    return isinstance(after, ObservedState) and isinstance(after.role, Leader) and is_same_term
 
 
 def _sends_entries(moment: AnyMoment) -> bool:

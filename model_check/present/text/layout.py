@@ -117,6 +117,7 @@ class _Page:
             parts += [Paragraph(""), *self._further]
         if omitted := Counter(cause.severity for cause in self._others[len(self._further) :]):
             counts = [[f"{name} ({number:,})"] for name, number in omitted.items()]
+            counts = [[*omitted]] if len(omitted) == 1 else counts
             parts.append(Paragraph(f"and {omitted.total():,} more: ", counts))
         if self._worst:
             parts.append(Paragraph(""))

@@ -24,6 +24,7 @@ from model_check.present.folding import ShownMove, describe_move, shown_moves
 from model_check.present.text.answer import KeyStep
 from model_check.present.text.causality import (
     MessageOrigin,
+    arrival_of_resumed,
     deliveries_in,
     earlier_votes,
     is_delayed,
@@ -88,6 +89,9 @@ class _Narrator:
             path_from(breach, moments, self._deliveries) if breach else set()
         )
         self._path_to_consequence |= earlier_votes(moments, self._deliveries)
+        self._path_to_consequence.update(
+            filter(None, (arrival_of_resumed(moments, n) for n in marks if 0 < n <= len(moments)))
+        )
         self._commit_at_stake = _last_commit(moments) if self._violated in DATA_DAMAGE else None
         is_stalled = isinstance(run.violation, Stall)
         self._stalled_read = self._reads[-1].begins if self._reads and is_stalled else 0

@@ -9,6 +9,7 @@ an adapter that has failed (`text_of_failure`).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -223,9 +224,10 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
 
 def text_of_failure(setup: AdapterSetup, failed: AdapterFailed) -> VerdictText:
     """Return the text for an adapter that broke the protocol, so that its Raft was not checked."""
+    is_quoted = re.match(r"error \d+ at init: ", failed.reason)  # the reason has the whole reply
     rows = (
         ("request", failed.request),
-        ("reply", failed.reply or ("none" if failed.request else "")),
+        ("reply", "" if is_quoted else failed.reply or ("none" if failed.request else "")),
         *(("stderr", line) for line in failed.stderr),
         ("adapter", describe_command(setup.adapter)),
         ("options", _describe_options(setup)),

@@ -37,6 +37,7 @@ execute it."""
 ON_STACK = 3
 """The factor for a function on the stack of a crash."""
 _ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
+_IS_IDLE = re.compile(r"[#)\]}]|print\(|[\w.]+\.(trace|debug|info|warn|warning|error|flush)\(")
 
 
 class SuspectFunction(NamedTuple):
@@ -44,7 +45,7 @@ class SuspectFunction(NamedTuple):
 
     function: SourceFunction
     line: int
-    """The first line of its most suspicious block."""
+    """The line at which its most suspicious block begins to work."""
     score: float
 
 
@@ -101,12 +102,33 @@ class FunctionRanking:
                 rarity = (LEAST_SHARE + self._counts[block] / self._steps) ** -RARITY_EXPONENT
                 score = weight * rarity * _prior(self._code[block], function.name, stems)
                 score *= ON_STACK if function.name in stack else 1
-                by_function[function].append((score, probe.line))
+                by_function[function].append((score, block))
         suspects = (
-            SuspectFunction(function, max(blocks)[1], sum(score for score, _ in blocks))
+            SuspectFunction(function, self._line_in(blocks), sum(score for score, _ in blocks))
             for function, blocks in by_function.items()
         )
         return sorted(suspects, key=lambda suspect: -suspect.score)
+
+    def _line_in(self, scored: Sequence[tuple[float, int]]) -> int:
+        """Return the first line of the block with the highest score; in Python, its first line that
+        does more than logging."""
+        probes = self._table.probes
+        probe = probes[max(scored, key=lambda pair: (pair[0], probes[pair[1]].line))[1]]
+        if not probe.file.endswith(".py"):
+            return probe.line
+        lines = self._table.sources[probe.file].split("\n")[probe.line - 1 : probe.last_line]
+        return probe.line + first_working_line(lines)
+
+
+def first_working_line(lines: Sequence[str]) -> int:
+    """Return the index of the first Python statement in ``lines`` that does not log; else 0.
+
+    >>> first_working_line(["  print(", "    x)", "  self.log.info(x)", "  self.log.append(x)"])
+    3
+    """
+    indents = [len(line) - len(line.lstrip()) for line in lines]
+    statements = (at for at, line in enumerate(lines) if line.strip() and indents[at] == indents[0])
+    return next((at for at in statements if not _IS_IDLE.match(lines[at].lstrip())), 0)
 
 
 def _prior(code: Sequence[str], function: str, stems: Set[str]) -> float:

@@ -23,7 +23,6 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.servers import Stepped
-from model_check.stepped.protocol.declarations import SLOW_START
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
@@ -36,8 +35,8 @@ from spec.rules import RULES_BY_ID
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
 FEW_PASSING_STEPS = 250
-"""The number used instead in a unit test or for a slow adapter, where tracing more would take
-longer than finding the bug, and when so few functions have changed that they rank first anyway."""
+"""The number used instead in a unit test, where tracing more would take longer than finding the
+bug, and when so few functions have changed that they rank first in any case."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
@@ -154,8 +153,8 @@ def passing_spectra(
 ) -> PassingSpectra:
     """Return the spectra of random steps that are harmless. They are the same on each call, but end
     early after ``seconds``."""
+    is_brief |= setup.adapter.runs_test_class
     with _probed(setup, table) as servers:
-        is_brief |= setup.adapter.runs_test_class or SLOW_START in servers.reader.init.provided
         search = _PassingSearch(servers, deadline := Deadline(seconds))
         try:
             search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
