@@ -136,8 +136,8 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
         if _is_next_work(event, moment):  # it explains nothing, unless it overtakes other work
             trigger, is_implied = trigger._replace(weight=NOISE), True
         if is_decisive and (resumed := resumed_message(moment)):
-            noun, source = _message_noun(resumed).text, server_name(resumed.source)
-            effects.insert(0, StepClause(f"goes on handling {noun} from {source}"))
+            request, source = _message_noun(resumed).text, server_name(resumed.source)
+            effects.insert(0, StepClause(f"goes on handling {request} from {source}"))
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
 
 
