@@ -13,9 +13,11 @@ import pytest
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
 from model_check.findings.signature import Signature
+from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.shorten import shorter_examples
+from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.world.judges import WorldRun
@@ -225,6 +227,16 @@ def test_a_failed_check_does_not_wait_for_every_stall(world, report):
     assert report(1)["runs"] == 1
     assert report(0, f"{CONFORM} --baseline known.toml --update-baseline")["runs"] == 3
     assert report(0, f"{CONFORM} --baseline known.toml")["runs"] == 3
+
+
+@pytest.mark.parametrize(("notes", "runs"), [(forgetting, 1), (healthy, 3)])
+def test_a_failed_search_leaves_a_part_of_the_budget_for_its_examples(notes, runs, world, tmp_path):
+    harness = Harness((str(world(notes().given())), "--", "adapter"))
+    wanted = search.ThreadedSearch(
+        harness=harness, unusual=frozenset(), runs=3, seed=9, may_end_early=True, keep=tmp_path
+    )
+    result = search.search_runs(wanted, Deadline(1000, started=0, clock=lambda: 600))
+    assert (result.runs, result.inconclusive_reasons) == (runs, [])
 
 
 def test_fail_on_tolerates_a_rule_but_not_its_consequence(world, answer):

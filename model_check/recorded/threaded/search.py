@@ -52,6 +52,9 @@ WORLD_RUNS = {"quick": 200, "standard": 1_500, "deep": 15_000}
 """The same for the world, whose runs take longer."""
 _REPEATED_ONE_IN = 25
 """The world makes one in this many runs twice, beginning with the first."""
+_SHARE_TO_EXPLAIN, _SHARE_TO_LOCATE = 0.45, 0.2
+"""The shares of the budget that a failed search of the world leaves for shortening and locating
+together, and for locating alone."""
 REDUCING_RUNS = 100, 50, 25, 6
 """The most runs for reducing the settings of the first cause, the second, and so on."""
 REDUCING_RUNS_IF_KNOWN = 2
@@ -90,7 +93,7 @@ class ThreadedSearch:
     """The mildest consequence that fails the check."""
     may_end_early: bool = False
     """Whether to stop at a finding, or at a run without a verdict, once stalls and limits have made
-    the world's runs much longer."""
+    the world's runs much longer. Also whether to leave a part of the budget for the examples."""
     shortens: bool = True
     """Whether to look for simpler examples."""
     is_calm: bool = False
@@ -223,7 +226,17 @@ class _Batch:
             self._unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
         is_slow = search.may_end_early and 2 * self._scope.excess_cost > search.runs
         has_failed = _add_run(run, search, self._tally, self._comparison, is_slow=is_slow)
-        return has_failed or (is_slow and bool(run.inconclusive_reason))
+        return has_failed or (is_slow and bool(run.inconclusive_reason)) or self._must_explain()
+
+    def _must_explain(self) -> bool:
+        """Return whether the search has failed, and the rest of the budget is for its examples."""
+        search, seconds, left = self._search, self._deadline.seconds, self._deadline.left
+        if not (search.harness.is_world and search.may_end_early and seconds) or search.base:
+            return False
+        if (left or 0) > _SHARE_TO_EXPLAIN * seconds:
+            return False
+        found = [group.finding for group in self._tally.groups()]
+        return bool(found) and consequence_of(found, search.fail_on).fails
 
     def new_groups(self) -> tuple[list[FindingGroup], list[str]]:
         """Return the groups that the base lacks, and for each the reason why it counts as new."""
@@ -292,8 +305,9 @@ def _simplify(
         _reduce_settings(groups, search, directory, deadline)
         return
     on_progress("shortening the runs of the findings")
-    for place, shorter in shortened_examples(groups, search.harness, directory, deadline):
-        groups[place] = shorter
+    with deadline.sparing(_SHARE_TO_LOCATE * (deadline.seconds or 0)):
+        for place, shorter in shortened_examples(groups, search.harness, directory, deadline):
+            groups[place] = shorter
 
 
 def _kept_and_repeated(
