@@ -129,11 +129,16 @@ def _run_plan(
 
             def place_of_first(found: PlanResult[Finding], on_phase: Callable[[str], None]) -> str:
                 seconds = sum(search.seconds for search in found.results)
-                if options.baseline.extend or not locator.locates_early(deadline, seconds):
+                # After a finding that risks no data, the time goes to the search for a worse one.
+                if options.baseline.extend or all(it.is_safe for it in found.search_findings):
                     return ""
-                first = found.search_findings[0].counterexample
-                on_phase(f"found {first.violation.property}; locating it in the source")
-                return locator.locate_first(first, subject.setup, deadline)
+                if not locator.locates_early(deadline, seconds):
+                    return ""
+                first = next(it for it in found.search_findings if not it.is_safe).counterexample
+                name = "a crash" if first.is_failure else first.violation.property
+                on_phase(f"found {name}; locating it in the source")
+                place = locator.locate_first(first, subject.setup, deadline)
+                return place and f"{name}, perhaps at {place}"
 
             progress = observer.searching()
             result = check_by_plan(

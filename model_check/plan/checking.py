@@ -74,7 +74,7 @@ def check_by_plan(
     """Return the result of the plan with its causes. ``progress`` is entered once the workers have
     started. ``limit`` decides which deviations the check may allow by itself. ``locate`` is called
     between the searches and their consequences, with the function that shows a phase. It may return
-    the place of the first finding in the source."""
+    the name of a finding with its place in the source."""
     subject.fallbacks, stop_at_first = fallbacks_for(limit), settings.stop_at_first
     searches = subject.plan(settings.depth)
     with ExitStack() as stack:
@@ -97,8 +97,7 @@ def check_by_plan(
         )
         if not result.search_findings:
             return result
-        name, place = result.search_findings[0].names[0], locate(result, on_phase)
-        lead = f"found {name}, perhaps at {place}; " if place else ""
+        lead = f"found {located}; " if (located := locate(result, on_phase)) else ""
         stack.enter_context(deadline.sparing(min(LAST_SECONDS, LAST_SHARE * (deadline.left or 0))))
         analysed = partial(
             with_consequences,

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from model_check.conform.output.text import explained
-from model_check.conform.stepped import SteppedOutcome
+from model_check.conform.stepped import PlanRun, SteppedOutcome
 from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.cause import Cause
 from model_check.findings.settings import settings_phrase
@@ -109,6 +109,12 @@ def _advice_on_findings(outcome: SteppedOutcome, text: VerdictText, worst: Answe
     has_no_consequence = consequence is not None and consequence.kind == "none"
     if outcome.status == "failed" and worst.severity == "BROKEN RULE" and has_no_consequence:
         return _IF_INTENDED
+    plan = outcome.searched.result if isinstance(outcome.searched, PlanRun) else None
+    has_stopped = plan and plan.unfinished_searches and not (plan.stopped_by or outcome.failure)
+    if has_stopped and worst.severity == "minor":
+        is_test = outcome.setup.adapter.runs_test_class
+        remedy = 'give fail_on="progress"' if is_test else "leave out --stop-at-first"
+        return f"worse bugs may remain; to search on, {remedy}"
     return ""
 
 

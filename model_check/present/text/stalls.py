@@ -6,12 +6,14 @@ the steps begin to repeat, if they do.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 
 from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.present.text.answer import AnswerRow
+from model_check.present.text.causality import deliveries_in
 from model_check.runs.healing.limits import PERIODS
 from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
 from raft_ref import (
@@ -53,6 +55,7 @@ def narrower_statement(stall: Stall) -> str:
 def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
     """Yield the labelled rows that explain the stall of ``run``. Some may be empty."""
     yield "stuck", stall.obstacle
+    yield "lost", "" if stall.fault else _describe_last_loss(run.moments, stall.begins)
     if stall.cycle is not None:
         yield "repeats", _describe_cycle(run.moments[stall.cycle :])
     elif stall.timeouts >= PERIODS:
@@ -62,10 +65,33 @@ def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
     yield "at the end", _describe_final_leader(run, stall)
 
 
+def _describe_last_loss(moments: Sequence[AnyMoment], begins: int) -> str:
+    """Return the last messages that were sent before the faults ended, and never arrived. No step
+    shows their loss, which often sets a stall off."""
+    arrived = {
+        (origin.sent, action.message)
+        for number, origin in deliveries_in(moments).items()
+        if isinstance(action := moments[number - 1].action, Deliver)
+    }
+    # Equal messages cannot be told apart, so a loss is certain only if fewer have arrived.
+    missing = Counter(it for moment in moments if moment.outcome for it in moment.outcome.messages)
+    missing -= Counter(it.action.message for it in moments if isinstance(it.action, Deliver))
+    for number in range(begins, 0, -1):
+        outcome = moments[number - 1].outcome
+        sent = outcome.messages if outcome else ()
+        if lost := [Deliver(it) for it in sent if missing[it] and (number, it) not in arrived]:
+            return f"{_describe_actions(lost)} (sent in step {number}, the last loss)"
+    return ""
+
+
 def _describe_cycle(moments: Sequence[AnyMoment]) -> str:
+    return _describe_actions(moment.action for moment in moments)
+
+
+def _describe_actions(actions: Iterable[object]) -> str:
     """Return each kind of step once, with its servers: "election timeout at S2, S3; ..."."""
     places: dict[str, dict[str, None]] = {}
-    for action in (moment.action for moment in moments):
+    for action in actions:
         if isinstance(action, Deliver):
             link = f"S{action.message.source} to S{action.message.destination}"
             places.setdefault(with_own_name(_kind(action.message), action.message), {})[link] = None
