@@ -15,7 +15,10 @@ import msgspec
 import pytest
 
 from model_check.cli.main import run as command
+from model_check.kernel.actions import Deliver, Occur
+from model_check.kernel.counterexample import Moment
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.node import Outcome
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import SEARCHES
@@ -25,6 +28,7 @@ from model_check.plan.search import (
 from model_check.present.json.check import report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import rows_of
+from model_check.present.text.stalls import _describe_last_loss
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.guided.search import GuidedSearch
@@ -45,6 +49,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup, schedule_of
 from raft_ref import (
+    AppendEntries,
     ChangeRequest,
     ClientRequest,
     Compact,
@@ -511,3 +516,26 @@ def test_the_answer_on_a_stall_says_who_leads_at_its_end(finding, capsys, monkey
     assert re.search(r"at the end  S\d leads term \d", answer)
     assert re.search(r"stuck +a quorum has acknowledged entry", answer)
     assert re.search(r"repeats +heartbeat S\d to S\d.*; ack ", answer)
+
+
+def test_the_answer_on_a_stall_names_the_last_messages_that_were_lost():
+    def sends(*messages):
+        return Moment(Occur(1, HeartbeatTimeout()), 1, None, Outcome(None, (), messages))
+
+    to_2, to_3 = (
+        AppendEntries(
+            source=1,
+            destination=node,
+            term=1,
+            prev_log_index=0,
+            prev_log_term=0,
+            entries=(),
+            leader_commit=0,
+        )
+        for node in (2, 3)
+    )
+    first = [sends(to_2, to_3), Moment(Deliver(to_2), 2, None, Outcome(None))]
+    lost = "heartbeat S1 to S3 (sent in step 1, the last loss)"
+    assert _describe_last_loss(first, 2) == lost
+    again = [*first, sends(to_3), late := Moment(Deliver(to_3), 3, None, Outcome(None))]
+    assert (_describe_last_loss(again, 2), _describe_last_loss([*again, late], 2)) == (lost, "")
