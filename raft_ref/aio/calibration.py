@@ -13,6 +13,7 @@ from raft_ref.aio.errors import is_mistake, is_ours, place, source_line
 from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Machine, Setup, spare_machine
 from raft_ref.aio.messages import APPEND, REQUESTS, VOTE
+from raft_ref.aio.old_data import hide_old_data
 from raft_ref.aio.process import NotStarted, Process
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.sleeps import Site
@@ -107,12 +108,17 @@ def _first_elections(setup: Setup) -> dict[int, float]:
     for node in reversed(setup.nodes):
         # A server may wait until a peer has connected.
         limit = min([_LONGEST_TIMEOUT, *(_WIDEST_SPREAD * max(it, 1) for it in times.values())])
+        read = Files.read = {}
         try:
             with spare_machine(setup, node) as machine:
+                Files.read = None
+                hide_old_data(machine, read)
                 if (time := machine.run(_time_to_election, limit)) is not None:
                     times[node] = time
         except NotStarted as error:
             refusals.append(error)
+        finally:
+            Files.read = None
     if len(times) < len(setup.nodes) and traits.silent - traits.accepted_early:
         traits.accepted_early |= traits.silent
         raise NewTrait
@@ -132,7 +138,7 @@ def _time_to_election(process: Process, limit: float) -> float | None:
         process.traits.has_periodic_jobs |= writing_ticks > 0
         writing_ticks += bool(process.loop.jobs)
         process.finish_jobs()
-        has_campaigned = not process.server.peers and process.state.role != "follower"
+        has_campaigned = not process.member.peers and process.state.role != "follower"
         if has_campaigned or any(each.kind in REQUESTS for each in process.sent):
             process.traits.listens = process.network.is_listening()
             return process.loop.now - start
@@ -214,7 +220,7 @@ def _crash_after_a_command(leader: Machine) -> None:
         leader.restart()
         traits.stores_commands_late = leader.process.first_state.last_index < last
         # A sole server has no replies by which its other writes could be timed.
-        traits.answers_late |= traits.stores_commands_late and not server.peers
+        traits.answers_late |= traits.stores_commands_late and not leader.process.member.peers
 
 
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:

@@ -47,7 +47,11 @@ THREAD_RESUMES = {
     "max": 7,
     "listed_only": True,
 }
-NEXT_TASK = {"name": "NextTask", "description": "its next ready task runs", "listed_only": True}
+NEXT_TASK = {
+    "name": "NextTask",
+    "description": "its next ready task or thread runs",
+    "listed_only": True,
+}
 POWER_LOSS = {
     "name": "PowerLoss",
     "description": "it restarts, and its files lose what had no fsync",

@@ -56,6 +56,8 @@ class Files:
     """Real files that some server writes: the user's data, which no server may start from."""
     shared: ClassVar[list[str]] = []
     """Real files that stay writable: those of raft-ref's probes."""
+    read: ClassVar[dict[str, None] | None] = None
+    """While they are recorded: the real paths that servers have looked at."""
 
     def __init__(self) -> None:
         self.root = f"{temporary_directory()}/{next(_numbers)}"
@@ -93,6 +95,8 @@ class Files:
             return private + slash
         if not writes:
             is_own = real in self.hidden or os.path.lexists(private) or not os.path.lexists(real)
+            if not is_own and self.read is not None:
+                self.read[real] = None
             return (private if is_own else real) + slash
         self._written.add(real)
         self._is_used = True

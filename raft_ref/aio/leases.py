@@ -24,7 +24,7 @@ class Lease:
         process, term = self._process, self._process.state.current_term
         oldest = term, process.loop.now - process.traits.longest_lease
         votes = 1 + sum(each > oldest for each in self._answered.values())
-        is_held = process.state.role == "leader" and 2 * votes > len(process.server.servers)
+        is_held = process.state.role == "leader" and 2 * votes > len(process.member.servers)
         return term if is_held else None
 
     def receive(self, message: Message) -> None:

@@ -52,8 +52,8 @@ class Machine:
 
     def _start(self, disk: dict[Any, Any], now: float, before: Snapshot) -> None:
         setup, server = self.setup, self.setup.server_type()
-        server.id, server.servers, server.options = self.node, [*setup.nodes], setup.options
-        server.peers, server.disk = [each for each in setup.nodes if each != self.node], disk
+        server._join(self.node, setup.nodes)
+        server.options, server.disk = setup.options, disk
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
         self.run(Process.start, before)

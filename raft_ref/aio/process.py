@@ -52,6 +52,7 @@ class Process:
         self, server: Server, files: Files, traits: Traits, tokens: Counter[str], now: float
     ) -> None:
         self.server, self.files, self.traits = server, files, traits
+        self.member = server._member
         self.loop, self.began = VirtualLoop(now, traits.sleeps), now
         self.outbox = Outbox(server, self.loop, traits, tokens, self._on_send)
         self.network = self.loop.network = Network(self.outbox)
@@ -135,24 +136,24 @@ class Process:
         """An election that begins at once, as a sole voter's may, is a step after the start. So is
         a vote for itself, by which a server abstains in the term of its crash."""
         first = state = self.state
-        has_campaigned = state[:2] == (before.current_term + 1, self.server.id)
+        has_campaigned = state[:2] == (before.current_term + 1, self.member.id)
         if has_campaigned and state.role != "follower":
             kept = before if state.snapshot_index > before.last_index else state
             log, base = kept.between(0, before.last_index), kept[5:]
             first = Snapshot(*before[:2], "follower", log, base[0], *base)
-        elif state[:2] == (before.current_term, self.server.id) and before.voted_for is None:
+        elif state[:2] == (before.current_term, self.member.id) and before.voted_for is None:
             first = state._replace(voted_for=None)
         elif state.role == "candidate" and state.voted_for is None:  # its election is yet to begin
             first = state._replace(role="pre_candidate")
         self.first_state = self.state = first
-        self.steps = StepRecorder(self.server.id, first, self.outbox.messages)
+        self.steps = StepRecorder(self.member.id, first, self.outbox.messages)
         self.steps.has_threads = self.traits.uses_threads
         self._has_started, self._uncaught.background = True, {*self.loop.tasks}
 
     def propose(self, command: str) -> None:
         """Submit a command. An exception is a refusal, unless it shows a mistake."""
         leads = self.state.role == "leader"
-        if leads and not self.server.peers and self.outbox.states.has_snapshots:
+        if leads and not self.member.peers and self.outbox.states.has_snapshots:
             self._proposed.append(command)
 
         def done(_: object, error: Exception | None) -> None:
@@ -211,7 +212,7 @@ class Process:
     def is_whole(self) -> bool:
         """Whether the state may be observed, although a thread is amid a handler."""
         terms = self.outbox.messages.terms
-        return self._has_started and is_whole(self.server.id, self.state, self._read(), terms)
+        return self._has_started and is_whole(self.member.id, self.state, self._read(), terms)
 
     def deliver(self, message: Message) -> None:
         """Deliver a message."""
@@ -280,7 +281,7 @@ class Process:
         self.files.is_down = False
 
     def _on_send(self, message: Message) -> None:
-        if message.peer == self.server.id:
+        if message.peer == self.member.id:
             self.loop.call_soon(self.network.deliver, message)
             return
         self.sent.append(message)
@@ -343,7 +344,7 @@ class Process:
             self.forget_command(entry["command"])
 
     def _observe(self, state: Snapshot) -> None:
-        if state is not self.state and not self.server.peers and self.outbox.states.has_snapshots:
+        if state is not self.state and not self.member.peers and self.outbox.states.has_snapshots:
             self._observe_new_entries(state)
         if state is not self.state or self._unobserved:
             messages, self._unobserved, self.state = self._unobserved, [], state

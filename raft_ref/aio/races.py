@@ -6,13 +6,14 @@ from __future__ import annotations
 import dis
 import re
 from functools import cache
-from types import CodeType
+from types import CodeType, FrameType
 
 from raft_ref.aio.errors import place, source_line
 from raft_ref.aio.loop import Activity
 from raft_ref.aio.states import Snapshot
 
 _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|(next|match|commit)_?index", re.IGNORECASE)
+_MESSAGE = re.compile(r"req|msg|message|args|rpc|res|reply|data|payload")
 
 
 def race_note(task: Activity, now: Snapshot) -> str | None:
@@ -22,8 +23,8 @@ def race_note(task: Activity, now: Snapshot) -> str | None:
         return None
     # The stale values are in the code of the Raft, not in that of its transport or storage.
     frames = [each for each in task.frames() if _uses_state(each.f_code)]
-    if not frames:
-        return None
+    if not frames or (getattr(task, "blocker", None) and not any(map(_has_read, frames))):
+        return None  # a handler that waits for its first lock holds no old value
     changes = []
     if then.current_term != now.current_term:
         changes.append(f"the term changed from {then.current_term} to {now.current_term}")
@@ -41,6 +42,28 @@ def race_note(task: Activity, now: Snapshot) -> str | None:
         changes.append(f"the log was compacted up to entry {now.snapshot_index}")
     deciding = [each for each in frames if _decides(each.f_code)] or frames
     return f"{place(deciding[-1])}: {' and '.join(changes)} across `{source_line(deciding[-1])}`"
+
+
+def _has_read(frame: FrameType) -> bool:
+    """Whether a function may have read the state."""
+    return _first_own_read(frame.f_code) < frame.f_lasti
+
+
+@cache
+def _first_own_read(code: CodeType) -> float:
+    """The offset of the first read of the state. The fields of a message are no state."""
+    arguments = {*code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]} - {"self"}
+    owner = None
+    for each in dis.get_instructions(code):
+        name = each.argval[-1] if type(each.argval) is tuple and each.argval else each.argval
+        if each.opname.startswith("LOAD_FAST"):
+            owner = name
+        elif each.opname in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_DEREF"):
+            owner = owner if each.opname in ("LOAD_ATTR", "LOAD_METHOD") else name
+            is_state = _VARIABLE.search(name) or name in ("log", "state")
+            if is_state and not (owner in arguments and _MESSAGE.search(str(owner))):
+                return each.offset
+    return float("inf")
 
 
 @cache

@@ -30,6 +30,16 @@ class State(NamedTuple):
     """None if the Raft has none, or none yet."""
 
 
+class Member(NamedTuple):
+    """The kit's copy of a server's attributes, which the user's class may replace or change."""
+
+    id: int
+    servers: tuple[int, ...]
+    peers: tuple[int, ...]
+    address: Callable[[int], tuple[str, int]]
+    node_id: Callable[[int], Any]
+
+
 class Server(ABC):
     """One start of one server. The kit makes a new instance for each restart.
 
@@ -85,6 +95,7 @@ class Server(ABC):
     take_snapshot: Callable[..., Any]
     """``()``: compact the log now. Needed unless the Raft does so after every few entries."""
     _note_applied: Callable[[object], None]
+    _member: Member
 
     def propose(self, command: str) -> Any:
         """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
@@ -141,6 +152,12 @@ class Server(ABC):
         self._keep_modules(known, name.partition(".")[0])
         return module
 
+    def _join(self, node: int, nodes: list[int]) -> None:
+        """Become the server ``node``."""
+        self.id, self.servers, self.peers = node, [*nodes], [it for it in nodes if it != node]
+        names = _guarded(self, "address"), _guarded(self, "node_id")
+        self._member = Member(node, (*nodes,), (*self.peers,), *names)
+
     def _keep_modules(self, known: set[str], package: str | None = None) -> None:
         """Hide from the other servers the project's modules that were imported after the ``known``
         ones, and those of ``package``."""
@@ -158,6 +175,21 @@ class Server(ABC):
 def defines(server: Server | type[Server], method: str) -> bool:
     """Whether the user's class has this optional method."""
     return callable(getattr(server if isinstance(server, type) else type(server), method, None))
+
+
+def _guarded(server: Server, method: str) -> Callable[[Any], Any]:
+    """A method that the kit calls beneath the Raft's code, which must not get its exceptions."""
+    function = getattr(server, method)
+    if getattr(type(server), method) is getattr(Server, method):
+        return function  # type: ignore[no-any-return]
+
+    def call(argument: Any) -> Any:
+        try:
+            return function(argument)
+        except Exception as error:
+            refuse(f"{type(server).__name__}.{method}({argument!r}) raises {error!r}")
+
+    return call
 
 
 class AsyncioServer(Server):
@@ -193,7 +225,7 @@ class AsyncioServer(Server):
 
     async def serve_asgi(self, app: Any) -> None:
         """Start an ASGI application, such as FastAPI's, at this server's address."""
-        await running().network.serve_asgi(app, self.address(self.id)[1])
+        await running().network.serve_asgi(app, self._member.address(self._member.id)[1])
 
 
 class Stub:

@@ -88,7 +88,8 @@ class StateReader:
 
     def __init__(self, server: Server, traits: Traits, stored: Counter[str] | None = None) -> None:
         self.entry_terms = EntryTerms(Counter() if stored is None else stored)
-        self._server, self._traits = server, traits
+        self._server, self._state, self._traits = server, server.state, traits
+        self._member = server._member
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
         self.has_snapshots = defines(server, "last_included")
         self._deletes = defines(server, "client_delete")
@@ -98,7 +99,7 @@ class StateReader:
         """If the Raft `Traits.lacks_vote`: the term and the candidate of its last vote."""
         self._known: dict[Hashable, Json] = {}
         """The translated entries, by their content. Each event reads the whole log again."""
-        self._names = {str(server.node_id(each)): each for each in server.servers}
+        self._names = {str(server._member.node_id(each)): each for each in server._member.servers}
 
     @property
     def term_offset(self) -> int:
@@ -108,7 +109,7 @@ class StateReader:
     def read(self, *, thoroughly: bool = False) -> Snapshot:
         """The state; the same object as before if nothing has changed. Only a thorough reading
         notices an entry that was changed in place."""
-        term, vote, role, log, commit = self._server.state()
+        term, vote, role, log, commit = self._state()
         included, first_key = self._server.last_included() if self.has_snapshots else None, None
         if self._traits.is_learning:
             self._traits.shows_log |= log is not None
@@ -157,9 +158,9 @@ class StateReader:
         if self.cast_vote and self.cast_vote[0] > term:  # a crash has lost the term
             self.cast_vote = None
         if (self.cast_vote or [None])[0] != term and _role(role) == "leader":
-            self.cast_vote = term, self._server.id
+            self.cast_vote = term, self._member.id
         vote = self.cast_vote
-        return self._server.node_id(vote[1]) if vote and vote[0] == term else None
+        return self._member.node_id(vote[1]) if vote and vote[0] == term else None
 
     def _after_snapshot(
         self, raw: list[Any], included: Any, first_index: int | None
@@ -282,9 +283,10 @@ class StateReader:
         return self._names[text]
 
     def _at(self, host: str, port: int) -> int | None:
-        addresses = {each: self._server.address(each) for each in self._server.servers}
+        addresses = {each: self._member.address(each) for each in self._member.servers}
         by_host = {each for each, address in addresses.items() if address[0] == host}
         by_port = {each for each, address in addresses.items() if int(address[1]) == port}
+        by_port = by_port or {*self._traits.ports.get(port, ())}
         found = (by_host & by_port or by_port) if port else by_host
         return found.pop() if len(found) == 1 else None
 

@@ -60,8 +60,12 @@ def election_timeout(process: Process) -> None:
     if process.state.role == "leader":
         return
     election_term = process.state.current_term + (process.state.role != "candidate")
+    waiting = {peer for peer, _ in process.network.open_calls()}
     for _ in _wait(process):
-        if not process.server.peers and process.state.current_term > election_term:
+        if process.state.role == "leader" and waiting:
+            peers = " and ".join(f"S{each}" for each in sorted(waiting))
+            process.steps.open.notes.append(f"time passes, and no reply comes from {peers}")
+        if not process.member.peers and process.state.current_term > election_term:
             return
         if process.state.role == "leader" or any(
             each.kind == PRE_VOTE
@@ -73,7 +77,7 @@ def election_timeout(process: Process) -> None:
 
 def heartbeat_timeout(process: Process) -> None:
     """Let time pass until a leader sends, or steps down."""
-    before, loop, peers = process.state, process.loop, len(process.server.peers)
+    before, loop, peers = process.state, process.loop, len(process.member.peers)
     if before.role != "leader":
         return
     timeout, newest = process.traits.election_timeout, next(loop.numbers)
@@ -130,7 +134,7 @@ def _is_backoff(process: Process, contacted: set[int], timer: Timer) -> bool:
     peers = timer.owner.peers if timer.owner and not timer.owner.done() else set()
     return (
         process.state.role == "leader"
-        and len(process.server.peers) > len(peers) == 1
+        and len(process.member.peers) > len(peers) == 1
         and peers.isdisjoint(contacted)
         and timer.when > process.loop.now + process.traits.election_timeout
         and not timer.handle.cancelled()

@@ -62,6 +62,8 @@ class Traits:
     """Those that are accepted without a message, since a server waits for them."""
     hides_entries: bool = False
     """Whether an entry is spread over its request, or the entries have an unusual name."""
+    ports: dict[int, set[int]] = field(default_factory=dict)
+    """The servers that have opened each port, such as one for clients."""
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""

@@ -38,7 +38,6 @@ SHAPES = {
 
 
 class Logged(AsyncioServer):
-    id, servers = 1, (1, 2, 3)
     start = propose = None
 
     def state(self):
@@ -51,6 +50,7 @@ def test_an_entry_that_a_faulty_raft_changes_in_place_is_read_anew(
 ):
     monkeypatch.setattr(states, "_MOST_KNOWN_ENTRIES", 8)
     chance, server, expected = Random(0), Logged(), []  # noqa: S311
+    server._join(1, [1, 2, 3])
     server.log = []
     reader = states.StateReader(server, Traits())
     for _ in range(60):

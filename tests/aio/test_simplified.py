@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.aio.driver import AdapterError
+from tests.aio.driver import AdapterError, driving_source
 from tests.aio.test_threads import driving_threads
 
 pytestmark = pytest.mark.expensive
@@ -126,6 +126,62 @@ def test_a_server_may_wait_for_peers_that_connect_silently(tmp_path):
         driver.event("heartbeat_timeout", 1)
         assert {each["from"] for each in driver.settle()} == {1, 2, 3}
     assert [state["commit_index"] for state in driver.states.values()] == [1, 1, 1]
+
+
+def test_the_class_may_reuse_the_names_of_the_kit(tmp_path):
+    source = """
+    class Mine(Calls):
+        def start(self):
+            super().start()
+            self.peers = self.servers = {0: "first"}
+            self.id = self.address = self.node_id = self.state = "mine"
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+    assert [state["commit_index"] for state in driver.states.values()] == [1, 1, 1]
+
+
+def test_a_server_may_have_a_second_port_for_clients(tmp_path):
+    source = """
+    import asyncio
+    class Mine(Calls):
+        async def start(self):
+            await asyncio.start_server(self.serve_client, "localhost", 7000 + self.id)
+            await super().start()
+        async def serve_client(self, reader, writer):
+            command = (await reader.readline()).decode().strip()
+            await (super().propose(command) if self.id == 1 else self.submit(1, command))
+            writer.close()
+        async def submit(self, server, command):
+            reader, writer = await asyncio.open_connection("localhost", 7000 + server)
+            writer.write(command.encode() + b"\\n")
+            assert await reader.read() == b""
+        async def propose(self, command):
+            await self.submit(self.id, command)
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+        driver.event("propose", 2, command="v2")
+        driver.settle()
+    assert [each["command"] for each in driver.states[1]["log"]][-2:] == ["v1", "v2"]
+
+
+def test_the_data_of_an_earlier_run_are_hidden_but_not_the_configuration(tmp_path):
+    (tmp_path / "saved.json").write_text("7")
+    (tmp_path / "settings.json").write_text("{}")
+    source = """
+    class Mine(Calls):
+        def start(self):
+            json.load(open("settings.json"))
+            super().start()
+            if os.path.exists("saved.json"):
+                self.node.term = json.load(open("saved.json"))
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+    assert [state["current_term"] for state in driver.states.values()] == [0, 0, 0]
 
 
 def test_a_mistake_in_the_class_is_no_crash_of_the_raft(tmp_path):

@@ -17,7 +17,7 @@ class Endpoint(asyncio.DatagramTransport):
     def __init__(
         self, outbox: Outbox, decoder: Decoder, protocol: Any, port: int, remote: Any
     ) -> None:
-        own = outbox.server.address(outbox.server.id)[0], port
+        own = outbox.member.address(outbox.member.id)[0], port
         super().__init__({"sockname": own, "peername": remote, "socket": SocketStandIn(own)})
         self._outbox, self._decoder, self._protocol = outbox, decoder, protocol
         self._port, self._remote, self._is_closed = port, remote, False
@@ -39,7 +39,10 @@ class Endpoint(asyncio.DatagramTransport):
     def receive(self, message: Message) -> None:
         """Pass a datagram to the protocol."""
         if not self._is_closed:
-            sender = self._outbox.server.address(message.peer)[0], message.packet["ports"][0]
+            sender = (
+                self._outbox.member.address(message.peer)[0],
+                message.packet["ports"][0],
+            )
             self._senders[sender] = message.peer
             self._outbox.messages.receive(message)
             data = message.packet["datagram"].encode("latin-1")

@@ -16,6 +16,7 @@ from raft_ref.aio.network.framing import Decoder
 from raft_ref.aio.network.grpc import stub_error
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.network.streams import Connection, Listener, Streams
+from raft_ref.aio.network.transports import Loopback
 
 
 class Network:
@@ -46,7 +47,7 @@ class Network:
 
     def is_listening(self) -> bool:
         """Whether the server has opened its port, and has begun to read from it."""
-        port = int(self._outbox.server.address(self._outbox.server.id)[1])
+        port = int(self._outbox.member.address(self._outbox.member.id)[1])
         if listener := self.streams.listeners.get(port):
             reader = getattr(listener.factory, "__self__", None)
         elif endpoint := self._endpoints.get(port):
@@ -57,18 +58,21 @@ class Network:
 
     def host(self) -> str:
         """The host at which the others reach this server."""
-        return self._outbox.server.address(self._outbox.server.id)[0]
+        return self._outbox.member.address(self._outbox.member.id)[0]
 
     def free_port(self) -> int:
         """A port that no server has used."""
         outbox = self._outbox
         outbox.tokens["ports"] += 1
-        return 32768 + outbox.tokens["ports"] * len(outbox.server.servers) + outbox.server.id
+        return 32768 + outbox.tokens["ports"] * len(outbox.member.servers) + outbox.member.id
 
     def own_listener(self, address: Any) -> Listener | None:
         """This server's listener at ``address``, unless that is the address of another server."""
         listener = self.streams.listeners.get(int(address[1]))
-        is_own = self._outbox.states.number(tuple(address[:2])) in (None, self._outbox.server.id)
+        is_own = self._outbox.states.number(tuple(address[:2])) in (
+            None,
+            self._outbox.member.id,
+        )
         return listener if is_own else None
 
     def is_client(self, address: Any) -> bool:
@@ -79,14 +83,30 @@ class Network:
             return False
         return self.has_clients or bool(self._outbox.messages.terms and states.read().log)
 
-    def connect(self, protocol: Any, address: Any) -> Connection:
+    def connect(self, protocol: Any, address: Any) -> Connection | Loopback:
         """Open a TCP connection."""
         host, port = address[:2]
+        member = self._outbox.member
+        if int(port) != int(member.address(member.id)[1]) and (own := self.own_listener(address)):
+            source = self.host(), self.free_port()
+            return Loopback.connect(protocol, source, own.factory(), (host, port))
         return Connection(self.streams, self._outbox.resolve((host, port)), protocol, int(port))
+
+    def listen(self, factory: Callable[[], Any], address: tuple[str, int]) -> Listener:
+        """Open a TCP port."""
+        self._note_port(address[1])
+        self.streams.listeners[address[1]] = listener = Listener(factory, address)
+        return listener
+
+    def _note_port(self, port: int) -> None:
+        if (traits := self._outbox.traits).is_learning and not self.has_clients:
+            traits.ports.setdefault(port, set()).add(self._outbox.member.id)
 
     def open_endpoint(self, protocol: Any, local: Any, remote: Any) -> Endpoint:
         """Open a UDP socket."""
         port = (int(local[1]) if local else 0) or self.free_port()
+        if local and local[1]:
+            self._note_port(port)
         self._endpoints[port] = Endpoint(self._outbox, self.decoder, protocol, port, remote)
         return self._endpoints[port]
 
@@ -95,8 +115,7 @@ class Network:
     ) -> Listener:
         if port is None:
             refuse_here("listens on a real socket", SOCKET_ADVICE)
-        self.streams.listeners[int(port)] = Listener(protocol_factory, (host, int(port)))
-        return self.streams.listeners[int(port)]
+        return self.listen(protocol_factory, (host, int(port)))
 
     async def create_unix_server(self, protocol_factory: Any, path: Any = "", **_: Any) -> Listener:
         """A listener to which nobody connects, such as that of a console."""
@@ -104,7 +123,7 @@ class Network:
 
     async def create_connection(
         self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any
-    ) -> tuple[Connection, Any]:
+    ) -> tuple[Connection | Loopback, Any]:
         if unconnected := options.get("sock"):
             if unconnected not in self._destinations:
                 refuse_here("uses a real socket", SOCKET_ADVICE)

@@ -28,16 +28,19 @@ class Outbox:
         on_send: Callable[[Message], None],
     ) -> None:
         self.server, self.loop, self.traits = server, loop, traits
+        self.member = server._member
         self.states = StateReader(server, traits, tokens)
         self.messages = MessageReader(self.states, traits)
         self.tokens, self._on_send = tokens, on_send
 
     def resolve(self, name: Any) -> int:
         """The server with a number, name or address, which the running task is about to contact."""
-        server = self.server
-        is_number = name in server.servers and not isinstance(server.node_id(name), int)
+        member = self.member
+        is_number = name in member.servers and not isinstance(member.node_id(name), int)
         if (peer := int(name) if is_number else self.states.number(name)) is None:
-            advice = "Nothing was sent. Return the Raft's own from address() or node_id()"
+            known = ", ".join("{}:{}".format(*member.address(each)) for each in member.servers)
+            advice = "Nothing was sent. Return the Raft's own from address() or node_id(). "
+            advice += f"The addresses are {known}"
             refuse_here(f"contacts {name!r}, which is no server's address or name", advice)
         self.note_contact(peer)
         return peer
@@ -60,13 +63,13 @@ class Outbox:
     def _note_vote(self, message: Message) -> None:
         term, last = message.fields.get("term", 0), self.states.cast_vote or (0, 0)
         if message.kind == VOTE and term > last[0]:
-            self.states.cast_vote = term, self.server.id
+            self.states.cast_vote = term, self.member.id
         elif message.kind == VOTE_REPLY and message.agrees and term >= last[0]:
             self.states.cast_vote = term, message.peer
 
     def token(self, message: Message) -> str:
         """A new name for the call or connection that ``message`` opens. Only equal messages share
         a counter, so a run keeps its names when shortening removes other steps."""
-        key = f"{self.server.id}.{message.peer}.{crc32(repr(message.fields).encode()):x}"
+        key = f"{self.member.id}.{message.peer}.{crc32(repr(message.fields).encode()):x}"
         self.tokens[key] += 1
         return f"{key}.{self.tokens[key]}"

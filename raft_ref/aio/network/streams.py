@@ -10,7 +10,6 @@ If a server waits for peers that connect and send nothing, it accepts them as so
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -20,71 +19,17 @@ from raft_ref.aio.errors import CallFailed, refuse
 from raft_ref.aio.messages import OTHER, REPLIES, REQUESTS, Message
 from raft_ref.aio.network.framing import Decoder
 from raft_ref.aio.network.outbox import Outbox
+from raft_ref.aio.network.transports import Listener, SocketStandIn, StreamTransport
 from raft_ref.aio.traits import Link
+
+__all__ = ["Connection", "Listener", "SocketStandIn", "Streams"]
 
 _LONGEST_TRAILER = 16
 _NO_GREETING = re.compile(r" HTTP/1\.|\bv[1-9]")
 """Matches an HTTP request, or a forwarded command."""
 
 
-class SocketStandIn:
-    """The socket of a transport, for code that reads its address or sets options."""
-
-    family, type, proto = 2, 1, 0
-
-    def __init__(self, address: tuple[str, int]) -> None:
-        self._address = address
-
-    def getsockname(self) -> tuple[str, int]:
-        return self._address
-
-    def setsockopt(self, *_: object) -> None:
-        pass
-
-    def fileno(self) -> int:
-        """A number that is no open descriptor."""
-        return 1 << 30
-
-
-class Listener(asyncio.AbstractServer):
-    """The result of ``create_server``."""
-
-    def __init__(self, factory: Callable[[], Any], address: tuple[str, int]) -> None:
-        self.factory, self.sockets = factory, (SocketStandIn(address),)
-        self.clients: dict[Connection, None] = {}
-        """The open connections that it has accepted."""
-        self._closed = asyncio.Event()
-
-    def close(self) -> None:
-        self._closed.set()
-
-    def is_serving(self) -> bool:
-        return not self._closed.is_set()
-
-    def get_loop(self) -> asyncio.AbstractEventLoop:
-        return asyncio.get_running_loop()
-
-    async def start_serving(self) -> None:
-        pass
-
-    async def wait_closed(self) -> None:
-        await self._closed.wait()
-
-    async def serve_forever(self) -> None:
-        try:
-            await self._closed.wait()
-        finally:
-            self.close()
-        raise asyncio.CancelledError
-
-    def close_clients(self) -> None:
-        for connection in [*self.clients]:
-            connection.close()
-
-    abort_clients = close_clients
-
-
-class Connection(asyncio.Transport):
+class Connection(StreamTransport):
     """One end of a connection. The end that has connected has the ``port`` of the other."""
 
     def __init__(
@@ -95,10 +40,10 @@ class Connection(asyncio.Transport):
         port: int | None,
         early: Link | None = None,
     ) -> None:
-        self._streams, self._outbox, self._protocol = streams, streams.outbox, protocol
-        own, other = map(self._outbox.server.address, (self._outbox.server.id, peer))
+        self._streams, self._outbox = streams, streams.outbox
+        own, other = map(self._outbox.member.address, (self._outbox.member.id, peer))
         other = other[0], port or 32768 + next(self._outbox.loop.numbers) % 32768
-        super().__init__({"sockname": own, "peername": other, "socket": SocketStandIn(own)})
+        super().__init__(protocol, own, other)
         self.peer, self._port = peer, port
         self.token: str | None = None
         self.listener: Listener | None = None
@@ -112,11 +57,11 @@ class Connection(asyncio.Transport):
         """A first frame that is not Raft's. Later frames repeat it, so it is never lost."""
         self._last: Message | None = None
         """The last frame of this step, to which a trailer or the end of the stream is added."""
-        self._is_closed = self._has_ended = self._has_gap = self._owes_response = False
+        self._has_gap = self._owes_response = False
         self._count = ""
         """Names the number of its frames in `Outbox.tokens`, if it is accepted early."""
         if port:
-            streams.note_opened(self, (self._outbox.server.id, peer, port))
+            streams.note_opened(self, (self._outbox.member.id, peer, port))
         elif early:
             self.resume(early)
         protocol.connection_made(self)
@@ -160,7 +105,7 @@ class Connection(asyncio.Transport):
         is_first = self._port and self._sent == 1 and message.kind == OTHER
         if is_first and not _NO_GREETING.search(data):
             self._greeting.append(data)
-            self._outbox.traits.silent.discard((self._outbox.server.id, self.peer, self._port or 0))
+            self._outbox.traits.silent.discard((self._outbox.member.id, self.peer, self._port or 0))
         elif message.kind not in REPLIES:
             self.unanswered += 1
         if message.request and message.request.channel is self and self._outbox.traits.is_learning:
@@ -176,7 +121,7 @@ class Connection(asyncio.Transport):
         """End a step: send the bytes that are no frame, unless more of them may follow."""
         is_silent = not (self._sent or self.unsent or self._has_ended)
         if self._port and is_silent and self._outbox.traits.is_learning:
-            self._outbox.traits.silent.add((self._outbox.server.id, self.peer, self._port))
+            self._outbox.traits.silent.add((self._outbox.member.id, self.peer, self._port))
         if self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
         elif self.unsent and (self._has_ended or self.is_awaited):
@@ -243,31 +188,8 @@ class Connection(asyncio.Transport):
         """Whether a request that has arrived here is unanswered."""
         return any(each.channel is self for each in self._outbox.messages.unanswered)
 
-    def abort(self) -> None:
-        self.close()
-
     def write_eof(self) -> None:
         self._has_ended = True
-
-    def can_write_eof(self) -> bool:
-        return True
-
-    def is_closing(self) -> bool:
-        return self._is_closed
-
-    def get_protocol(self) -> Any:
-        return self._protocol
-
-    def set_protocol(self, protocol: Any) -> None:
-        self._protocol = protocol
-
-    def get_write_buffer_size(self) -> int:
-        return 0
-
-    def _ignore(self, *_: Any, **__: Any) -> None:
-        pass
-
-    pause_reading = resume_reading = set_write_buffer_limits = _ignore
 
 
 class Streams:
@@ -295,7 +217,7 @@ class Streams:
     def accept_early(self) -> bool:
         """Accept the next peer that connects and sends nothing. Return whether there was one."""
         for link in self._awaited:
-            if link[1] == self.outbox.server.id and (listener := self.listeners.get(link[2])):
+            if link[1] == self.outbox.member.id and (listener := self.listeners.get(link[2])):
                 self._awaited.remove(link)
                 connection = Connection(self, link[0], listener.factory(), None, link)
                 connection.listener, listener.clients[connection] = listener, None
@@ -312,8 +234,8 @@ class Streams:
         if connection is None and port is not None:
             if (listener := self.listeners.get(port)) is None:
                 refuse(
-                    f"server {self.outbox.server.id} does not listen on port {port}: start its "
-                    "listener in start(), at self.address(self.id)"
+                    f"server {self.outbox.member.id} does not listen on port {port}: start "
+                    "its listener in start(), at self.address(self.id)"
                 )
             if listener.is_serving():
                 connection = Connection(self, message.peer, listener.factory(), None)

@@ -14,7 +14,7 @@ from typing import Any, NoReturn
 
 from raft_ref.aio.errors import CallFailed, refuse_here
 from raft_ref.aio.loop import SOCKET_ADVICE, current, running
-from raft_ref.aio.network.streams import Connection, Listener
+from raft_ref.aio.network.streams import Connection
 from raft_ref.aio.sandbox.patching import in_server, replace_in_servers, replace_methods
 from raft_ref.aio.threads.scheduler import scheduler
 from raft_ref.aio.threads.socket_ends import End, link
@@ -113,11 +113,11 @@ class Socket(socket.socket):
             running().network.open_endpoint(end, address, end.peer)
 
     def listen(self, backlog: int = 0) -> None:
-        end, listeners = self._open_end(), running().network.streams.listeners
+        end, network = self._open_end(), running().network
         if self.family != socket.AF_UNIX:
-            port = end.own[1] or running().network.free_port()
+            port = end.own[1] or network.free_port()
             end.own = _address_of(end.own[0] or "0.0.0.0"), port  # noqa: S104 - no real socket
-            end.transport = listeners[port] = Listener(end.incoming, end.own)
+            end.transport = network.listen(end.incoming, end.own)
 
     def accept(self) -> tuple[Socket, Any]:
         end = self._readable(0)
@@ -141,7 +141,7 @@ class Socket(socket.socket):
             end.own = network.host(), network.free_port()
             (other := own.factory()).own = address
             link(end, other)
-        elif network.is_client(address):
+        elif not own and network.is_client(address):
             (client := End()).own = address
             link(end, client)
             end.eof_received()
