@@ -60,11 +60,7 @@ def election_timeout(process: Process) -> None:
     if process.state.role == "leader":
         return
     election_term = process.state.current_term + (process.state.role != "candidate")
-    waiting = {peer for peer, _ in process.network.open_calls()}
     for _ in _wait(process):
-        if process.state.role == "leader" and waiting:
-            peers = " and ".join(f"S{each}" for each in sorted(waiting))
-            process.steps.open.notes.append(f"time passes, and no reply comes from {peers}")
         if not process.member.peers and process.state.current_term > election_term:
             return
         if process.state.role == "leader" or any(
