@@ -50,6 +50,7 @@ _MEANINGS = {
 }
 _TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
 _IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer|granted|denied|reject|succe|fail")
+_IS_TYPE = re.compile("vote(?![rd])|append(?!$)|heartbeat")
 _OWNER = re.compile(r"^(?:candidates?|cand|leaders?|follower|sender|node|peer|my|request|req|c|l)")
 _NO = re.compile(r"den[iy]|reject|refus|fail|nack|notgrant|^(?:no|false|error)$")
 _YES = re.compile(r"granted|accept|succe|approv|^(?:ok|yes|true|grant)$")
@@ -57,7 +58,7 @@ _NUMBER = re.compile(r"-?\d+")
 _SNAPSHOT_FIELDS = frozenset({"snapshot", "snap", "meta", "metadata", "snapshotmeta"})
 _IS_ABOUT_SERVER = re.compile(
     r"id$|port|sender|source|src|from|origin|candidate$|leader$|node|server|peer|^to$|dest|dst"
-    r"|target|time|addr|host"
+    r"|target|time|addr|host|recipient|receiver|voter|follower$|name$|url"
 )
 """Matches the names of fields that say nothing about a log or a vote."""
 
@@ -99,14 +100,31 @@ class Content:
         """The names of the other plain fields."""
         self._others: list[object] = []
         """The values whose meaning is not known."""
+        self._numbers: dict[str, int] = {}
+        """The integers among them, by their names."""
         self._ranks: dict[str, int] = {}
         self._collect(body, 6)
         for name in "last", "prev":  # such a name is an index only beside its term
             if name in self.fields and f"{name}_log_term" in self.fields:
                 self.fields.setdefault(f"{name}_log_index", self.fields[name])
+        self._complete_position("prev_log", "last_log")
+        if not self.has("prev_log_index", "prev_log_term") and not self.is_reply():
+            self._complete_position("last_log")
         for name in "term", "last_log_term", "prev_log_term", "last_included_term":
             if type(self.fields.get(name)) is int:
                 self.fields[name] += states.term_offset
+
+    def _complete_position(self, entry: str, similar: str = "") -> None:
+        """An entry's term comes with its index. If only one has a usual name, the other is the
+        only field that could be it."""
+        for known, missing in ("term", "index"), ("index", "term"):
+            if f"{entry}_{known}" in self.fields and f"{entry}_{missing}" not in self.fields:
+                pattern = _INDEX if missing == "index" else "term"
+                found = [self._numbers[it] for it in self._numbers if re.search(pattern, it)]
+                if f"{similar}_{missing}" in self.fields:
+                    found.append(self.fields.pop(f"{similar}_{missing}"))
+                if len(found) == 1:
+                    self.fields[f"{entry}_{missing}"] = found[0]
 
     def _collect(self, value: Any, depth: int) -> None:
         if isinstance(value, str | bytes) and value[:1] in ("{", b"{"):
@@ -119,7 +137,11 @@ class Content:
                 self.label += f" {normalized(type(value).__name__)}"
             for name, each in fields.items():
                 self._collect_field(self._states.name(name), each, depth - 1)
-        elif isinstance(value, tuple | list):
+        elif not isinstance(value, tuple | list) or hasattr(value, "_fields"):
+            # a constant, or a record such as ``VoteGranted()``
+            name = normalized(value.name if isinstance(value, enum.Enum) else type(value).__name__)
+            self.label += f" {name}" * bool(_IS_TYPE.search(name))
+        else:
             if {*map(type, value[:2])} == {int, bool}:  # the results of Figure 2, without names
                 for each in value[:2]:
                     self._collect_field("term" if type(each) is int else "success", each, 0)
@@ -151,6 +173,7 @@ class Content:
             if name not in _TYPE_FIELDS and not _IS_ABOUT_SERVER.search(name):
                 self.unknown.add(type(value))
                 self._others.append(value)
+                self._numbers |= {name: value} if type(value) is int else {}
         elif isinstance(value, enum.Enum):
             self._others.append(value.name)
         # The keys in the data of a snapshot are no fields of the message.

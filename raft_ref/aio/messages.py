@@ -281,10 +281,13 @@ class MessageReader:
             last = asked["entries"][-1]["term"] if asked["entries"] else asked["prev_log_term"]
             is_current = (term or state.current_term) == asked["term"]
             return is_current and state.holds(request.last_index, last)
-        if request.kind != VOTE or content.unknown:
+        if request.kind == APPEND:
             return None
-        if not self._traits.shows_vote:
-            return bool((term or state.current_term) == asked["term"])
+        if (term or 0) > asked["term"]:
+            return False
+        if request.kind != VOTE or not self._traits.shows_vote:
+            is_current = (term or state.current_term) == asked["term"]
+            return None if content.unknown or request.kind != VOTE else bool(is_current)
         return term == asked["term"] < state.current_term or state[:2] == (
             asked["term"],
             request.peer,

@@ -8,24 +8,29 @@ from tests.aio.test_threads import driving_threads
 pytestmark = pytest.mark.expensive
 
 STYLES = """
+class VoteGranted: pass
+class VoteDenied: pass
 REQUESTS = {
     "owners": lambda m: {{"term": "cTerm", "last_log_term": "cLogTerm"}.get(k, k): m[k] for k in m},
+    "position": lambda m: {k.replace("prev_log_index", "start_index"): m[k] for k in m},
     "text": lambda m: {k: json.dumps(m[k]) if k == "entries" else str(m[k]) for k in m},
     "by-index": lambda m: {k: dict(enumerate(m[k])) if k == "entries" else m[k] for k in m},
 }
 REPLIES = {
     "flag": lambda term, yes: {"term": term, "choice": yes},
     "word": lambda term, yes: {"term": term, "status": "Accepted" if yes else "Rejected"},
+    "type": lambda term, yes: {"term": term, "body": VoteGranted() if yes else VoteDenied()},
     "none": lambda term, yes: {"term": term},
 }
 class Mine(Calls):
     def request(self, peer, method, **arguments):
-        shown = REQUESTS.get(self.options["style"], dict)(arguments)
+        shown = REQUESTS.get(self.options["style"].split()[0], dict)(arguments)
         reply = self.call(peer, method, shown, json.dumps(arguments).encode().hex())
         return json.loads(bytes.fromhex(reply["host"]))
     def handle(self, method, shown, data):
         reply = getattr(self.node, method)(**json.loads(bytes.fromhex(data)))
-        shown = REPLIES.get(self.options["style"], lambda *_: reply)(*reply.values())
+        style = self.options["style"].split()[-1]
+        shown = REPLIES.get(style, lambda *_: reply)(*reply.values())
         return shown | {"host": json.dumps(reply).encode().hex()}
 """
 
@@ -43,7 +48,7 @@ def test_each_style_of_messages_is_read_as_the_usual_one(tmp_path):
         driver.init(style="usual")
         expected = described(driver)
         assert ("RequestVoteReply", {"term": 2, "vote_granted": False}) in expected
-        for style in "owners", "text", "by-index", "flag", "word":
+        for style in "owners flag", "position word", "text type", "by-index usual":
             driver.init(style=style)
             assert described(driver) == expected, style
         driver.init(style="none")
