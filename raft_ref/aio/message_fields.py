@@ -107,7 +107,7 @@ class Content:
         for name in "last", "prev":  # such a name is an index only beside its term
             if name in self.fields and f"{name}_log_term" in self.fields:
                 self.fields.setdefault(f"{name}_log_index", self.fields[name])
-        self._complete_position("prev_log", "last_log")
+        self._complete_position("prev_log", "" if "vote" in self.label else "last_log")
         if not self.has("prev_log_index", "prev_log_term") and not self.is_reply():
             self._complete_position("last_log")
         for name in "term", "last_log_term", "prev_log_term", "last_included_term":
@@ -118,7 +118,7 @@ class Content:
         """An entry's term comes with its index. If only one has a usual name, the other is the
         only field that could be it."""
         for known, missing in ("term", "index"), ("index", "term"):
-            if f"{entry}_{known}" in self.fields and f"{entry}_{missing}" not in self.fields:
+            if self.has(f"{entry}_{known}") and f"{entry}_{missing}" not in self.fields:
                 pattern = _INDEX if missing == "index" else "term"
                 found = [self._numbers[it] for it in self._numbers if re.search(pattern, it)]
                 if f"{similar}_{missing}" in self.fields:

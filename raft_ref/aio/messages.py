@@ -117,6 +117,8 @@ class MessageReader:
         """The request that a message without a type is, if it names its sender by its role."""
         if not content.has("term") or self._request(peer, content, channel):
             return None
+        if not self._states.is_readable or content.has("leader_commit"):
+            return None
         state = self._states.read()
         is_named = any(each.startswith(state.role) for each in content.names)
         if (

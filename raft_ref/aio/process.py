@@ -34,6 +34,10 @@ from raft_ref.aio.uncaught import Uncaught
 
 _MOST_STARTUP_TURNS, _MOST_JOBS = 5000, 10_000
 _CRASHES_PER_COLLECTION = 32
+_CONSTRUCTOR = (
+    ". If a constructor never returns, write self.node = Node.__new__(Node), and then "
+    "self.node.__init__(...)"
+)
 _crashes = count(1)
 
 
@@ -123,10 +127,15 @@ class Process:
             if (timer := self.loop.next_timer()) is None:
                 break
             self.loop.advance(timer.when)
-        if (first := next(iter(self.threads.threads), None)) and not main.done():
-            for frame in [*first.frames()][-1:]:
-                problem += f". start() still waits at {place(frame)}: `{source_line(frame)}`"
+        problem += "" if main.done() else self._where_start_waits()
         raise NotStarted(f"after {type(self.server).__name__}.start(), {problem}")
+
+    def _where_start_waits(self) -> str:
+        thread = next(iter(self.threads.threads), None)
+        if not (frames := [*thread.frames()] if thread else []):
+            return ""
+        advice = _CONSTRUCTOR * any(each.f_code.co_name == "__init__" for each in frames)
+        return f". start() still waits at {place(frames[-1])}: `{source_line(frames[-1])}`{advice}"
 
     def _warms_up(self) -> bool:
         timer = self.loop.next_timer()

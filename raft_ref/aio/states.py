@@ -106,6 +106,11 @@ class StateReader:
         """1 if a new server has the term -1, so that the first election is that of term 0."""
         return self._traits.offsets.get("term", 0)
 
+    @property
+    def is_readable(self) -> bool:
+        """Whether the server has started so far that it has a state."""
+        return bool(self._raw)
+
     def read(self, *, thoroughly: bool = False) -> Snapshot:
         """The state; the same object as before if nothing has changed. Only a thorough reading
         notices an entry that was changed in place."""
@@ -318,6 +323,7 @@ def _other_command(command: Any) -> str | None:
 
 
 def _role(role: Any) -> str:
+    role = "follower" if role is None else role  # it has yet to take its first role
     names = getattr(role, "name", role), getattr(role, "__name__", type(role).__name__)
     for name in names:
         for stem, known in _ROLES.items():
