@@ -113,6 +113,12 @@ def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
     assert "in virtual time, 3 committed entries" in flat(answer(0, CONFORM))
 
 
+def test_a_pass_says_if_no_run_has_shown_a_snapshot(world, answer):
+    assert "snapshots (no run shows one;" in flat(answer(0, CONFORM))
+    world(healthy().apply(2, "restore").given())
+    assert "snapshots" not in flat(answer(0, CONFORM))
+
+
 def test_a_pass_shows_the_warnings_of_its_runs(world, answer):
     world(other=healthy().given(warnings={"exit": "a server exits: no peer"}))
     assert "warning in 3 runs, a server exits: no peer" in flat(answer(0, CONFORM))

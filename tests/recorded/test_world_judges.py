@@ -85,6 +85,7 @@ BROKEN_STATES = {
         leading("1:v0001 1:v0002").state(1, log="1 1").state(2, log="1:v0003"),
     ],
     "LogMatching/previous-entry": [WorldNotes().state(1, log="1 3").state(2, log="2 3")],
+    "LogTermOrder/falling-term": [WorldNotes().state(1, log="1 1 1").state(1, log="1 2 1")],
     "LeaderCompleteness/missing-entry": [
         leading().state(2, term=2, role="leader", log=""),
         leading().restart(1).state(1, term=2, role="leader", log="2"),
@@ -318,6 +319,26 @@ def test_a_stale_read_is_told_in_plain_words(tmp_path):
         "server 1 acknowledges x=v0002",
         "a read of x at server 2 returns v0001, although v0002 is newer and was confirmed before",
     ]
+
+
+def test_a_read_is_not_blamed_for_a_write_that_nobody_has_committed(tmp_path):
+    run = healthy().state(1, log="1:v0001 1:v0002").write(2, "v0003", is_acknowledged=False)
+    run.state(2, term=2, role="leader", commit=2, log="1:v0001 2:v0003").write(1, "v0002")
+    run.read(2, "v0001")
+    (lost,) = run.apply(2, "2:v0003").judged(tmp_path).found
+    assert [moment.text for moment in lost.moments] == [
+        "server 1 appends v0002 of term 1 at index 2",
+        "server 2 commits v0003 of term 2 at index 2",
+        "server 1 acknowledges x=v0002",
+        "the acknowledged write x=v0002 is lost: no server commits it, and a read of x at server 2 "
+        "returns v0001",
+    ]
+
+
+def test_a_story_of_a_panic_has_the_call_before_it(tmp_path):
+    judged = healthy().read(2, "v0001").note("failure", server=2, kind="panic").judged(tmp_path)
+    story = story_of(judged.found[0], judged.world.events)
+    assert [it.text for it in story if it.kind == "evidence"] == ["a client reads x at server 2"]
 
 
 def test_a_read_of_a_retried_write_is_told_from_a_stale_read(tmp_path):

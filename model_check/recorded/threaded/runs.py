@@ -144,7 +144,11 @@ def start_run(
     )
     variables = {"OPTIONS": msgspec.json.encode(options or {}).decode(), **(settings or {})}
     if harness.is_world:
-        variables |= {"SERVERS": harness.servers, "SCHEDULE": ""}
+        variables |= {
+            "SERVERS": harness.servers,
+            "SNAPSHOTS": int(harness.may_snapshot),
+            "SCHEDULE": "",
+        }
     file = work_directory / f"{spec.name}.schedule"
     if schedule:
         file.write_bytes(msgspec.json.encode(schedule._asdict()))

@@ -60,9 +60,9 @@ REASONS: Mapping[str, str] = {
     "(§5.3). Otherwise the leader counts it for entries that it does not hold.",
     "ACK-CONFIRMED": "A follower acknowledges only entries that a request of this term has matched "
     "with the leader's log (§5.3). Otherwise the leader counts it for entries that it lacks.",
-    "FOLLOWER-SPLICE-CONFLICT": "A follower deletes entries only if they conflict with the "
-    "leader's, since a commit may rest on those that it has acknowledged (§5.3). "
-    f"{_OR_MISSTATES}: a late AppendEntries may have truncated it.",
+    "FOLLOWER-SPLICE-CONFLICT": "A follower deletes entries if, and only if, they conflict with "
+    "the leader's, since a commit may rest on those that it has acknowledged (§5.3). This one has "
+    "let a late AppendEntries truncate its log, has kept stale entries, or misstates its log.",
     "SNAPSHOT-KEEPS": "A snapshot keeps the index and term of its last entry, and later entries "
     f"stay if, and only if, the log has that entry (§7). {_OR_MISSTATES}: by a snapshot that was "
     "installed wrongly or not persisted, or by a late AppendEntries.",
@@ -70,7 +70,8 @@ REASONS: Mapping[str, str] = {
     f"restart (§5.3, Figure 2). {_OR_MISSTATES}: they were not persisted, or a late "
     "AppendEntries has truncated the log, before or after the restart.",
     "VOTE-UP-TO-DATE": "A server votes only for a log that is at least as up-to-date as its own "
-    "(§5.4.1). This one compares the logs wrongly, or has lost entries that it acknowledged.",
+    "(§5.4.1). This one compares the logs wrongly, has lost entries that it acknowledged, or has "
+    "kept stale entries after them.",
     "StateMachineSafety": "All servers apply the same command at an index (§5.4.3). These state "
     "machines have diverged.",
     "APPLY-COMMITTED": "A server applies only entries that it knows to be committed (§5.3). Any "

@@ -250,6 +250,8 @@ class LossChecks:
             rule, alternative = "RESTART-LOG", _TRUNCATED if is_cut else ""
         else:
             rule, alternative = "FOLLOWER-SPLICE-CONFLICT", ""
+            if request.kind != "append" and request.index >= index:
+                does += ", which is long enough, but stale"
         proof = [citation for citation in (*required.citations, *signs) if citation and citation[0]]
         summary = f"{_must_hold(server, required, request)} {does}"
         proof = [*proof[1 - _MOST_CITATIONS :], (claim.line, does)]

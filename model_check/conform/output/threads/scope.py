@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from model_check.conform.threads import ThreadedOutcome
+from model_check.present.text.allowed import ALLOWED
 from model_check.present.text.answer import Caveat
 from model_check.present.text.summary import count
 from model_check.recorded.threaded.world.notes import LeftOut
@@ -32,6 +33,11 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     harness = outcome.result.search.harness
     if scope := outcome.result.scope:
         yield from scope.checks_left_out
+    has_committed = outcome.result.reached.get("committed entries")
+    is_full = scope and has_committed and not (outcome.result.search.is_calm or outcome.is_one_seed)
+    if is_full and harness.may_snapshot and not outcome.result.reached.get("runs with snapshots"):
+        how = "lower the Raft's threshold to a few entries, and call Restore"
+        yield LeftOut(what="snapshots", why="no run shows one", how=how)
     if harness.doubted:
         why = outcome.wire_doubt or "they were probably misread when the run was saved"
         yield LeftOut(what=f"{count(len(harness.doubted), 'rule')} on messages", why=why)
@@ -58,7 +64,8 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
     elif outcome.wire_doubt:
         yield "hint", f"the messages were not judged in full, since {outcome.wire_doubt}"
     if scope.deviations:
-        yield "allowed", f"deviations that runs have needed: {', '.join(sorted(scope.deviations))}"
+        behaviours = "; ".join(sorted({ALLOWED[name] for name in scope.deviations}))
+        yield "allowed", f"as harmless, but not by --profile strict: {behaviours}", behaviours
     if scope.repeated and not (scope.differences or outcome.causes):
         yield "repeats", f"{count(scope.repeated, 'run')} made twice, with the same result"
     if scope.differences:

@@ -19,12 +19,14 @@ from model_check.recorded.threaded.causes import FindingGroup, runs_of
 from model_check.recorded.threaded.sources import Crash, RunFinding
 from model_check.recorded.threaded.world.story import EventKind, StoryEvent, story_of, time_text
 from model_check.recorded.wire.report import WireFinding
+from raft_ref.files.text import shortened
 
 _HARM_WORDS = {
     **CONSEQUENCES,
     CLIENT_ANSWERS: "loses an acknowledged write",
     PROGRESS: "does not recover from its faults",
 }
+_WAIT = re.compile(r"^\S+ after the faults have ended, ")
 _WEIGHTS: dict[EventKind, int] = {
     "command": 0,
     "ending": 1,
@@ -87,7 +89,10 @@ def told_cause(cause: Cause[FindingGroup], runs: int, *, is_brief: bool) -> Answ
         severity=severity_of([finding.rule, harm.rule], unseen=UNSEEN_REASONS),
         title=harm.summary,
         summary=f"{finding.rule}: {finding.summary}",
-        briefer=[f"{finding.rule}, and then {harm.rule}" if finding.harm else finding.rule],
+        briefer=[
+            f"{finding.rule}: {shortened(_WAIT.sub('', finding.summary).partition(';')[0], 70)}",
+            f"{finding.rule}, and then {harm.rule}" if finding.harm else finding.rule,
+        ],
         rows=rows,
         steps=story_steps(whole_story(group)),
     )

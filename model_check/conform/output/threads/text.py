@@ -143,7 +143,11 @@ def cause_text(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> str:
     shown, files = answer_cause(cause, outcome, is_brief=False), cause.worst.run.files
     rows = as_rows(
         [
-            *shown.rows,
+            # Here the title is the earlier violation.
+            *(
+                ("later", shown.title) if row[0] == "earlier" and row[1] else row
+                for row in shown.rows
+            ),
             ("run", settings_phrase(shown.settings)),
             ("recording", str(files["wire"]) if cause.worst.saved else ""),
             *(("also", _other_example(group, outcome)) for group in cause.findings[1:]),
@@ -194,6 +198,9 @@ def _describe_scope(outcome: ThreadedOutcome) -> str:
     reached = describe_reached(result.reached)
     if result.scope and not {"ElectionSafety", "messages"} & result.scope.checks.keys():
         reached = reached.removeprefix("0 leaders, ")  # nothing shows them
+    if result.scope and (faults := result.reached.get("faults")):
+        restarts = count(result.reached.get("restarts", 0), "restart")
+        reached += f", {count(faults, 'fault')} with {restarts}"
     return f"{target.title or target.description}: {runs}, {reached}"
 
 

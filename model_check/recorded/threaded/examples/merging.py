@@ -63,14 +63,10 @@ def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
     if {first.finding.rule, second.finding.rule} == UNELECTED:
         return True
     if any(map(_has_intact_log, (first, second))):
-        return all(map(_has_intact_log, (first, second))) and _one_follows(first, second)
+        return first.finding.rule == second.finding.rule == "StateMachineOrder"
     is_of_storage = all(map(_concerns_storage, (first, second)))
     if is_of_storage and _crash(first) and _crash(first) == _crash(second):
         return True
-    return _one_follows(first, second)
-
-
-def _one_follows(first: FindingGroup, second: FindingGroup) -> bool:
     return _follows(first, second) or _follows(second, first)
 
 

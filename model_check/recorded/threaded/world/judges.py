@@ -16,10 +16,10 @@ from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import (
+    LOST_WRITE,
     REPEATED_WRITE,
+    ClientJudge,
     ValueOrder,
-    lost_writes,
-    wrong_reads,
 )
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
@@ -51,8 +51,9 @@ _COST_OF_STALL, _COST_OF_LIMIT = 8, 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _CHECKS_BY_KEY = {
     **dict.fromkeys(("wrong-value", REPEATED_WRITE), "reads"),
+    "falling-term": "LogMatching",
     "machines-differ": "state machines",
-    "lost-write": "acknowledged writes",
+    LOST_WRITE: "acknowledged writes",
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
 }
 
@@ -170,9 +171,16 @@ class _Judges:
         superseded &= {*self._states.properties}
         yield from (it for it in self._messages.findings if it.rule not in superseded)
         yield from (*self._states.findings, *self._applied.findings)
-        yield from lost_writes(self._notes, self._whole, self._all_applied)
-        if self._history:
-            yield from wrong_reads(self._history, self._operations, self._notes, self._orders())
+        clients = ClientJudge(
+            notes=self._notes,
+            orders=[*self._orders()],
+            gapless=[*self._whole, self._all_applied],
+            fate_of=self._states.fate_of,
+        )
+        reads = [*clients.wrong_reads(self._history, self._operations)] if self._history else []
+        lost = [*clients.lost_writes(), *(it for it in reads if it.signature.key == LOST_WRITE)]
+        yield from sorted(lost, key=lambda finding: finding.time)[:1]
+        yield from (it for it in reads if it.signature.key != LOST_WRITE)
         yield from failure_findings(self._notes)
 
     def _orders(self) -> Iterator[ValueOrder]:
@@ -199,6 +207,10 @@ class _Judges:
         }
         return frozenset(name for name, applies in checks.items() if applies)
 
+    def _shows_snapshot(self) -> bool:
+        restores = any(note.restore for note in notes_of(AppliedNote, self._notes))
+        return restores or self._states.has_compaction or self._messages.has_snapshots
+
     def _reached(self) -> dict[str, int]:
         committed = {value for order in self._orders() for value, _ in order}
         lives = notes_of(LifeNote, self._notes)
@@ -210,6 +222,7 @@ class _Judges:
             "reads": self._reads,
             "faults": len(_schedule(self._ended).faults),
             "restarts": sum(it.event == "start" and it.life > 1 for it in lives),
+            "runs with snapshots": int(self._shows_snapshot()),
         }
 
 

@@ -46,6 +46,7 @@ class JudgedMessages:
     reached: dict[str, int] = field(default_factory=dict)
     deviations: frozenset[str] = frozenset()
     """The allowed deviations that the run has needed."""
+    has_snapshots: bool = False
     may_have_snapshots: bool = True
     """Whether some request has a snapshot, is of no known kind, or was not decoded at all."""
 
@@ -87,6 +88,7 @@ def judge_messages(
         leaders=leaders,
         reached=dict(verdict.reached),
         deviations=frozenset(allowance.used),
+        has_snapshots="snapshot" in kinds,
         may_have_snapshots=bool(recording.gap or kinds & {"other", "snapshot"})
         or any(word in text for word in _SNAPSHOT_WORDS),
     )
@@ -113,7 +115,8 @@ def _describe(record: QuotedRecord) -> str:
         "handled": "server {1} answers {0} of server {2}",
         "return": "server {2} gets the answer of server {1} to {0}",
     }[record.event]
-    return f"{action.format(method, *ends)}: {record.remark}"
+    remark = "" if re.fullmatch(r"the request of \S+|it leads", record.remark) else record.remark
+    return ": ".join(filter(None, [action.format(method, *ends), remark]))
 
 
 def _timed(finding: WireFinding) -> RunFinding:

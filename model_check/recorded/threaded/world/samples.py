@@ -24,7 +24,7 @@ IndexedEntry: TypeAlias = tuple[int, ReportedEntry]
 def entries_of_leaders(notes: Sequence[Note]) -> dict[int | None, dict[int, set[IndexedEntry]]]:
     """Return by term the servers with the role leader in it, each with all entries it ever has."""
     entries = defaultdict[int, set[IndexedEntry]](set)
-    for note, index, entry in _added_entries(notes):
+    for note, index, entry in added_entries(notes):
         entries[note.server].add((index, entry))
     leaders = defaultdict[int | None, dict[int, set[IndexedEntry]]](dict)
     terms, roles = dict[LifeId, int](), dict[LifeId, str]()
@@ -38,7 +38,7 @@ def entries_of_leaders(notes: Sequence[Note]) -> dict[int | None, dict[int, set[
     return leaders
 
 
-def _added_entries(notes: Iterable[Note]) -> Iterator[tuple[StateNote, int, ReportedEntry]]:
+def added_entries(notes: Iterable[Note]) -> Iterator[tuple[StateNote, int, ReportedEntry]]:
     """Yield each entry that a sample adds to a log, with the sample and the index."""
     for note in notes:
         if type(note) is StateNote and note.log and note.log.add:
@@ -55,7 +55,7 @@ def _is_nested(one: str | None, other: str | None) -> bool:
 def alters_entries(notes: Iterable[Note]) -> bool:
     """Return whether some life drops or adds values of an entry that keeps its index and term."""
     seen: dict[tuple[LifeId, int, int], str | None] = {}
-    for note, index, (term, values) in _added_entries(notes):
+    for note, index, (term, values) in added_entries(notes):
         old = seen.setdefault((note.life_id, index, term), values)
         # The first entry may be a placeholder.
         if old != values and note.log and index > note.log.first and _is_nested(old, values):

@@ -36,6 +36,7 @@ from model_check.recorded.threaded.world.notes import (
 )
 from model_check.recorded.threaded.world.samples import (
     IndexedEntry,
+    added_entries,
     alters_entries,
     entries_of_leaders,
     numbering,
@@ -62,7 +63,7 @@ class ReportedLife:
     """The term of which it is the leader."""
     checked: int = -1
     """The index up to which its committed entries have been compared with those of the others."""
-    committed: list[tuple[str, Note]] = field(default_factory=list)
+    committed: list[tuple[str, StateNote]] = field(default_factory=list)
     """The clients' values in its committed entries, each with the sample that first shows that."""
     leaderships: list[list[float]] = field(default_factory=list)
     """The times of the first and the last sample of each period in which it has led."""
@@ -126,6 +127,17 @@ class StateJudge:
         yield from ["LeaderCompleteness"] * bool(self.elections and self.commits)
         yield from ["StateMachineSafety"] * bool(self.commits)
 
+    def fate_of(self, value: str) -> Iterator[Moment]:
+        """Yield the events at which ``value`` first enters a log, and at which another entry is
+        committed at that index."""
+        for note, index, entry in added_entries(self._notes):
+            if value in values_in(entry[1]):
+                text = f"server {note.server} appends {entry_text(entry)} at index {index}"
+                yield _moment(note, text)
+                if (commit := self.commits.get(index)) and commit.entry != entry:
+                    yield _commit_moment(index, commit)
+                return
+
     def _take(self, note: StateNote) -> None:
         if (life := self.lives.get(note.life_id)) is None:
             life = self.lives[note.life_id] = ReportedLife(note.server)
@@ -157,6 +169,7 @@ class StateJudge:
             life.leaderships[-1][1] = float("inf")
         elif life.leaderships and life.leaderships[-1][1] > note.t:
             life.leaderships[-1][1] = note.t
+        self._check_order(life, note, added)
         self._check_matching(life, note, added)
         self._take_commits(life, note)
 
@@ -215,6 +228,20 @@ class StateJudge:
             )
         for index, commit in self.commits.items():
             self._check_completeness(life, index, commit, note)
+
+    def _check_order(self, life: ReportedLife, note: StateNote, added: Sequence[int]) -> None:
+        """Report an old entry that has stayed behind a new one of a later term. It conflicts with
+        the leader's log, and misstates how up-to-date this log is."""
+        if not added or (kept := life.log.get(added[-1] + 1)) is None:
+            return
+        if 0 < kept[0] < (new := life.log[added[-1]])[0]:
+            self._report(
+                "LogTermOrder",
+                "falling-term",
+                f"server {note.server} overwrites index {added[-1]} by {entry_text(new)}, but "
+                f"keeps {entry_text(kept)} after it",
+                note,
+            )
 
     def _check_matching(self, life: ReportedLife, note: StateNote, added: Iterable[int]) -> None:
         """Compare each new entry, and the term before it, with the logs of the running servers."""

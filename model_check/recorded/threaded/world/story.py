@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.findings.stall import PROGRESS
+from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.messages import UNELECTED
 from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemNote, Note
@@ -21,6 +22,8 @@ _MOST_AFTER_CRASH = 4
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
 _MOST_PROBES = 3
+_RECENT = 100
+"""The time in milliseconds within which a call may have led to a crash."""
 _VALUE = re.compile(r"\bv\d{4,}\b")
 
 
@@ -77,6 +80,8 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
         story = [event for event in story if event not in probes[_MOST_PROBES:]]
     story = _with_last_elections(story, told)
+    if finding.rule == TOTALITY:
+        story = _with_last_call(story, finding)
     for server in {moment.server for each in told for moment in each.moments}:
         story = _with_last_crash(story, server)
     for each in told:
@@ -102,10 +107,17 @@ def _with_last_elections(story: list[StoryEvent], told: Sequence[RunFinding]) ->
     return [it._replace(is_decisive=True) if it in decisive else it for it in story]
 
 
+def _with_last_call(story: list[StoryEvent], crash: RunFinding) -> list[StoryEvent]:
+    """Return ``story`` with the last call at a crashed server as evidence, if it is recent."""
+    calls = [it for it in story if it.text.endswith(f" at server {crash.server}")]
+    recent = [it for it in calls[-1:] if crash.time - it.time < _RECENT and it.kind == "command"]
+    return [it._replace(kind="evidence") if it in recent else it for it in story]
+
+
 def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
     """Return ``story`` with the last crash of ``server`` as decisive, and without the further
     attempts to start it after that crash."""
-    outage = re.compile(rf"server {server} (?:is killed|loses|restarts|ends)")
+    outage = re.compile(rf"server {server} (?:is killed|had not synced|loses|restarts|ends)")
     own = [event for event in story if event.kind == "fault" and outage.match(event.text)]
     crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
     since = own[crashes[-1] :] if crashes else own

@@ -155,3 +155,15 @@ func revert(live, synced content, sectors []difference) (count int64) {
 	}
 	return count
 }
+
+// Unsynced returns the names of the files that have grown since their last sync.
+func (d *Disk) Unsynced() (names []string, err error) {
+	err = d.walk(func(_, name string, info os.FileInfo) error {
+		copied, missing := os.Stat(filepath.Join(d.root, syncedPath(info.Sys().(*syscall.Stat_t).Ino)))
+		if missing == nil && copied.Size()-contentOffset < info.Size() && info.Size() > 0 {
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names, err
+}

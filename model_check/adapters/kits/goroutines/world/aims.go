@@ -63,7 +63,8 @@ func (p *planner) promote(s *server) {
 	if s == p.leader || !s.isUp() || !p.leader.isUp() {
 		return
 	}
-	p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), Lasts: p.units(1, 1.5)})
+	// If the cut is mutual, the leader does not even hear of the election, and may rely on its lease.
+	p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: p.Chance(0.5), Lasts: p.units(1, 1.5)})
 	p.quietUntil = now() + p.w.unit // it could not win without the leader's next entries
 }
 
@@ -99,6 +100,10 @@ func (p *planner) afterElection(s *server) {
 		p.read(s, 0)
 	}
 	if !p.Chance(p.atElection) {
+		// See afterAcknowledgement for the read at the old leader.
+		if old := p.deposed; old != nil && old.isUp() && old.life.seemsLeader && !p.hasComeback && p.Chance(0.6) {
+			p.write(s, 0)
+		}
 		return
 	}
 	switch choice := p.Intn(5); {
@@ -162,7 +167,7 @@ func (p *planner) afterAcknowledgement(s *server, op *operation) {
 	p.acknowledged = append(p.acknowledged, op.Key)
 	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() }) {
 		mayLead := other.life.seemsLeader || other == p.deposed && other.life.role == ""
-		if mayLead && p.w.isBlocked(s.id, other.id) && p.Chance(0.5) || p.Chance(0.03) {
+		if mayLead && p.w.isBlocked(s.id, other.id) && p.Chance(0.8) || p.Chance(0.03) {
 			p.read(other, 0)
 		}
 	}

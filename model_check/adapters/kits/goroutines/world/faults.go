@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"raftref/goroutines/network"
@@ -80,6 +81,10 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 	}
 	return text, func() {
 		w.noteCondition("restart")
+		// The writes survive, but the kill may have come between two that belong together.
+		if files, _ := s.disk.Unsynced(); it.Kind == kill && len(files) > 0 {
+			noteEvent(object{"server": s.id}, "server %d had not synced its last write to %s", s.id, strings.Join(files[:min(len(files), 2)], " and "))
+		}
 		if lost := w.stop(s, it.Kind); lost != "" {
 			w.noteCondition("lost write")
 			noteEvent(object{"server": s.id}, "server %d loses %s", s.id, lost)

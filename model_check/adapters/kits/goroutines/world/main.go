@@ -16,6 +16,7 @@
 //	SCHEDULE     a file with the schedule to replay
 //	SERVERS      the number of first members
 //	OPTIONS      a JSON object of texts, for the adapter
+//	SNAPSHOTS    1 if the Raft may take snapshots, for which some runs need many entries
 //	OUTPUT       0 drops what the servers print
 //	SPECTRA      1 notes the blocks of code that each step has executed
 //	HELLO        1 only checks that the adapter starts, and that its Config is valid
@@ -90,7 +91,7 @@ func main() {
 	link.World(seed)
 	steering.Buffer()
 	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, has: map[string]bool{}, conditions: map[string]bool{}}
-	w.submitted = map[string]bool{}
+	w.submitted, w.lastRequest = map[string]bool{}, map[route]time.Duration{}
 	w.weather, w.warnings, w.spectra = map[string]*item{}, map[string]string{}, openSpectra()
 	if strings.Contains(w.command[0], "/") { // each server has another working directory
 		w.command[0], _ = filepath.Abs(w.command[0])

@@ -7,11 +7,17 @@ import (
 	"time"
 
 	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
 )
 
 func (p *planner) open() {
 	if p.leader.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
-		p.leaveBehind()
+		p.leaveBehind(8)
+	} else if steering.Number("SNAPSHOTS") != 0 && p.Chance(0.2) { // the Raft may take them by itself
+		p.leaveBehind(int(p.Pick(16, 16, 40, 120)))
+	}
+	if p.Chance(0.15) {
+		p.replaceLeader()
 	}
 	if p.leader.offers(protocol.Remove) && p.hasChanges && p.Chance(0.5) {
 		p.resize()
@@ -21,6 +27,15 @@ func (p *planner) open() {
 	}
 	if (p.hasKills || p.hasPowerLosses) && p.w.storesState() && p.Chance(0.15) {
 		p.crashCandidate()
+	}
+}
+
+// replaceLeader lets a follower stand for election while the others still hear their leader.
+func (p *planner) replaceLeader() {
+	if s := p.anyOf(p.w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil {
+		p.w.runFor(p.electionTime()) // its log is complete by then
+		p.promote(s)
+		p.w.runFor(p.units(1.2, 1.5))
 	}
 }
 
@@ -82,7 +97,7 @@ func (p *planner) resize() {
 
 // leaveBehind lets a follower miss entries that the others may then compact, so that it needs a
 // snapshot. Its state machine may still be busy with older entries when that arrives.
-func (p *planner) leaveBehind() {
+func (p *planner) leaveBehind(entries int) {
 	w := p.w
 	s := p.anyOf(w.those(func(s *server) bool { return s != p.leader && s.isMember() }))
 	if s == nil {
@@ -95,10 +110,15 @@ func (p *planner) leaveBehind() {
 	}
 	p.writeBurst(6, w.unit/20)
 	w.runFor(w.unit / 5)
-	p.isolate(s, 0, w.unit)
-	for range 2 {
-		p.writeBurst(4, w.unit/20)
-		w.runFor(w.unit / 5)
+	burst := min(entries/2, mostOpenCalls)
+	gap := w.unit / 5
+	if entries > 2*burst {
+		gap /= 2
+	}
+	p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: w.unit*3/5 + time.Duration(entries/burst)*gap})
+	for range entries / burst {
+		p.writeBurst(burst, w.unit/20)
+		w.runFor(gap)
 	}
 	for _, other := range w.those(func(other *server) bool { return other != s && other.offers(protocol.Call) }) {
 		if calls := other.life.calls; other == p.leader || p.Chance(0.5) {

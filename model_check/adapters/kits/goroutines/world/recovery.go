@@ -323,6 +323,8 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	}
 	if pairs := r.network.NotRedialled(); mayLackLinks && len(pairs) > 0 {
 		text += "; no server dials again after a connection breaks (" + strings.Join(pairs, ", ") + "): reconnect in the adapter, or set Config.Without"
+	} else if mayLackLinks {
+		text += r.silentRoute(concerned)
 	}
 	stacks := map[int]string{}
 	for _, s := range concerned {

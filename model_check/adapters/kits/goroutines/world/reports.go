@@ -38,6 +38,8 @@ type progress struct {
 	candidatesFollow bool
 	// hasDecoded is set once a message of Raft was decoded.
 	hasDecoded bool
+	// lastRequest has the time of the last decoded request on each route.
+	lastRequest map[route]time.Duration
 }
 
 func (w *world) receive(s *server, report protocol.Report) {
@@ -177,6 +179,9 @@ func hasProbe(values string) bool {
 // observeMessage takes a decoded request or reply as it leaves.
 func (w *world) observeMessage(message messages.Message) {
 	w.hasDecoded = w.hasDecoded || message.Kind != messages.Other
+	if !message.IsReply {
+		w.lastRequest[route{message.From, message.To}] = now()
+	}
 	isNewLeader := false
 	if sender := w.server(message.From); message.Kind == messages.Append && !message.IsReply && sender.isUp() && sender.life.role == "" {
 		isNewLeader, sender.life.seemsLeader = !sender.life.seemsLeader, true

@@ -4,10 +4,12 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"raftref/goroutines/network"
+	"raftref/goroutines/protocol"
 )
 
 const (
@@ -75,4 +77,23 @@ func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
 		}
 	}
 	return nil, nil
+}
+
+// silentRoute returns, as the end of a sentence, a route from or to a stalled server that its sender
+// has given up, as it may after a broken stream. The sender still sends requests to others.
+func (r *recovery) silentRoute(stalled []*server) string {
+	members := r.those(func(s *server) bool { return s.mustRun() && s.isReady() })
+	for _, from := range members {
+		isUsed := func(to *server) bool { return r.lastRequest[route{from.id, to.id}] > (r.began+now())/2 }
+		for _, to := range members {
+			last, wasUsed := r.lastRequest[route{from.id, to.id}]
+			isConcerned := slices.Contains(stalled, from) || slices.Contains(stalled, to)
+			// A follower has nothing to say to another one.
+			asksAll := from.life.seemsLeader || from.life.role == protocol.Candidate
+			if wasUsed && isConcerned && asksAll && !isUsed(to) && slices.ContainsFunc(members, isUsed) {
+				return fmt.Sprintf("; server %d has sent server %d no request since %.3f s", from.id, to.id, last.Seconds())
+			}
+		}
+	}
+	return ""
 }
