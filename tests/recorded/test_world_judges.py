@@ -335,6 +335,26 @@ def test_a_read_is_not_blamed_for_a_write_that_nobody_has_committed(tmp_path):
     ]
 
 
+def test_a_story_folds_a_series_of_elections_and_keeps_a_change_of_the_members(tmp_path):
+    run = WorldNotes().note("event", t=1, text="server 4 has been added")
+    for term in range(1, 40):
+        run.state(2, t=term, term=term, role="candidate").state(2, t=term, vote=2, role="leader")
+    judged = run.note("stall", key="behind", text="it lags").judged(tmp_path)
+    story = story_of(judged.found[0], judged.world.events)
+    assert [(it.text.removeprefix("server "), it.is_decisive) for it in story[:-1]] == [
+        ("2 becomes leader of term 1", False),
+        ("4 has been added", True),
+        ("2 becomes leader of term 2", False),
+        ("2 becomes leader of term 3, and 35 further elections follow", True),
+        ("2 becomes leader of term 39", True),
+    ]
+
+
+def test_a_lost_write_shows_although_every_log_is_compacted_later(found):
+    run = WorldNotes().write(1, "v0001").write(2, "v0002").state(2, commit=1, log="2:v0002")
+    assert found(run.state(2, commit=2, log="2", first=2)) == [LOST]
+
+
 def test_a_story_of_a_panic_has_the_call_before_it(tmp_path):
     judged = healthy().read(2, "v0001").note("failure", server=2, kind="panic").judged(tmp_path)
     story = story_of(judged.found[0], judged.world.events)

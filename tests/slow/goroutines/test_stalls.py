@@ -81,6 +81,17 @@ def test_a_majority_that_needs_a_member_in_a_back_off_is_awaited(run):
     assert (made.findings, made.inconclusive_reason, made.reached["recoveries"]) == ([], "", 1)
 
 
+def test_a_stall_names_a_server_that_the_leader_has_given_up(tmp_path):
+    edit = TextEdit(
+        "example.go",
+        "	prev := p.nextIndex - 1\n",
+        "if p == n.peers[0] && p.matchIndex > 0 { return }\nprev := p.nextIndex - 1\n",
+    )
+    harness = WorldBuilder(tmp_path).example("silent", [edit, EDITS[1]])
+    made = run_and_check(harness, 0, tmp_path, frozenset(), manner=RunManner(is_calm=True))
+    assert "; server 1 has sent server 2 no request since " in made.findings[0].summary
+
+
 def test_a_quiet_stall_gets_the_whole_patience(run):
     (finding,) = run(deaf="3", deaf_for="1h").findings
     assert (finding.rule, finding.signature.key) == ("Progress", "behind")

@@ -126,4 +126,6 @@ def _extent(group: FindingGroup) -> str:
     faults = len(schedule.faults)
     commands = count(len(schedule.items) - faults, "command")
     size = f"{count(faults, 'fault')} and {commands}"
-    return f"{count(group.run.world.servers, 'server')}, {size}, and then a fault-free phase:"
+    servers, spares = count(group.run.world.servers, "server"), group.run.world.spares
+    servers += f" and {count(spares, 'spare')}" if spares else ""
+    return f"{servers}, {size}, and then a fault-free phase:"

@@ -76,6 +76,7 @@ class WorldRun:
     """Whether the run was made twice."""
     difference: Difference | None = None
     servers: int = 0
+    spares: int = 0
     cost: int = 1
     """The number of usual runs that take as long. The world waits long to report a stall."""
     schedule: RunSchedule | None = None
@@ -133,6 +134,7 @@ class _Judges:
         """The orders of values that begin with the log, and have no gap."""
         if not states.alters_entries:
             self._whole += (it.committed for it in states.lives.values() if not it.is_compacted)
+            self._whole.append([*states.first_committed])
         self._acknowledged = {note.value for note in notes_of(AcknowledgedNote, notes)}
         self._operations: list[dict[str, Any]] = [
             operation
@@ -156,6 +158,7 @@ class _Judges:
             deviations=self._messages.deviations,
             has_unjudged_gap=self._applied.has_unjudged_gap,
             servers=len(world.servers),
+            spares=len(world.spares or ()),
             cost=_cost(world, self._notes),
             schedule=_schedule(ended) if is_detailed else None,
             events=_events(ended, self._notes, self._states, self._messages) if is_detailed else (),

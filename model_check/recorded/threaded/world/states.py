@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import dropwhile, islice
+from itertools import count, dropwhile, islice, takewhile
 from typing import NamedTuple
 
 from msgspec import UNSET
@@ -126,6 +126,14 @@ class StateJudge:
         yield from ["LogMatching"] * has_log
         yield from ["LeaderCompleteness"] * bool(self.elections and self.commits)
         yield from ["StateMachineSafety"] * bool(self.commits)
+
+    @property
+    def first_committed(self) -> Iterator[tuple[str, StateNote]]:
+        """The clients' values in the entries that any life has committed, up to the first index
+        that no sample shows. Each log may have been compacted since."""
+        for index in takewhile(self.commits.__contains__, count(self._origin)):
+            commit = self.commits[index]
+            yield from ((value, commit.note) for value in values_in(commit.entry[1]))
 
     def fate_of(self, value: str) -> Iterator[Moment]:
         """Yield the events at which ``value`` first enters a log, and at which another entry is

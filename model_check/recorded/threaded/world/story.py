@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import groupby
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.findings.stall import PROGRESS
@@ -21,7 +22,8 @@ _MOST_AFTER_CRASH = 4
 """The events that tell a crash: itself, the lost data, the restart, and a failed start."""
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
-_MOST_PROBES = 3
+_MOST_PROBES, _MOST_ELECTIONS, _MOST_CHANGES = 3, 5, 3
+_CHANGE = re.compile(r"to (?:add|remove) server (\d+)$|^server (\d+) has been (?:added|removed)$")
 _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
 _VALUE = re.compile(r"\bv\d{4,}\b")
@@ -73,13 +75,13 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     values = {value for text in texts for value in _VALUE.findall(text)}
     story = [
         event._replace(kind="evidence") if values & {*_VALUE.findall(event.text)} else event
-        for event in sorted(events, key=lambda event: event.time)
+        for event in sorted(events, key=_order)
         if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]
     if told[-1].rule == PROGRESS:  # the world has kept asking until it gave up
         probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
         story = [event for event in story if event not in probes[_MOST_PROBES:]]
-    story = _with_last_elections(story, told)
+    story = _with_last_changes(_with_last_elections([*_folded(story)], told))
     if finding.rule == TOTALITY:
         story = _with_last_call(story, finding)
     for server in {moment.server for each in told for moment in each.moments}:
@@ -88,7 +90,34 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         *earlier, last = each.moments
         story += (StoryEvent(moment.time, "evidence", moment.text) for moment in earlier)
         story.append(StoryEvent(last.time, "violation", last.text, each.rule))
-    return sorted(dict.fromkeys(story), key=lambda event: event.time)
+    return sorted(dict.fromkeys(story), key=_order)
+
+
+def _order(event: StoryEvent) -> tuple[float, bool]:
+    """Return the sort key of an event. The faults of an instant are aimed at its election."""
+    return event.time, event.kind != "election"
+
+
+def _folded(story: Iterable[StoryEvent]) -> Iterator[StoryEvent]:
+    """Yield ``story`` with one event for each long series of elections without a fault."""
+    for is_quiet, stretch in groupby(story, lambda it: it.kind in ("election", "command")):
+        events = [*stretch]
+        elections = [it for it in events if it.kind == "election"]
+        if is_quiet and len(elections) > _MOST_ELECTIONS:
+            first, *left_out, last = elections[1:]
+            more = first._replace(
+                text=f"{first.text}, and {len(left_out)} further elections follow"
+            )
+            events = [more if it == first else it for it in events if it not in left_out]
+            events = [it._replace(is_decisive=True) if it in (more, last) else it for it in events]
+        yield from events
+
+
+def _with_last_changes(story: list[StoryEvent]) -> list[StoryEvent]:
+    """Return ``story`` with the last changes of the members as decisive, by their last events."""
+    last = {match[1] or match[2]: it for it in story if (match := _CHANGE.search(it.text))}
+    decisive = sorted(last.values())[-_MOST_CHANGES:]
+    return [it._replace(is_decisive=True) if it in decisive else it for it in story]
 
 
 def _repeats(event: StoryEvent, finding: RunFinding) -> bool:

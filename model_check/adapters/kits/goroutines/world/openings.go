@@ -4,6 +4,7 @@
 package main
 
 import (
+	"slices"
 	"time"
 
 	"raftref/goroutines/protocol"
@@ -16,8 +17,10 @@ func (p *planner) open() {
 	} else if steering.Number("SNAPSHOTS") != 0 && p.Chance(0.2) { // the Raft may take them by itself
 		p.leaveBehind(int(p.Pick(16, 16, 40, 120)))
 	}
-	if p.Chance(0.15) {
+	if choice := p.Intn(7); choice == 0 {
 		p.replaceLeader()
+	} else if choice == 1 {
+		p.hideElection()
 	}
 	if p.leader.offers(protocol.Remove) && p.hasChanges && p.Chance(0.5) {
 		p.resize()
@@ -37,6 +40,28 @@ func (p *planner) replaceLeader() {
 		p.promote(s)
 		p.w.runFor(p.units(1.2, 1.5))
 	}
+}
+
+// hideElection lets a follower win a term that a minority does not hear of. One of those then stands
+// in the same term, and asks voters that follow the winner already.
+func (p *planner) hideElection() {
+	w, leader := p.w, p.leader
+	followers := w.those(func(s *server) bool { return s != leader && s.isMember() })
+	if len(followers) < 2 {
+		return
+	}
+	holdNotes()
+	defer releaseNotes()
+	s := p.anyOf(followers)
+	rivals := slices.DeleteFunc(followers, func(other *server) bool { return other == s })
+	w.runFor(p.electionTime()) // the logs are equal by then
+	p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals[:(len(rivals)+1)/2]...)...), IsMutual: true, Lasts: p.units(2.3, 2.6)})
+	silence, began := p.inject(0, item{Kind: cut, Servers: ids(leader, s), Lasts: p.units(1.1, 1.2)}), now()
+	for p.stoodAt[s] < began && now() < began+w.unit {
+		w.runFor(p.electionTime() / 10)
+	}
+	w.shorten(silence)
+	w.runFor(p.units(1.2, 1.4))
 }
 
 // tearWrite cuts the power during writes that span sectors, until one is torn. See afterStart for the

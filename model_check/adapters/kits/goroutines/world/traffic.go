@@ -90,8 +90,12 @@ func (r *recovery) silentRoute(stalled []*server) string {
 			isConcerned := slices.Contains(stalled, from) || slices.Contains(stalled, to)
 			// A follower has nothing to say to another one.
 			asksAll := from.life.seemsLeader || from.life.role == protocol.Candidate
-			if wasUsed && isConcerned && asksAll && !isUsed(to) && slices.ContainsFunc(members, isUsed) {
+			switch {
+			case from == to || !isConcerned || !asksAll || isUsed(to) || !slices.ContainsFunc(members, isUsed):
+			case wasUsed:
 				return fmt.Sprintf("; server %d has sent server %d no request since %.3f s", from.id, to.id, last.Seconds())
+			default:
+				return fmt.Sprintf("; server %d has never sent server %d a request", from.id, to.id)
 			}
 		}
 	}
