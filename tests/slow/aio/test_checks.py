@@ -39,8 +39,8 @@ def conform(directory, adapter, *arguments):
     return subprocess.run(command, cwd=directory, capture_output=True, text=True)  # noqa: S603
 
 
-def check(directory, adapter, seed=0):
-    flags = f"--depth quick --stop-at-first --verbose --workers 1 --seed {seed}"
+def check(directory, adapter, seed=0, output="--verbose"):
+    flags = f"--depth quick --stop-at-first {output} --workers 1 --seed {seed}"
     return conform(directory, adapter, *flags.split())
 
 

@@ -53,7 +53,7 @@ STYLES = [
 
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(tmp_path, bug):
-    result = check(tmp_path, f"../{STORE.name}/check.py {bug}")
+    result = check(tmp_path, f"../{STORE.name}/check.py {bug}", output="")  # with the severity
     assert result.returncode == 1, result.stdout + result.stderr
     assert "SAFETY BUG" in result.stdout or "SNAPSHOT-" in result.stdout or "CRASH" in result.stdout
 
