@@ -341,7 +341,7 @@ def test_a_story_folds_a_series_of_elections_and_keeps_a_change_of_the_members(t
         run.state(2, t=term, term=term, role="candidate").state(2, t=term, vote=2, role="leader")
     judged = run.note("stall", key="behind", text="it lags").judged(tmp_path)
     story = story_of(judged.found[0], judged.world.events)
-    assert [(it.text.removeprefix("server "), it.is_decisive) for it in story[:-1]] == [
+    assert [(it.text.removeprefix("server "), it.is_decisive) for it in story[:-2]] == [
         ("2 becomes leader of term 1", False),
         ("4 has been added", True),
         ("2 becomes leader of term 2", False),
@@ -353,6 +353,34 @@ def test_a_story_folds_a_series_of_elections_and_keeps_a_change_of_the_members(t
 def test_a_lost_write_shows_although_every_log_is_compacted_later(found):
     run = WorldNotes().write(1, "v0001").write(2, "v0002").state(2, commit=1, log="2:v0002")
     assert found(run.state(2, commit=2, log="2", first=2)) == [LOST]
+
+
+def test_a_read_shows_a_commit(tmp_path):
+    run = WorldNotes().write(1, "v0001", is_acknowledged=False)
+    run._operations.append(
+        {"operation": "set", "client": "server 1", "key": "x", "value": "v0001", "invoked": 0}
+    )
+    assert run.read(1, "v0001").judged(tmp_path).reached["committed entries"] == 1
+
+
+def test_a_stall_has_the_last_states(tmp_path):
+    run = healthy().state(3, role="candidate", term=7)
+    (stall,) = run.note("stall", key="behind", text="it lags", servers=[3]).judged(tmp_path).found
+    assert [moment.text for moment in stall.moments] == [
+        "server 1 is a leader in term 1 with commit index 1 and a log up to index 1",
+        "server 3 is a candidate in term 7 with commit index 1 and a log up to index 1",
+        "it lags",
+    ]
+
+
+def test_a_log_that_a_restart_has_changed_is_pointed_out(tmp_path):
+    run = leading("1:v0001 1:v0002").state(2, log="1:v0001 1:v0002").restart(2)
+    (finding,) = run.state(2, log="1:v0001 1").judged(tmp_path).found
+    assert [moment.text for moment in finding.moments] == [
+        "server 2 comes back with an entry of term 1 at index 2, where it had v0002 of term 1",
+        "servers 2 and 1 both have an entry of term 1 at index 2, but there one has no command "
+        "and the other v0002",
+    ]
 
 
 def test_a_story_of_a_panic_has_the_call_before_it(tmp_path):

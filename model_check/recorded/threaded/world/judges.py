@@ -38,6 +38,7 @@ from model_check.recorded.threaded.world.notes import (
     read_notes,
 )
 from model_check.recorded.threaded.world.records import Difference, Record, records_of
+from model_check.recorded.threaded.world.remarks import with_remarks
 from model_check.recorded.threaded.world.states import StateJudge
 from model_check.recorded.threaded.world.story import StoryEvent, events_of
 from model_check.targets.errors import TargetError
@@ -147,7 +148,8 @@ class _Judges:
         self._history = checked_history(encoded, history_file) if self._reads else None
 
     def verdict(self, *, is_detailed: bool) -> JudgedRun:
-        ended, world, found = self._ended, self._world, [*self._findings()]
+        ended, world = self._ended, self._world
+        found = [with_remarks(it, self._states, self._notes) for it in self._findings()]
         is_detailed = is_detailed or bool(found)
         run = WorldRun(
             checks=self._checks(),
@@ -216,11 +218,14 @@ class _Judges:
 
     def _reached(self) -> dict[str, int]:
         committed = {value for order in self._orders() for value, _ in order}
+        committed |= {it["result"] for it in self._operations if it["operation"] == "get"} - {None}
         lives = notes_of(LifeNote, self._notes)
         return {
             "leaders": len(self._states.elections or self._messages.leaders),
             "committed entries": len(committed | self._acknowledged)
-            or max(self._messages.reached.get("committed entries", 0), 0),
+            or max(self._messages.reached.get("committed entries", 0), 0)
+            # Only the world sees the answers of Local, which have shown its last write.
+            or int("state machines" in self._checks()),
             "acknowledged writes": len(self._acknowledged),
             "reads": self._reads,
             "faults": len(_schedule(self._ended).faults),

@@ -95,8 +95,9 @@ class StateJudge:
         self.elections: dict[int, StateNote] = {}
         """By term, the first sample of its leader."""
         self.commits: dict[int, _Commit] = {}
+        self.running: dict[int, ReportedLife] = {}
+        """By server, its life that has not ended."""
         self._findings: dict[str, RunFinding] = {}
-        self._running: dict[int, ReportedLife] = {}
         self._highest_term = 0
         self._origin, self._commit_excess = numbering(notes)
         changes = (note.log for note in notes_of(StateNote, notes) if note.log)
@@ -110,7 +111,7 @@ class StateJudge:
             if type(note) is StateNote:
                 self._take(note)
             elif type(note) is LifeNote:
-                self._running.pop(note.server, None)
+                self.running.pop(note.server, None)
 
     @property
     def findings(self) -> list[RunFinding]:
@@ -149,7 +150,7 @@ class StateJudge:
     def _take(self, note: StateNote) -> None:
         if (life := self.lives.get(note.life_id)) is None:
             life = self.lives[note.life_id] = ReportedLife(note.server)
-        self._running[note.server] = life
+        self.running[note.server] = life
         was_leader, earliest = life.role == "leader", life.term
         if earliest is not None and life.role == "follower":
             earliest += 1
@@ -255,21 +256,26 @@ class StateJudge:
         """Compare each new entry, and the term before it, with the logs of the running servers."""
         for index in added:
             entry, before = life.log[index], life.log.get(index - 1)
-            for other in self._running.values():
+            for other in self.running.values():
                 if (theirs := other.log.get(index)) is None or theirs[0] != entry[0]:
                     continue
                 at, own = index, entry
                 if theirs == entry and before and index - 1 in other.log:
                     at, own, theirs = index - 1, before, other.log[index - 1]
-                if theirs != own:
-                    self._report(
-                        "LogMatching",
-                        "same-index" if at == index else "previous-entry",
-                        f"servers {note.server} and {other.server} both have an entry of term "
-                        f"{entry[0]} at index {index}, but at index {at} one has "
-                        f"{entry_text(own)} and the other {entry_text(theirs)}",
-                        note,
-                    )
+                if theirs == own:
+                    continue
+                key, where = "previous-entry", f"at index {at}"
+                one, two = entry_text(own), entry_text(theirs)
+                if at == index:
+                    key, where = "same-index", "there"
+                    one, two = own[1] or "no command", theirs[1] or "no command"
+                self._report(
+                    "LogMatching",
+                    key,
+                    f"servers {note.server} and {other.server} both have an entry of term "
+                    f"{entry[0]} at index {index}, but {where} one has {one} and the other {two}",
+                    note,
+                )
 
     def _take_commits(self, life: ReportedLife, note: StateNote) -> None:
         """Compare the entries that ``life`` newly takes as committed with those of the others."""
@@ -295,7 +301,7 @@ class StateJudge:
                 )
             elif first is commit:
                 # A later leader that is gone again loses nothing.
-                for other in self._running.values():
+                for other in self.running.values():
                     self._check_completeness(other, index, commit, note)
         life.checked = life.commit
 

@@ -168,7 +168,7 @@ func (p *planner) afterAcknowledgement(s *server, op *operation) {
 	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() }) {
 		mayLead := other.life.seemsLeader || other == p.deposed && other.life.role == ""
 		if mayLead && p.w.isBlocked(s.id, other.id) && p.Chance(0.8) || p.Chance(0.03) {
-			p.read(other, 0)
+			p.call(other, 0, item{Kind: protocol.Read, Key: op.Key})
 		}
 	}
 }

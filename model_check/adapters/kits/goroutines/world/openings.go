@@ -33,12 +33,16 @@ func (p *planner) open() {
 	}
 }
 
-// replaceLeader lets a follower stand for election while the others still hear their leader.
+// replaceLeader lets a follower win an election while the others still hear their leader, which may
+// rely on its lease. See afterAcknowledgement for the read that follows the write.
 func (p *planner) replaceLeader() {
 	if s := p.anyOf(p.w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil {
 		p.w.runFor(p.electionTime()) // its log is complete by then
-		p.promote(s)
-		p.w.runFor(p.units(1.2, 1.5))
+		p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: true, Lasts: p.units(1.2, 1.5)})
+		if p.awaitElection(p.w.unit*6/5, s) {
+			p.write(s, 0)
+			p.w.runFor(p.w.unit / 4)
+		}
 	}
 }
 

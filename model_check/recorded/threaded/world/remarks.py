@@ -1,0 +1,66 @@
+"""Adds to a finding what the servers' states say about it. A remark is true, but proves nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import groupby
+
+from model_check.findings.stall import PROGRESS
+from model_check.recorded.threaded.sources import Moment, RunFinding
+from model_check.recorded.threaded.world.notes import Note, StateNote, notes_of
+from model_check.recorded.threaded.world.states import ReportedLife, StateJudge, entry_text
+
+_OF_LOGS = "LogMatching", "StateMachineSafety", "LeaderCompleteness", "RESTART-LOG"
+
+
+def with_remarks(finding: RunFinding, states: StateJudge, notes: Sequence[Note]) -> RunFinding:
+    """Return ``finding`` with the remarks as its first moments."""
+    remarks: list[Moment] = []
+    if finding.rule == PROGRESS:
+        texts = _last_states(states, finding.server)
+        remarks += (Moment(finding.time, finding.line, None, text) for text in texts)
+    elif finding.rule in _OF_LOGS:
+        remarks += [*_changes_by_restarts(states, notes, finding)][-1:]
+    return replace(finding, moments=(*remarks, *finding.moments))
+
+
+def _last_states(states: StateJudge, stalled: int | None) -> Iterator[str]:
+    """Yield the states of a stalled server and of the leaders, in words."""
+    lives = [life for _, life in sorted(states.running.items()) if life.role]
+    yield from (_state_text(it) for it in lives if it.server == stalled or it.role == "leader")
+    if lives and all(life.role == "follower" for life in lives):
+        yield "all servers are followers: none stands for election"
+
+
+def _state_text(life: ReportedLife) -> str:
+    parts = [
+        f"server {life.server} is " + ("no leader" if life.role == "other" else f"a {life.role}"),
+        "" if life.term is None else f"in term {life.term}",
+        "" if life.commit is None else f"with commit index {life.commit}",
+        f"and a log up to index {max(life.log)}" if life.log else "",
+    ]
+    return " ".join(filter(None, parts))
+
+
+def _changes_by_restarts(
+    states: StateJudge, notes: Sequence[Note], finding: RunFinding
+) -> Iterator[Moment]:
+    """Yield each restart before ``finding`` after which its server's log has other entries."""
+    own = [it for it in notes_of(StateNote, notes) if it.server == finding.server and it.log]
+    for _, samples in groupby(own, lambda it: it.life):
+        note = next(samples)
+        before = states.lives.get((note.server, note.life - 1))
+        # An empty log may not be loaded yet, and the first entry may be a placeholder.
+        if not (before and note.log and note.log.add and note.t <= finding.time):
+            continue
+        loaded = dict(enumerate(note.log.add, note.log.start))
+        changed = (
+            it for it in before.log if it > note.log.first and loaded.get(it) != before.log[it]
+        )
+        if (index := next(changed, None)) is not None:
+            now, then = entry_text(loaded.get(index)), entry_text(before.log[index])
+            text = (
+                f"server {note.server} comes back with {now} at index {index}, where it had {then}"
+            )
+            yield Moment(note.t, note.line, note.server, text)
