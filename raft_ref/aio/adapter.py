@@ -190,7 +190,9 @@ class AsyncioAdapter(Declarations):
         if process.loop.callbacks > callbacks:
             self._record(event.__name__, *args)
             history = self._history
-            is_short = history is not None and len(history) < election_timer.LONGEST_HISTORY
+            is_short = history is not None and len(history) < election_timer.longest_history(
+                process
+            )
             self._history = (*(history or ()), (event, *args)) if is_short else None
         return self._show(event, is_next=is_next)
 

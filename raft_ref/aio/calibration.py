@@ -60,6 +60,7 @@ def calibrate(setup: Setup) -> None:
         except Exception as error:  # the check meets the Raft's again, and reports it with a run
             if isolated == _isolated():
                 _refuse_own_mistake(setup, error)
+    setup.traits.has_busy_loops = busy_loops.count() > 0
     setup.traits.is_learning, setup.traits.sleeps.begun, setup.is_traced = False, None, False
 
 

@@ -24,6 +24,11 @@ LAST_TERM = 2
 _SAMPLES, _PATIENCE = 20, 10
 
 
+def longest_history(process: Process) -> int:
+    """`LONGEST_HISTORY`, or less if a start imports the Raft anew or runs a busy loop."""
+    return 1 if process.loop.modules or process.traits.has_busy_loops else LONGEST_HISTORY
+
+
 @cache
 def sample_timeouts(setup: Setup, node: int) -> list[float]:
     """The times from a start to the second campaign, with new seeds until two differ."""

@@ -187,6 +187,8 @@ class MessageReader:
             if entries and entries[0] in state.log and content.has("prev_log_index"):
                 previous = state.snapshot_index + state.log.index(entries[0])
                 learn("prev_log_index", previous - fields["prev_log_index"])
+        if not entries and not any(map(fields.get, ("prev_log_index", "prev_log_term"))):
+            return self._bare_heartbeat(content)
         index = self._index(content, "prev_log_index", "last_log_index")
         if index:
             content.require(APPEND, "prev_log_term")
@@ -197,6 +199,15 @@ class MessageReader:
             "entries": entries,
             "leader_commit": self._index(content, "leader_commit", "commit_index"),
         }
+
+    def _bare_heartbeat(self, content: Content) -> Json:
+        """A heartbeat that names no entry. Its zeros may be unset fields, as in a protocol buffer,
+        and so are no indexes even if those begin at 0."""
+        commit = self._index(content, "leader_commit", "commit_index")
+        if commit and not content.fields["leader_commit"]:
+            commit = min(commit, self._states.read().commit_index)
+        position = {"prev_log_index": 0, "prev_log_term": 0}
+        return {"term": content.fields["term"], **position, "entries": [], "leader_commit": commit}
 
     def _hidden_entries(self, content: Content) -> list[Json]:
         """The entries whose commands a request has anywhere but in its path or method."""
@@ -266,7 +277,8 @@ class MessageReader:
         if family != APPEND:
             return {"term": term, "vote_granted": agrees}
         match = request.last_index if request and agrees else 0
-        if agrees and type(fields.get("match_index")) is int:
+        is_unset = is_heartbeat and fields.get("match_index") == 0
+        if agrees and type(fields.get("match_index")) is int and not is_unset:
             if request and request.fields["entries"]:
                 self._traits.learn_offset("match_index", match - fields["match_index"])
             match = self._index(content, "match_index", "prev_log_index")

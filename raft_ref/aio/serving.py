@@ -24,6 +24,7 @@ from raft_ref.aio.sandbox import (
     clock,
     file_functions,
     guards,
+    imports,
     patching,
     processes,
     randomness,
@@ -74,7 +75,7 @@ def _confine() -> None:
     with using(None):
         for part in wall, processes, clock, randomness, guards, threads, http, grpc:
             part.install()
-        for part in standard, sockets, polling, libraries, blocking_grpc:
+        for part in imports, standard, sockets, polling, libraries, blocking_grpc:
             part.install()
         patching.rebind()
 

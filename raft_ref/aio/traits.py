@@ -42,6 +42,7 @@ class Traits:
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
     uses_threads: bool = False
+    has_busy_loops: bool = False
     switch_points: dict[Site, int] = field(default_factory=dict)
     """The lines at which the trial's threads could have been preempted, numbered."""
     points_at_locks: list[int] = field(default_factory=list)

@@ -86,6 +86,27 @@ def test_an_entry_without_a_term_has_that_of_its_leader(tmp_path, sentinel):
     assert [state["log"] for state in driver.states.values()] == [log] * 3
 
 
+def test_the_unset_fields_of_a_heartbeat_are_no_indexes(tmp_path):
+    source = """
+    class Mine(Calls):
+        def request(self, peer, method, **fields):
+            for name in fields.keys() & {"prev_log_index", "last_log_index", "leader_commit"}:
+                fields[name] -= 1
+            if fields.get("entries") == []:
+                fields |= {"prev_log_index": 0, "prev_log_term": 0, "leader_commit": 0}
+            return self.call(peer, method, **fields)
+        def handle(self, method, **fields):
+            if fields.get("entries") != []:
+                for name in fields.keys() & {"prev_log_index", "last_log_index", "leader_commit"}:
+                    fields[name] += 1
+            return super().handle(method, **fields)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init()
+        first = next(each for each in driver.commit() if each["kind"] == "AppendEntries")
+    assert [first["fields"][name] for name in ("prev_log_index", "leader_commit")] == [0, 0]
+
+
 def test_a_raft_may_only_elect_leaders(tmp_path):
     source = """
     class Mine(Calls):

@@ -9,18 +9,23 @@ from __future__ import annotations
 import asyncio
 import os
 import sys
+from contextlib import suppress
 from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary, ref
 
-from raft_ref.aio.errors import is_installed, is_mistake, is_ours, refuse_here
+from raft_ref.aio.errors import Refused, is_installed, is_mistake, is_ours, refuse, refuse_here
 from raft_ref.aio.loop import running
-from raft_ref.aio.sandbox.patching import replace_methods, when_imported
+from raft_ref.aio.sandbox.patching import replace_methods, when_imported, wrap
 from raft_ref.aio.threads.scheduler import report
 
 _STUB = "Nothing was sent. In start(), replace the Raft's function that sends by self.call(peer, "
 _STUB += '"method", request), or self.send() if it awaits no reply, and start no listener'
 _THREAD = "In start(), call its target in a threading.Thread instead"
+_GEVENT = (
+    "Only threading and asyncio are supported. Before the import, put stand-ins for gevent and its "
+    "users, such as grequests, into sys.modules"
+)
 _REFUSED = {
     "zmq": ("Socket.__init__", "uses ZeroMQ", _STUB),
     "rpyc.core.protocol": ("Connection.__init__", "uses RPyC", _STUB),
@@ -37,7 +42,7 @@ _REFUSED = {
         "uses a queue of multiprocessing",
         "In start(), replace it by a queue.Queue",
     ),
-    "gevent.hub": ("Hub.__init__", "uses gevent", "Only threading and asyncio are supported"),
+    "gevent.hub": ("Hub.__init__", "uses gevent", _GEVENT),
     "eventlet.hubs.hub": (
         "BaseHub.__init__",
         "uses eventlet",
@@ -58,6 +63,7 @@ def install() -> None:
     when_imported("requests.sessions", _patch_requests)
     when_imported("httpx", _patch_httpx)
     when_imported("uvicorn", _patch_uvicorn)
+    when_imported("gevent.monkey", _patch_gevent)
     for module, refusal in _REFUSED.items():
         when_imported(module, partial(_refuse, *refusal))
     replace_methods(asyncio.BaseEventLoop, {"call_exception_handler": _on_error_of_loop})
@@ -73,6 +79,14 @@ def _refuse(method: str, what: str, advice: str, module: Any) -> None:
     owner, name = method.split(".")
     if hasattr(module, owner):
         replace_methods(getattr(module, owner), {name: lambda *_, **__: refuse_here(what, advice)})
+
+
+def _patch_gevent(monkey: Any) -> None:
+    """Gevent would replace the kit's sockets and threads by real ones."""
+    if monkey.is_anything_patched():
+        with suppress(Refused):  # the first request fails
+            refuse(f"an import has let gevent patch the standard library. {_GEVENT}")
+    wrap(monkey, "patch_all", lambda *_, **__: refuse_here("uses gevent", _GEVENT))
 
 
 def _report_current(*_: object) -> None:
