@@ -60,6 +60,13 @@ def test_bare_numbers_may_be_a_rafts_state(program, tmp_path):
     assert "which exists outside" in refusal(program, tmp_path, "extend", numbers)
 
 
+def test_a_server_does_not_begin_from_a_real_snapshot(program, said, tmp_path):
+    for name in "snapshot-1", "state.yaml":
+        (tmp_path / name).write_text("a")
+    assert "the state of a real server" in refusal(program, tmp_path, "resume", "snapshot-1")
+    assert said("resume", "state.yaml") == [["a"], ["a"]]
+
+
 def test_the_kernels_clocks_are_virtual_too(said):
     assert said("clock")[0] == ["1h0m0s", "2026-01-01"]
 

@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
 	"os"
 	"strings"
@@ -49,6 +50,8 @@ func main() {
 		log.Fatal("no licence")
 	case "mild":
 		config.Without = goroutines.Restarts | goroutines.Resets | goroutines.LongPauses
+	case "host-names":
+		config.Address = func(id int) string { return fmt.Sprintf("raft-%d.example:80", id) }
 	case "from-zero":
 		config.IDsFromZero = true
 	}
@@ -75,6 +78,9 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 		log.Fatal("no peer")
 	case chosen == "options":
 		return goroutines.Raft{}, errors.New(s.Options["color"])
+	}
+	if host, _ := os.Hostname(); chosen == "host-names" && host+":80" != s.Address(s.ID) {
+		panic("a server cannot tell its address from its host name")
 	}
 	var applied []Operation
 	onApply := func(_ int, operation Operation) { applied = append(applied, operation) }

@@ -142,6 +142,7 @@ def test_reading_states_does_not_change_a_run(run, crashing_seed):
         "propose-state",
         "propose-local",
         "from-zero",
+        "host-names",
         "local",
         "exits-twice",
         "held-mutex",

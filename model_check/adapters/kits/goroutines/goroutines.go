@@ -27,7 +27,8 @@ type Config struct {
 	// IDsFromZero numbers the servers from 0, and not from 1.
 	IDsFromZero bool
 	// Address returns the address of a server, for a Raft with fixed hosts or ports. By default,
-	// server 2 has "127.0.0.1:7002". A server may listen on further ports.
+	// server 2 has "127.0.0.1:7002". A server may listen on further ports. A host name that only it
+	// has is also its os.Hostname.
 	Address func(id int) string
 	// Args and Env return a server's command-line arguments, and further variables such as "ID=2".
 	// They are for a program that reads those itself, even in an init function.

@@ -60,6 +60,7 @@ var actions = map[string]func(arguments []string){
 
 	"rewrite":  func(a []string) { write(a[0], string(must(os.ReadFile(a[0])))+"x") },
 	"extend":   func(a []string) { write(a[0], string(must(os.ReadFile(a[0])))+"x"); read(a[0]) },
+	"resume":   func(a []string) { read(a[0]); write(a[0]+"2", "x") },
 	"update":   func(a []string) { os.OpenFile(a[0], os.O_RDWR, 0) },
 	"truncate": func(a []string) { os.Truncate(a[0], 0) },
 	"rename":   func(a []string) { os.Rename(a[0], "moved") },

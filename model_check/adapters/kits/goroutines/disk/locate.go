@@ -25,6 +25,9 @@ var (
 	removed []string
 	// readReally has the real files that this life has opened.
 	readReally = map[string]bool{}
+	// readState has one of those for each directory, if its name is that of a Raft's state. A server
+	// that creates files beside it has begun from a real run, as from an old snapshot.
+	readState = map[string]string{}
 	// writableDevices are the DEVICES of raft_ref.files.landlock.
 	writableDevices = []string{"/dev/null", "/dev/zero", "/dev/full", "/dev/tty", "/dev/stdout", "/dev/stderr"}
 	probesFile      = os.Getenv("RAFT_REF_PROBES")
@@ -76,8 +79,23 @@ func toCreate(name string) string {
 	if isShared(name) || readReally[name] && isReal(name) && !adoptFile(name) {
 		refuseChange(name)
 	}
+	if state, isRead := readState[path.Dir(name)]; isRead && isReal(state) {
+		wall.Refuse("has read "+state+", which seems to have the state of a real server", leftoverAdvice)
+	}
 	adoptDir(path.Dir(name))
 	return private(name)
+}
+
+// noteRead records that the server has opened a real regular file.
+func noteRead(name string, size int64) {
+	readReally[name] = true
+	if base := strings.ToLower(path.Base(name)); size > 0 && !isShared(name) && hasAny(base, stateNames) && !hasAny(path.Ext(base), settingsTypes) {
+		readState[path.Dir(name)] = name
+	}
+}
+
+func hasAny(text string, words []string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }
 
 // toChange returns the path for a call that changes an existing file.
@@ -99,18 +117,22 @@ func adoptFile(name string) bool {
 	data, err := os.ReadFile(name)
 	text := strings.ToLower(path.Base(name) + "\n" + string(data))
 	isBinary := func(char rune) bool { return char == utf8.RuneError || char < '\t' }
-	isOfState := func(word string) bool { return strings.Contains(text, word) }
 	// Bare numbers may be a term and a vote.
 	isOnlyNumbers := strings.Trim(string(data), "0123456789-,; \t\r\n") == "" && len(bytes.TrimSpace(data)) > 0 && !strings.HasSuffix(name, ".pid")
-	if err != nil || isOnlyNumbers || strings.ContainsFunc(text, isBinary) || slices.ContainsFunc(stateWords, isOfState) {
+	if err != nil || isOnlyNumbers || strings.ContainsFunc(text, isBinary) || hasAny(text, stateNames) || hasAny(text, stateWords) {
 		return false
 	}
 	adoptDir(path.Dir(name))
 	return os.WriteFile(private(name), data, info.Mode().Perm()) == nil
 }
 
-// stateWords are signs of a Raft's state in the name or the text of a file.
-var stateWords = []string{"term", "vote", "index", "commit", "state", "snap", "log", "wal", "meta", "entr"}
+var (
+	// stateNames are signs of a Raft's state in the name of a file, and stateWords weaker ones.
+	stateNames = []string{"term", "vote", "state", "snap", "wal", "meta"}
+	stateWords = []string{"index", "commit", "log", "entr"}
+	// settingsTypes are the extensions of files that people write.
+	settingsTypes = []string{".yaml", ".yml", ".toml", ".conf", ".ini", ".sql"}
+)
 
 // adoptDir makes a private directory in place of a real one, and returns whether it did.
 func adoptDir(name string) bool {
@@ -134,8 +156,10 @@ func loadRemoved() {
 	removed = strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })
 }
 
+const leftoverAdvice = "The file is unchanged. If it is left from a real run, move it away. Or begin the adapter's start with os.Chdir(s.Dir), or with os.Remove of the file, which only hides it from that server"
+
 func refuseChange(name string) {
-	advice := "The file is unchanged. If it is left from a real run, move it away. Or begin the adapter's start with os.Chdir(s.Dir), or with os.Remove of the file, which only hides it from that server"
+	advice := leftoverAdvice
 	if isShared(name) {
 		advice = "Nothing is changed. A server can write only ordinary files, of which it gets private ones"
 	}

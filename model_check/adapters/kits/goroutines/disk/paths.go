@@ -144,7 +144,7 @@ func openUntracked(c wall.Call, name string) (uintptr, syscall.Errno) {
 	if errno == 0 && name != probesFile {
 		setDescriptor(int(number), &descriptor{path: name, isPrivate: located != name})
 		if located == name && isRegular(int(number)) {
-			readReally[name] = true
+			noteRead(name, status(int(number)).Size)
 		}
 	}
 	return number, errno

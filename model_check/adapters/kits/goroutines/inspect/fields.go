@@ -28,16 +28,29 @@ func addressable(value reflect.Value) reflect.Value {
 
 // loaded returns the content of a type such as atomic.Int64, and any other value as it is.
 func loaded(value reflect.Value) reflect.Value {
-	if value.Kind() == reflect.Struct && strings.HasSuffix(value.Type().PkgPath(), "/atomic") {
-		if atomic, ok := addressable(value).Addr().Interface().(interface{ Load() any }); ok {
-			return reflect.ValueOf(atomic.Load())
-		}
-		if load := addressable(value).Addr().MethodByName("Load"); load.IsValid() {
-			return load.Call(nil)[0]
-		}
+	if value.Kind() != reflect.Struct {
+		return value
 	}
-	return value
+	load, isKnown := loaders[value.Type()]
+	if !isKnown {
+		if strings.HasSuffix(value.Type().PkgPath(), "/atomic") {
+			method, _ := reflect.PointerTo(value.Type()).MethodByName("Load")
+			load = method.Func
+		}
+		loaders[value.Type()] = load
+	}
+	if !load.IsValid() {
+		return value
+	}
+	content := load.Call([]reflect.Value{addressable(value).Addr()})[0]
+	if content.Kind() == reflect.Interface {
+		return content.Elem()
+	}
+	return content
 }
+
+// loaders has the method Load of each atomic type, and an invalid value for other structs.
+var loaders = map[reflect.Type]reflect.Value{}
 
 // concrete returns the value behind pointers, interfaces and atomics. It is invalid for nil.
 func concrete(value reflect.Value) reflect.Value {

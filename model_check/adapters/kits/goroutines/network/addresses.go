@@ -60,15 +60,31 @@ func canonical(ip netip.Addr) netip.Addr {
 
 // parseDeclared reads the address that the adapter gives a server: host:port, a URL or a bare host.
 func parseDeclared(text string) address {
+	host, port := splitDeclared(text)
+	number, _ := strconv.Atoi(port)
+	return address{ip: canonical(ipOf(host)), port: number}
+}
+
+func splitDeclared(text string) (host, port string) {
 	if _, rest, isURL := strings.Cut(text, "://"); isURL {
 		text, _, _ = strings.Cut(rest, "/")
 	}
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
-		host = text
+		return text, ""
 	}
-	number, _ := strconv.Atoi(port)
-	return address{ip: canonical(ipOf(host)), port: number}
+	return host, port
+}
+
+// HostName returns the name of a server's machine: the one in its address, if no other has that.
+func (n *Network) HostName(server int) string {
+	name, _ := splitDeclared(n.Addresses[server])
+	ip := n.host(server).declared.ip
+	isShared := len(n.hostsWith(func(h *host) bool { return h.declared.ip == ip })) > 1
+	if net.ParseIP(name) != nil || ip == loopback || isShared {
+		return fmt.Sprint("server", server)
+	}
+	return name
 }
 
 // A listener is a listening socket, or a bound UDP socket.
