@@ -48,6 +48,7 @@ def test_random_calls_give_the_results_of_real_loopback(probe, seed):
         "short-reads": ["1 s: true"],
         "raw-read": ["1 s: ping"],
         "raw-vectors": ["1 s: ping"],
+        "shared-port": ["0 s: true"],
         "port-0": ["1 s: ping <nil>"],
         "hosts": ["1 s: [3 2 1]"],
         "unix": ["3 s: ping <nil>"],
@@ -62,6 +63,7 @@ def test_a_connection_behaves_as_in_linux(probe, scenario, expected):
     ("scenario", "expected"),
     {
         "outside": "raft.invalid:443 (probe/sockets.go:",
+        "file": "as the method File does",
         "raw-ip": "Only tcp, udp and unix",
         "ambiguous": "may be server 2 or server 3",
     }.items(),

@@ -2,10 +2,12 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"math/big"
@@ -119,6 +121,16 @@ func init() {
 	add("dial-deadline", func() { until(3); _, err := net.DialTimeout("tcp", at(2), time.Second); say(err) }, cutAtTwo)
 	add("outside", tryDial("tcp", "raft.invalid:443"), nil)
 	add("raw-ip", func() { net.ListenPacket("ip4:1", "127.0.0.1") }, nil)
+	add("file", func() { dial(at(2)).(*net.TCPConn).File() }, nil)
+	add("shared-port", func() {
+		shared := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
+			return c.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, 15, 1) })
+		}}
+		must(shared.Listen(context.Background(), "tcp", ":80"))
+		must(shared.Listen(context.Background(), "tcp", ":80"))
+		_, err := net.Listen("tcp", ":80")
+		say(errors.Is(err, syscall.EADDRINUSE))
+	}, nil)
 	add("user-timeout", func() {
 		c := dial(at(2))
 		must(c.(*net.TCPConn).SyscallConn()).Control(func(fd uintptr) {
