@@ -68,7 +68,11 @@ func TestTheFirstIndexFollowsFromTheLast(t *testing.T) {
 	first, err := inspect.FirstIndex([]entry{{}, {2, 8}, {2, 9}})
 	expect(t, "7 <nil>", first, err)
 	_, err = inspect.FirstIndex([]entry{{1, 0}, {1, 0}, {1, 0}})
-	expect(t, "has 2 entries from index 0 to 0", err)
+	expect(t, "has entries whose Index is not set", err)
+	first, err = inspect.FirstIndex([]entry{{}, {1, 1}, {1, 2}, {2, 2}})
+	expect(t, "0 <nil>", first, err)
+	_, err = inspect.FirstIndex([]entry{{}, {1, 1}, {1, 2}, {2, 4}})
+	expect(t, "skips an index", err)
 }
 
 type state int

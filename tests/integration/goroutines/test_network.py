@@ -11,6 +11,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
 READ = "read tcp 127.0.0.1:PORT->127.0.0.1:PORT: read: connection"
 DIAL = "dial tcp 127.0.0.1:PORT:"
 PAIRED = ["rpc", "rpc-http", "jsonrpc", "http-json", "http-gob", "http-query", "raw-gob"]
+PAIRED += ["named-union"]
 GUESSED = ["http-one-way", "http-status-text"]
 
 
@@ -99,7 +100,7 @@ def test_a_guessed_reply_is_no_evidence_against_its_sender(probe, protocol):
     [
         ("http-status", "/RequestVote cannot be read"),
         ("tls", "TLS"),
-        ("union", "kind of a message /raft"),
+        ("union", "/raft is not known: name its types in Config.MessageTypes"),
         ("port-0", "of their own"),
     ],
 )

@@ -22,7 +22,7 @@ func (c Config) describe(count int) *protocol.Description {
 		count = c.Servers
 	}
 	description := &protocol.Description{
-		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts,
+		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts, MessageTypes: c.MessageTypes,
 		Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
 	}
 	for i := range count + c.Spares {

@@ -33,6 +33,9 @@ type Config struct {
 	// Args and Env return a server's command-line arguments, and further variables such as "ID=2".
 	// They are for a program that reads those itself, even in an init function.
 	Args, Env func(s *Server) []string
+	// MessageTypes names the kinds of messages, if one struct with a number such as Type serves for
+	// all: {0: "RequestVote", 1: "RequestVoteReply", 2: "AppendEntries", 3: "AppendEntriesReply"}.
+	MessageTypes map[int]string
 	// Without switches off faults that the Raft does not claim to survive, as in
 	// PowerLosses | Resets. The verdict names them.
 	Without Faults

@@ -34,12 +34,12 @@ func Field(object any, path string) any {
 type sample struct {
 	hasEnded, isTorn bool
 
-	term, commit *int64
-	vote         any
-	role         string
-	hasLog       bool
-	first        int64
-	log, applied []protocol.Entry
+	term, commit   *int64
+	vote           any
+	role           string
+	hasLog, hasGap bool
+	first          int64
+	log, applied   []protocol.Entry
 }
 
 // reading is the sample that is being read, if any.
@@ -143,8 +143,10 @@ func (s *sampler) readLog(state State, into *sample) (err error) {
 			}
 		}
 	} else if len(into.log) > 0 {
-		into.hasLog = true
 		into.first, err = inspect.FirstIndex(state.Log)
+		if into.hasLog, into.hasGap = err == nil, err == inspect.ErrGap; into.hasGap {
+			return nil
+		}
 	}
 	return err
 }
@@ -170,6 +172,7 @@ func (s *sampler) reportState(next *sample) {
 			last.first, last.log = next.first, slices.Clone(next.log)
 		}
 	}
+	change.HasGap, last.hasGap = next.hasGap && !last.hasGap, next.hasGap
 	change.LosesLog, last.hasLog = last.hasLog && !next.hasLog, next.hasLog
 	if change != (protocol.Change{}) || s.tornCommit != nil {
 		s.tornCommit = nil

@@ -124,7 +124,7 @@ def _extent(group: FindingGroup) -> str:
     if not (group.run.world and (schedule := group.run.world.schedule)):
         return ""
     faults = len(schedule.faults)
-    commands = count(len(schedule.items) - faults, "command")
+    commands = count(schedule.commands, "command")
     size = f"{count(faults, 'fault')} and {commands}"
     servers, spares = count(group.run.world.servers, "server"), group.run.world.spares
     servers += f" and {count(spares, 'spare')}" if spares else ""

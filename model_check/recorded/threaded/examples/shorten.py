@@ -27,6 +27,8 @@ def shorter_examples(group: FindingGroup, play: PlayRun, most_runs: int) -> Iter
     shortener, before = _Shortener(group, play), None
     while shortener.schedule != before and shortener.runs < most_runs:
         before = shortener.schedule
+        if any(map(shortener.attempt, _lighter_loads(shortener.schedule))):
+            yield shortener.group
         if any(map(shortener.attempt, _earlier_ends(shortener.group))):
             yield shortener.group
         limit = shortener.runs + (most_runs - shortener.runs) // 4
@@ -99,6 +101,16 @@ def _schedule(group: FindingGroup) -> RunSchedule:
     assert group.run.world is not None
     assert group.run.world.schedule is not None
     return group.run.world.schedule
+
+
+def _lighter_loads(schedule: RunSchedule) -> Iterator[RunSchedule]:
+    """Yield schedules whose loads have fewer writes, the fewest first."""
+    most = max((item.get("count", 0) for item in schedule.items), default=0)
+    for limit in (it for it in (1, 16, 130, 280, 550, 1100) if it < most):
+        items = (
+            {**it, "count": limit} if it.get("count", 0) > limit else it for it in schedule.items
+        )
+        yield schedule._replace(items=tuple(items))
 
 
 def _later_starts(group: FindingGroup) -> Iterator[RunSchedule]:

@@ -48,6 +48,8 @@ _USUAL_LENGTH = 30
 """The length of a run in election timeouts."""
 _USUAL_PACKETS = 1_000
 """The number of packets that cost as much as a usual run."""
+_USUAL_LOAD = 250
+"""The same for the writes of a load."""
 _COST_OF_STALL, _COST_OF_LIMIT = 8, 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _CHECKS_BY_KEY = {
@@ -249,7 +251,7 @@ def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
         return _COST_OF_LIMIT
     least = _COST_OF_STALL if any(notes_of(StallNote, notes)) else 1
     length = int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH)
-    return max(length, world.late_packets // _USUAL_PACKETS, least)
+    return max(length, world.late_packets // _USUAL_PACKETS, world.loaded // _USUAL_LOAD, least)
 
 
 def _decoded(text: str) -> Any:

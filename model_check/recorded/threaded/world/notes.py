@@ -10,7 +10,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.targets.errors import TargetError
 
-COMMANDS = frozenset({"write", "propose", "read"})
+COMMANDS = frozenset({"write", "propose", "read", "load"})
 """The kinds of items by which a client uses the data. Any other item is an operator's call or a
 fault."""
 CHANGES = frozenset({"add", "remove"})
@@ -52,6 +52,8 @@ class WorldNote(Note, kw_only=True):
     """By kind, an oddity that is no violation, such as a busy loop."""
     late_packets: int = 0
     """The number of packets after the faults have ended."""
+    loaded: int = 0
+    """The number of writes that items of the kind ``load`` have made."""
 
 
 class ItemNote(Note, kw_only=True):
@@ -177,6 +179,11 @@ class RunSchedule(NamedTuple):
     def faults(self) -> list[dict[str, Any]]:
         """The items that are no `COMMANDS`."""
         return [item for item in self.items if item["kind"] not in COMMANDS]
+
+    @property
+    def commands(self) -> int:
+        """The most commands that the other items make."""
+        return sum(item.get("count", 1) for item in self.items if item["kind"] in COMMANDS)
 
 
 def read_notes(lines: Iterable[tuple[str, str]]) -> list[Note]:

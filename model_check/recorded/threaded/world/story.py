@@ -26,6 +26,8 @@ _MOST_PROBES, _MOST_ELECTIONS, _MOST_CHANGES = 3, 5, 3
 _CHANGE = re.compile(r"to (?:add|remove) server (\d+)$|^server (\d+) has been (?:added|removed)$")
 _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
+_OF_LOAD = re.compile(r"\bk\d+\b")
+"""Matches the keys of a load, whose item stands for all its commands."""
 _VALUE = re.compile(r"\bv\d{4,}\b")
 
 
@@ -78,6 +80,7 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         for event in sorted(events, key=_order)
         if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]
+    story = [it for it in story if it.kind != "command" or not _OF_LOAD.search(it.text)]
     if told[-1].rule == PROGRESS:  # the world has kept asking until it gave up
         probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
         story = [event for event in story if event not in probes[_MOST_PROBES:]]

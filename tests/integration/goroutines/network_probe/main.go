@@ -64,6 +64,9 @@ func run(chosen scenario) {
 	link.World(seed)
 	w := &world{processes: map[int]*link.Process{}, blocked: map[[2]int]bool{}}
 	w.recorder = messages.NewRecorder(messages.Config{Record: record})
+	if os.Args[1] == "named-union" {
+		w.recorder.Types = map[int]string{0: "RequestVote", 1: "AppendEntries", 2: "Forward"}
+	}
 	var tap network.Tap = w.recorder
 	if argument == "garbled" {
 		tap = garbler{Tap: tap}

@@ -283,6 +283,7 @@ func addUnion() {
 			return jsons.decoder(response.Body)(reply)
 		}
 	})
+	scenarios["named-union"] = scenarios["union"]
 }
 
 func init() {

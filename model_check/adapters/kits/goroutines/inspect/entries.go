@@ -93,6 +93,9 @@ func numberNamed(entry reflect.Value, names []string, mayNest bool) (int64, bool
 	return 0, false
 }
 
+// ErrGap says that a log skips an index.
+var ErrGap = errors.New("skips an index")
+
 // FirstIndex returns the index of the first entry of a slice that is not empty, by the entries' own
 // indexes. The first entry's may be wrong, since it may be a sentinel.
 func FirstIndex(slice any) (int64, error) {
@@ -105,7 +108,13 @@ func FirstIndex(slice any) (int64, error) {
 	first := index - int64(last)
 	if last > 1 {
 		if second, _ := numberNamed(concrete(list.Index(1)), indexNames, true); second != first+1 {
-			return 0, fmt.Errorf("has %d entries from index %d to %d: if your Raft does not go by these indexes, set State.FirstIndex", last, second, index)
+			switch {
+			case index == 0:
+				return 0, errors.New("has entries whose Index is not set: set State.FirstIndex to the index of the first one, as Commit counts")
+			case second > first+1: // an index repeats, which the checker must see
+				return second - 1, nil
+			}
+			return 0, ErrGap
 		}
 	}
 	return first, nil

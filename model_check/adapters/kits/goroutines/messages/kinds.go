@@ -179,6 +179,9 @@ func (m message) asRequest() (request message, isRaft bool, problem string) {
 	_, hasFlag := o.flag()
 	isNamed := surelyRaftMethod.matches(m.name) || leaderMethod.matches(m.name) || kind == Snapshot
 	unclear := "the kind of a message " + strings.TrimSpace(m.name+" is not known")
+	if o.has(ownTypeField) {
+		unclear += ": name its types in Config.MessageTypes"
+	}
 	switch {
 	case signalMethod.matches(m.name) || m.isEtcd() && strings.HasPrefix(m.name, "Msg"):
 		return m, true, ""

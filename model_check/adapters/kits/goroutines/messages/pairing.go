@@ -67,7 +67,7 @@ func (m message) isReply(isExpected bool) bool {
 
 // loose takes a message that may be a request or a reply. The backlogs are those of its stream.
 func (w *side) loose(own *backlogs, m message) {
-	m = m.unwrapped()
+	m = m.typed(w.Types, false).unwrapped()
 	b := (*own)[[2]int{w.to, w.life}]
 	if o, _ := m.value.(object); !o.hasTerm() && kindOfName(m.name) == Snapshot && w.snapshotOn == own {
 		return // a further chunk

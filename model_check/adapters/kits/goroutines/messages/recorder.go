@@ -26,6 +26,8 @@ type Config struct {
 	Record func(event, fields string)
 	// Passed, if not nil, is called when a request of Raft or its reply has left its server.
 	Passed func(Message)
+	// Types has the names of the kinds that messages give as numbers.
+	Types map[int]string
 }
 
 // A Message describes a request or a reply, so that faults can be aimed at it.
@@ -110,7 +112,7 @@ func (r *Recorder) pass(m Message) {
 
 // request takes the request of a call, which may also carry the reply to an earlier one.
 func (w *side) request(m message) *call {
-	if m = m.unwrapped(); m.isReply(false) {
+	if m = m.typed(w.Types, false).unwrapped(); m.isReply(false) {
 		w.separateReply(nil, m)
 		return &call{method: m.name}
 	}
@@ -217,7 +219,7 @@ func withoutEmptyLists(value any) any {
 // reply takes what a call returns: nil if it has succeeded with nothing readable. An error is no
 // reply, and does not even show that the handler has ended.
 func (w *side) reply(c *call, value any) {
-	o, isObject := message{c.method, value}.unwrapped().value.(object)
+	o, isObject := message{c.method, value}.typed(w.Types, true).unwrapped().value.(object)
 	if flag, isFlag := value.(bool); isFlag && !isObject {
 		o = object{{"Result", flag}}
 	}

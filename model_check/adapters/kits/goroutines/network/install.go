@@ -55,7 +55,7 @@ func buffers(c wall.Call) (parts [][]byte) {
 
 var callNames = map[uintptr]string{
 	syscall.SYS_RECVMSG: "recvmsg", syscall.SYS_SENDMSG: "sendmsg", syscall.SYS_RECVFROM: "recvfrom", syscall.SYS_SENDTO: "sendto",
-	syscall.SYS_GETSOCKNAME: "getsockname", syscall.SYS_GETPEERNAME: "getpeername", syscall.SYS_DUP: "dup", syscall.SYS_CLOSE: "close",
+	syscall.SYS_GETSOCKNAME: "getsockname", syscall.SYS_GETPEERNAME: "getpeername", syscall.SYS_FCNTL: "fcntl", syscall.SYS_CLOSE: "close",
 }
 
 // systemCall serves a call on a descriptor from syscall.RawConn. grpc-go sets options and reads so.
@@ -83,12 +83,8 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 		n, errno = s.write(slices.Concat(buffers(c)...), s.remote)
 	case syscall.SYS_SHUTDOWN:
 		errno, _ = s.Shutdown(c.Int(1)).(syscall.Errno)
-	case syscall.SYS_FCNTL:
-		if command := c.Int(1); command == syscall.F_DUPFD || command == syscall.F_DUPFD_CLOEXEC {
-			wall.Refuse("duplicates a socket, as the method File does", "A simulated socket has one descriptor: use SyscallConn, or the methods of net.Conn")
-		} else if command == syscall.F_GETFL {
-			n = syscall.O_RDWR | syscall.O_NONBLOCK
-		}
+	case syscall.SYS_DUP:
+		wall.Refuse("duplicates a socket, as the method File does", "A simulated socket has one descriptor: use SyscallConn, or the methods of net.Conn")
 	case syscall.SYS_SETSOCKOPT:
 		level, name, value := int(c.Args[1]), int(c.Args[2]), 0
 		switch numbers := unsafe.Slice((*int32)(c.Pointers[3]), c.Args[4]/4); {

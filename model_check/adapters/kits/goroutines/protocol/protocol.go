@@ -78,6 +78,7 @@ type Description struct {
 	Args, Env       map[int][]string
 	Without         Faults
 	ForceRestarts   bool
+	MessageTypes    map[int]string
 }
 
 // Faults is a set of kinds of faults.
@@ -113,6 +114,8 @@ type Change struct {
 	Log    *LogChange `json:"log,omitempty"`
 	// LosesLog is set if the log can no longer be told, such as an empty one without a first index.
 	LosesLog bool `json:"loses_log,omitempty"`
+	// HasGap says that the log has begun to skip an index, and so cannot be reported.
+	HasGap bool `json:",omitempty"`
 }
 
 // NoVote is the Vote of a server that has not voted.

@@ -30,6 +30,8 @@ type operation struct {
 	// answer is nil while the call is open.
 	answer     *protocol.Answer
 	answeredAt float64 // in milliseconds
+	// loading is nil unless the call is part of a load.
+	loading *loading
 }
 
 func (op *operation) hasSucceeded() bool { return op.answer != nil && !op.answer.HasFailed }
@@ -39,6 +41,9 @@ type clients struct {
 	operations []*operation
 	submitted  map[string]bool
 	lastMoment int64
+	// loading is the latest load, and loaded counts the calls of all.
+	loading *loading
+	loaded  int
 }
 
 // moment returns a logical time that never repeats: 12.000003 is after line 12 of the wire.
@@ -127,7 +132,11 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 	case op.Kind == protocol.Add || op.Kind == protocol.Remove:
 		w.completeChange(op.item)
 	}
-	w.planner.seeAnswer(s, op)
+	if op.loading != nil {
+		w.continueLoad(op)
+	} else {
+		w.planner.seeAnswer(s, op)
+	}
 }
 
 // valueIn returns the value in the result of a read, which may have quotes or a line break, too.

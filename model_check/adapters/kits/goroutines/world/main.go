@@ -26,7 +26,7 @@
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
 //	schedule.go  the items; faults.go, clients.go and members.go carry them out
-//	planner.go   chooses items by the seed, with workload.go; aims.go by what moments.go sees
+//	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	recovery.go  the fault-free phase, with reads.go; traffic.go ends a costly one early
 //	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
@@ -129,7 +129,7 @@ func (w *world) startCluster() {
 	if isHello() {
 		w.exit(0)
 	}
-	w.unit = w.ElectionTimeout
+	w.unit, w.recorder.Types = w.ElectionTimeout, w.MessageTypes
 	w.network = network.New(network.Config{
 		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0,
 		After: w.after, Now: now, Blocked: w.isBlocked, Delay: w.delay, Tap: w.recorder,

@@ -106,7 +106,7 @@ func (w *world) noteWorld() {
 	note("world", object{
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
-		"late_packets": w.latePackets,
+		"late_packets": w.latePackets, "loaded": w.loaded,
 	})
 }
 

@@ -30,6 +30,8 @@ type features struct {
 	isStormy bool
 	// hasComeback replaces them by the return of a deposed leader.
 	hasComeback bool
+	// longLog, unless 0, is the number of writes that come before a single phase.
+	longLog int
 }
 
 func (w *world) drawFeatures() features {
@@ -56,6 +58,7 @@ func (w *world) drawFeatures() features {
 		beginsEarly:    d.Chance(0.2),
 		// Only with five servers can a leader have a follower, and still be in the minority.
 		hasComeback: d.Chance(0.05) || len(w.Members) >= 5 && d.Chance(0.3),
+		longLog:     w.drawLoad(),
 	}
 }
 
@@ -79,7 +82,7 @@ func (w *world) plan() {
 	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
 	w.planner = p
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
-	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || (!p.beginsEarly || p.hasComeback) && !p.warmUp() {
+	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || (!p.beginsEarly || p.hasComeback || p.longLog > 0) && !p.warmUp() {
 		w.wasTooSlow = true
 		return
 	}
@@ -88,6 +91,10 @@ func (w *world) plan() {
 		p.serve(3*w.unit, 0.3, 0, 0)
 	case p.hasComeback && len(w.Members) >= 3:
 		p.comeBack()
+	case p.longLog > 0:
+		p.isStormy = false
+		p.lengthenLog(p.longLog)
+		p.phase()
 	case p.isStormy:
 		p.storm()
 	default:

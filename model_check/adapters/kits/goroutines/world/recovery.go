@@ -33,7 +33,10 @@ type recovery struct {
 
 // patience returns the time that a cluster gets for each step of its recovery. After failed dials,
 // grpc-go backs off for up to 144 seconds.
-func (w *world) patience() time.Duration { return max(100*w.unit, 150*time.Second) }
+// A leader may repair a long log by one entry for each heartbeat, first backwards and then forwards.
+func (w *world) patience() time.Duration {
+	return max(100*w.unit, 150*time.Second) + time.Duration(w.loaded)*w.unit
+}
 
 // awaitRecovery checks that the cluster commits again, that all members catch up, and that it still
 // has all values. It notes a stall if not.

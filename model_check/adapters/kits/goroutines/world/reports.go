@@ -86,6 +86,9 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		fields["role"], l.role, l.roleSince = change.Role, change.Role, now()
 		l.seemsLeader = change.Role == protocol.Leader
 	}
+	if change.HasGap {
+		w.warn("gap", "a log skips an index, and is not judged meanwhile. If the Raft does not go by the entries' indexes, set State.FirstIndex")
+	}
 	if change.LosesLog {
 		fields["log"], l.log = nil, nil
 	}

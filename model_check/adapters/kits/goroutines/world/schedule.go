@@ -37,6 +37,8 @@ type item struct {
 	Key    string `json:"key,omitempty"`
 	Value  string `json:"value,omitempty"`
 	Member int    `json:"member,omitempty"`
+	First  int    `json:"first,omitempty"`
+	Count  int    `json:"count,omitempty"`
 	// IsMutual makes a cut stop both directions.
 	IsMutual bool                    `json:"mutual,omitempty"`
 	Delays   *steering.MessageFaults `json:"delays,omitempty"`
@@ -57,6 +59,8 @@ func (w *world) schedule(it *item) {
 		var do func()
 		if slices.ContainsFunc(it.Servers, func(id int) bool { return w.server(id) == nil }) {
 			it.Text = "the cluster has no " + serverNames(it.Servers)
+		} else if it.Kind == load {
+			it.Text, do = w.prepareLoad(it)
 		} else if _, isCall := callTexts[it.Kind]; isCall {
 			it.Text, do = w.prepareCall(it)
 		} else {
@@ -65,7 +69,7 @@ func (w *world) schedule(it *item) {
 		it.IsSkipped, it.Servers = do == nil, append([]int{}, it.Servers...)
 		note("item", it)
 		if do != nil {
-			w.hasInjected = w.hasInjected || !slices.Contains([]string{protocol.Write, protocol.Propose, protocol.Read}, it.Kind)
+			w.hasInjected = w.hasInjected || !slices.Contains([]string{protocol.Write, protocol.Propose, protocol.Read, load}, it.Kind)
 			do()
 		}
 	}})

@@ -60,7 +60,7 @@ func (r *recovery) retrying(stalled []*server) (sender, receiver *server) {
 	members := r.those((*server).mustRun)
 	for _, sender := range r.those((*server).isReady) {
 		// The exchanges with a server that is not stalled show what heartbeats amount to.
-		least := max(futileExchanges, int(lasted/(2*r.scaled(usualRoundTrip))))
+		least := max(futileExchanges+4*r.loaded, int(lasted/(2*r.scaled(usualRoundTrip))))
 		for _, s := range members {
 			if !slices.Contains(stalled, s) {
 				least = max(least, 2*r.traffic.exchanges(sender, s))

@@ -64,7 +64,7 @@ func (p *planner) write(s *server, delay time.Duration) {
 	if !s.offers(kind) || s.offers(protocol.Propose) && p.Chance(0.2) {
 		kind = protocol.Propose
 	}
-	if before := p.calls; p.written+1 < firstProbe {
+	if before := p.calls; p.written+1 < firstLoaded {
 		p.call(s, delay, item{Kind: kind, Key: p.key(p.written), Value: protocol.Value(p.written + 1)})
 		p.written += p.calls - before
 	}

@@ -110,7 +110,7 @@ func raftrefInterfaceAddrs(only *Interface) []Addr {
 }
 
 // A raftrefFD is a real descriptor, or a simulated socket. The methods that it does not override,
-// such as ReadMsg and Dup, make their system calls with the socket's descriptor.
+// such as ReadMsg, make their system calls with the socket's descriptor.
 type raftrefFD struct {
 	poll.FD
 	socket RaftrefSocket
@@ -238,6 +238,15 @@ func (fd *raftrefFD) Shutdown(how int) error {
 		return fd.FD.Shutdown(how)
 	}
 	return fd.socket.Shutdown(how)
+}
+
+// Dup makes a call that the kit sees. That of poll.FD goes through the runtime.
+func (fd *raftrefFD) Dup() (int, string, error) {
+	if fd.socket == nil {
+		return fd.FD.Dup()
+	}
+	copied, err := syscall.Dup(fd.Sysfd)
+	return copied, "dup", err
 }
 
 func (fd *raftrefFD) Close() error {

@@ -1,0 +1,127 @@
+// This file makes long logs, which reach a Raft's thresholds for snapshots and its limits on batches.
+// A load has many writes but is one item, so that its run stays easy to shorten and to tell.
+
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
+)
+
+const (
+	// load is the kind of an item by which clients write Count values at a server, from the number
+	// First on. They stop once it Lasts no longer.
+	load = "load"
+	// Each client has a key of its own and one open call, so the history stays easy to check.
+	loadClients = 16
+	// firstLoaded is the number of the first such value. Single calls stay below it.
+	firstLoaded = 1000
+	// longestLoad is in election timeouts.
+	longestLoad = 30
+)
+
+// A loading is a load under way.
+type loading struct {
+	*item
+	life *life
+	kind string
+	// sent counts the calls, and clients those that have not stopped.
+	sent, clients int
+}
+
+// prepareLoad is prepareFault for a load.
+func (w *world) prepareLoad(it *item) (text string, begin func()) {
+	s, kind := w.server(it.Servers[0]), protocol.Write
+	if !s.offers(kind) {
+		kind = protocol.Propose
+	}
+	text = fmt.Sprintf("clients %s up to %d values at %s, from %s on", kind, it.Count, serverNames(it.Servers), protocol.Value(it.First))
+	if !s.offers(kind) || it.First < firstLoaded || it.First+it.Count > firstProbe {
+		return text, nil
+	}
+	return text, func() {
+		w.loading = &loading{item: it, life: s.life, kind: kind, clients: loadClients}
+		for client := range loadClients {
+			w.loadNext(w.loading, fmt.Sprint("k", client))
+		}
+	}
+}
+
+// loadNext makes the next call of the client that has a key.
+func (w *world) loadNext(l *loading, key string) {
+	if l.sent == l.Count || now() > l.At+l.Lasts || w.haveEnded || w.server(l.Servers[0]).life != l.life {
+		l.clients--
+		return
+	}
+	it := &item{At: now(), Kind: l.kind, Servers: l.Servers, Key: key, Value: protocol.Value(l.First + l.sent)}
+	noteEvent(object{"server": l.Servers[0], "value": it.Value}, "%s", callText(it))
+	l.sent++
+	w.loaded++
+	w.call(it).loading = l
+}
+
+// continueLoad takes the answer to a call of a load. A client stops at an error.
+func (w *world) continueLoad(op *operation) {
+	if op.answer.HasFailed {
+		op.loading.clients--
+		return
+	}
+	pause := time.Microsecond
+	if op.Kind == protocol.Propose { // which does not wait for the commit
+		pause = 2 * w.scaled(usualRoundTrip)
+	}
+	w.after(pause, func() { w.loadNext(op.loading, op.Key) })
+}
+
+// drawLoad returns the length of the run's long log; mostly 0. The lengths pass the usual thresholds.
+// Such runs are costly, so they are rare unless the Raft may take snapshots.
+func (w *world) drawLoad() int {
+	d, share := w.kindDice(load), 0.02
+	if steering.Number("SNAPSHOTS") != 0 {
+		share = 0.12
+	}
+	if steering.Number("CALM") != 0 || !d.Chance(share) {
+		return 0
+	}
+	if share > 0.1 && d.Chance(0.25) {
+		return int(d.Pick(1100, 1100, 1100, 2200))
+	}
+	return int(d.Pick(130, 130, 280, 550))
+}
+
+// lengthenLog writes a long log, which a follower mostly misses. The faults of the next phase meet
+// that follower as it catches up.
+func (p *planner) lengthenLog(count int) {
+	const sample = 2 * loadClients
+	w, began := p.w, now()
+	// The sample shows how long the rest takes.
+	if !p.runLoad(firstLoaded, sample, callTimeout*w.unit) {
+		return
+	}
+	lasts := min((now()-began)*time.Duration(count)/sample*5/4, longestLoad*w.unit)
+	absence := max(lasts, w.unit/2) + w.unit/2
+	end := now() + absence
+	if s := p.anyOf(w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil && p.Chance(0.8) {
+		if p.Chance(0.5) || !p.crash(s, 0, absence) {
+			p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: absence})
+			if w.Without&protocol.Resets == 0 { // or TCP delivers the missed entries
+				p.inject(absence-w.unit/10, item{Kind: reset, Servers: ids(p.leader, s)})
+			}
+		}
+	}
+	p.runLoad(firstLoaded+sample, count, absence)
+	w.runFor(end - w.unit/20 - now())
+}
+
+// runLoad injects a load at the leader, waits for its end, and reports whether it has made all its calls.
+func (p *planner) runLoad(first, count int, lasts time.Duration) bool {
+	w := p.w
+	it := p.inject(0, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Lasts: lasts})
+	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
+		w.runFor(w.scaled(time.Millisecond))
+	}
+	return !it.IsSkipped && w.loading.sent == count
+}
