@@ -79,14 +79,14 @@ func (w *world) continueLoad(op *operation) {
 // drawLoad returns the length of the run's long log; mostly 0. The lengths pass the usual thresholds.
 // Such runs are costly, so they are rare unless the Raft may take snapshots.
 func (w *world) drawLoad() int {
-	d, share := w.kindDice(load), 0.02
+	d, share, shareOfLongest := w.kindDice(load), 0.02, 0.0
 	if steering.Number("SNAPSHOTS") != 0 {
-		share = 0.12
+		share, shareOfLongest = 0.1, 0.15
 	}
 	if steering.Number("CALM") != 0 || !d.Chance(share) {
 		return 0
 	}
-	if share > 0.1 && d.Chance(0.25) {
+	if d.Chance(shareOfLongest) {
 		return int(d.Pick(1100, 1100, 1100, 2200))
 	}
 	return int(d.Pick(130, 130, 280, 550))
