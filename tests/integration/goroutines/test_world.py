@@ -19,6 +19,7 @@ FORGETFUL = [
     TextEdit("example.go", head, f'{head}\nif chosen == "forgetful" {{ return }}')
     for head in ("store(from int) {", "load(dir string) (err error) {")
 ]
+LOADED_SEED = 97
 CRASHES = {"kill", "power"}
 
 
@@ -68,6 +69,17 @@ def test_its_schedule_repeats_a_run_and_any_part_is_legal(run, seed):
     part = run("", seed, schedule=schedule._replace(items=schedule.items[::2]))
     assert is_clean(part)
     assert len(part.world.schedule.items) == len(schedule.items[::2])
+
+
+@pytest.mark.parametrize("case", ["", "propose-applied"])
+def test_a_load_makes_a_long_log_and_repeats(run, case):
+    first = run(case, LOADED_SEED)
+    assert is_clean(first)
+    assert "load" in kinds_of(first)
+    assert first.reached["committed entries"] > 130
+    assert (
+        run(case, LOADED_SEED, schedule=first.world.schedule).world.records == first.world.records
+    )
 
 
 @pytest.mark.parametrize("seed", range(2))

@@ -104,7 +104,12 @@ def _schedule(group: FindingGroup) -> RunSchedule:
 
 
 def _lighter_loads(schedule: RunSchedule) -> Iterator[RunSchedule]:
-    """Yield schedules whose loads have fewer writes, the fewest first."""
+    """Yield schedules whose loads have fewer writes, the fewest first.
+
+    >>> schedule = RunSchedule(9, ({"kind": "load", "count": 200}, {"kind": "write"}))
+    >>> [it.commands for it in _lighter_loads(schedule)]
+    [2, 17, 131]
+    """
     most = max((item.get("count", 0) for item in schedule.items), default=0)
     for limit in (it for it in (1, 16, 130, 280, 550, 1100) if it < most):
         items = (
