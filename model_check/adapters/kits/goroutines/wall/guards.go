@@ -18,7 +18,7 @@ func init() {
 		Intercept(trap, func(Call) (uintptr, syscall.Errno) { return 0, syscall.ENOSYS })
 	}
 	for trap, pointers := range map[uintptr][]int{
-		syscall.SYS_READ: {1}, syscall.SYS_READV: {1}, syscall.SYS_SHUTDOWN: {},
+		syscall.SYS_READ: {1}, syscall.SYS_READV: {1}, syscall.SYS_SHUTDOWN: {}, syscall.SYS_DUP: {},
 		syscall.SYS_WRITEV:     {1},
 		syscall.SYS_GETSOCKOPT: {3, 4}, syscall.SYS_SETSOCKOPT: {3},
 		syscall.SYS_GETSOCKNAME: {1, 2}, syscall.SYS_GETPEERNAME: {1, 2},
