@@ -383,6 +383,23 @@ def test_a_log_that_a_restart_has_changed_is_pointed_out(tmp_path):
     ]
 
 
+def test_a_story_has_a_reply_before_the_crash_that_is_aimed_at_it(tmp_path):
+    script = Script()
+    script.vote(0, 1, 1)
+    voted = len(script.records)
+    script.restart(1)
+    script.vote(2, 1, 1)
+    script.records = [record | {"t": 1} for record in script.records]
+    run = WorldNotes(script).item("kill", "server 1 is killed", line=voted)
+    judged = run.judged(tmp_path)
+    texts = [event.text for event in story_of(judged.found[0], judged.world.events)]
+    assert [text.rpartition(": ")[2] for text in texts if "server 1 " in text] == [
+        "it votes for 0",
+        "server 1 is killed",
+        "it votes for 2",
+    ]
+
+
 def test_a_story_of_a_panic_has_the_call_before_it(tmp_path):
     judged = healthy().read(2, "v0001").note("failure", server=2, kind="panic").judged(tmp_path)
     story = story_of(judged.found[0], judged.world.events)

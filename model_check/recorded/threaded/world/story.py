@@ -41,6 +41,8 @@ class StoryEvent(NamedTuple):
     is_decisive: bool = False
     leader: int | None = None
     """The winner of an election."""
+    line: float = 0
+    """The number of lines of the wire before it, which orders the events of an instant."""
 
 
 def time_text(milliseconds: float) -> str:
@@ -56,13 +58,17 @@ def events_of(notes: Iterable[Note], leaders: Mapping[int, Moment]) -> Iterator[
     """Yield all faults, commands and elections. ``leaders`` has the election of each term."""
     for note in notes:
         if type(note) is ItemNote and not note.skipped:
-            yield StoryEvent(note.t, "command" if note.kind in COMMANDS else "fault", note.text)
+            kind: EventKind = "command" if note.kind in COMMANDS else "fault"
+            yield StoryEvent(note.t, kind, note.text, line=note.line)
         elif type(note) is EventNote:
             is_of_client = note.value or " reads " in note.text or " answers " in note.text
             effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
-            yield StoryEvent(note.t, "command" if is_of_client else effect, note.text)
+            yield StoryEvent(
+                note.t, "command" if is_of_client else effect, note.text, line=note.line
+            )
     yield from (
-        StoryEvent(it.time, "election", it.text, leader=it.server) for it in leaders.values()
+        StoryEvent(it.time, "election", it.text, leader=it.server, line=it.line)
+        for it in leaders.values()
     )
 
 
@@ -91,14 +97,18 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         story = _with_last_crash(story, server)
     for each in told:
         *earlier, last = each.moments
-        story += (StoryEvent(moment.time, "evidence", moment.text) for moment in earlier)
-        story.append(StoryEvent(last.time, "violation", last.text, each.rule))
+        # A message comes before the notes that count its line.
+        early = 0.5 * (each.judge == "wire")
+        story += (StoryEvent(it.time, "evidence", it.text, line=it.line - early) for it in earlier)
+        story.append(
+            StoryEvent(last.time, "violation", last.text, each.rule, line=last.line - early)
+        )
     return sorted(dict.fromkeys(story), key=_order)
 
 
-def _order(event: StoryEvent) -> tuple[float, bool]:
+def _order(event: StoryEvent) -> tuple[float, float, bool]:
     """Return the sort key of an event. The faults of an instant are aimed at its election."""
-    return event.time, event.kind != "election"
+    return event.time, event.line, event.kind != "election"
 
 
 def _folded(story: Iterable[StoryEvent]) -> Iterator[StoryEvent]:
