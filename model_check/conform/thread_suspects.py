@@ -1,0 +1,138 @@
+"""Orders the functions of a Raft with goroutines by how likely each is to have caused a finding.
+
+A *step* is a server's work until it is idle again. The violated rule tells which steps matter: a
+lost vote was not stored when it was granted, and a lost write should not have been acknowledged. It
+also tells which words the faulty function probably has. `model_check.targets.locating.ranking` adds
+how rare the code of those steps is. ``docs/reference/locations.md`` says how well that works.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Literal, NamedTuple
+
+import msgspec
+
+from model_check.findings.stall import PROGRESS
+from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.world.story import StoryEvent
+from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction
+from model_check.targets.probes.table import ProbeTable
+
+
+class ProbedStep(msgspec.Struct):
+    """A step with its time in milliseconds, and the blocks of code that it executes."""
+
+    t: float
+    server: int
+    blocks: frozenset[int]
+
+
+class _Topic(NamedTuple):
+    """The code that usually breaks some rules."""
+
+    rules: str
+    """A pattern for their names."""
+    words: str
+    """A pattern for words in its functions' names."""
+    when: Literal["violation", "evidence", "restart"] = "violation"
+    """Whether it runs at the violation, from the earlier events on, or also at a restart."""
+
+
+_STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
+_TOPICS = (
+    _Topic("RESTART-LOG", f"{_STORAGE}|append", "restart"),
+    _Topic("RESTART-.*", f"{_STORAGE}|vote|elect", "restart"),
+    _Topic("COMMIT-CONFIRMED|FOLLOWER-.*|ACK-.*|LogTermOrder", "append|trunc|conflict", "evidence"),
+    _Topic("LogMatching", f"{_STORAGE}|append|trunc|conflict"),
+    _Topic("COMMIT-.*|LeaderCompleteness", "commit|match|replic|repl[yi]|resp|result", "evidence"),
+    _Topic("ELECT-.*|ElectionSafety", "vote|elect|campaign|candid|append|replic"),
+    _Topic("(PRE)?VOTE-.*", "vote|append", "evidence"),
+    _Topic("APPEND-.*|LEADER-.*|LeaderAppendOnly", "append|replic|send|broadcast|heartbeat"),
+    _Topic("SNAPSHOT-.*", "snap|compact|restor", "evidence"),
+    _Topic(
+        "ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", "evidence"
+    ),
+    _Topic("LinearizableReads", "read|lease|get|query|exec"),
+    _Topic("StateMachine.*", "appl|commit|restor"),
+)
+_NO_TOPIC = _Topic(".*", "$^")
+ON_TOPIC = 4
+"""The factor for a function whose name has a word of the topic."""
+DECAY = 1.0, 0.4, 0.15, 0.05
+"""The factors for a server's last steps before an event. A sync or a pause splits a handler."""
+MINOR, BETWEEN, ANY_STEP = 0.2, 0.1, 0.002
+"""The weights of an event that the topic does not name, of a server's steps between the events, and
+of all other steps before the violation."""
+LEAST_SHARE = 0.02
+"""A function with less than this share of the highest score has only run at some time."""
+
+
+class ThreadRanking:
+    """Ranks the functions of one build, given the steps of ``usual`` runs."""
+
+    def __init__(self, table: ProbeTable, usual: Iterable[ProbedStep]) -> None:
+        # Each kind of step counts once, or all but heartbeats would seem rare.
+        self._ranking = FunctionRanking(table, [*{step.blocks for step in usual}])
+
+    def suspects(
+        self,
+        finding: RunFinding,
+        steps: Sequence[ProbedStep],
+        events: Sequence[StoryEvent],
+        stack: Collection[str],
+    ) -> list[SuspectFunction]:
+        """Return the functions of a run with these ``events``, the most suspicious first."""
+        topic = next((it for it in _TOPICS if re.fullmatch(it.rules, finding.rule)), _NO_TOPIC)
+        weights = [ANY_STEP * (step.t <= finding.time) for step in steps]
+        for number, weight in _weights(finding, steps, events, topic):
+            weights[number] = max(weights[number], weight)
+        spectra, description = [step.blocks for step in steps], f"{finding.rule} {finding.summary}"
+        suspects = [
+            it._replace(score=it.score * ON_TOPIC)
+            if re.search(topic.words, it.function.name.rpartition(".")[2], re.IGNORECASE)
+            else it
+            for it in self._ranking.suspects(spectra, weights, description, stack)
+        ]
+        return sorted(suspects, key=lambda suspect: -suspect.score)
+
+
+def likely_suspects(
+    finding: RunFinding, ranked: Sequence[SuspectFunction]
+) -> list[SuspectFunction]:
+    """Return the suspects that are worth a look. A stall has none, since its cause is any time
+    before it, and is mostly code that does not run."""
+    if finding.rule == PROGRESS:
+        return []
+    return [it for it in ranked if it.score >= LEAST_SHARE * ranked[0].score]
+
+
+def _weights(
+    finding: RunFinding, steps: Sequence[ProbedStep], events: Sequence[StoryEvent], topic: _Topic
+) -> Iterator[tuple[int, float]]:
+    """Yield the numbers of the steps that may have caused ``finding``, each with a weight."""
+    *earlier, last = finding.moments
+    is_early = topic.when != "violation" and bool(earlier)
+    for moment in finding.moments:
+        weight = 1 if (moment is last) != is_early else MINOR
+        if (
+            moment is last
+            and topic.when == "evidence"
+            and finding.rule.startswith(("VOTE", "COMMIT"))
+        ):
+            weight = 1
+        before = (
+            number
+            for number in reversed(range(len(steps)))
+            if steps[number].t <= moment.time and moment.server in (None, steps[number].server)
+        )
+        yield from ((it, weight * factor) for it, factor in zip(before, DECAY, strict=False))
+    own = [(number, step.t) for number, step in enumerate(steps) if step.server == last.server]
+    if is_early:
+        since = min(moment.time for moment in earlier)
+        yield from ((number, BETWEEN) for number, time in own if since <= time <= last.time)
+    if topic.when == "restart" or any("comes back" in it.text for it in earlier):
+        starts = [it.time for it in events if it.text == f"server {last.server} restarts"]
+        for start in [time for time in starts if time <= last.time][-1:]:
+            yield from ((number, 1) for number in [n for n, time in own if time >= start][:2])
