@@ -16,6 +16,7 @@ import msgspec
 from model_check.conform.thread_suspects import ProbedStep, ThreadRanking, likely_suspects
 from model_check.findings.cause import Cause
 from model_check.findings.location import CauseLocation
+from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.runner.process import RunSpec, printed_text
 from model_check.recorded.threaded.causes import FindingGroup
@@ -23,6 +24,7 @@ from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, start_run
 from model_check.recorded.threaded.search import seeds_from
 from model_check.recorded.threaded.sources import Crash
+from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import recording_hits
 from model_check.targets.locating.places import SuspectPlaces
@@ -53,18 +55,24 @@ def thread_locations(
     command = recording_hits(build.command, build.table, hits)
     probed = replace(harness, command=command, writable=(hits,))
 
-    def steps_of(run: HarnessRun, seed: int | None = None) -> list[ProbedStep]:
-        schedule = run.world.schedule if run.world and seed is None else None
-        spec, settings = RunSpec(seed=seed or run.seed), {"SPECTRA": 1, "OUTPUT": 0}
-        ended = start_run(probed, spec, scratch, run.options, schedule, settings)
+    def steps_of(
+        seed: int, run: HarnessRun, schedule: RunSchedule | None, until: float
+    ) -> list[ProbedStep]:
+        # The fault-free phase may be long, and only a finding in it needs it.
+        is_needed = schedule is not None and until * 1e6 >= schedule.end
+        settings = {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": int(not is_needed)}
+        ended = start_run(probed, RunSpec(seed=seed), scratch, run.options, schedule, settings)
         return [msgspec.json.decode(it, type=ProbedStep) for it in ended.notes.get("spectrum", ())]
 
     seeds = islice(seeds_from(1), OTHER_RUNS)
-    usual = [step for seed in seeds for step in steps_of(causes[0].worst.run, seed)]
+    usual = [step for seed in seeds for step in steps_of(seed, causes[0].worst.run, None, 0)]
     ranking, places = ThreadRanking(build.table, usual), SuspectPlaces(build, base)
     for cause in causes:
         finding, run = cause.worst.finding, cause.worst.run
-        steps, events = steps_of(run), run.world.events if run.world else ()
+        assert run.world is not None
+        # A stall has no suspects but changed functions.
+        until = 0 if finding.rule == PROGRESS and not base else finding.time
+        steps, events = steps_of(run.seed, run, run.world.schedule, until), run.world.events
         code = build.protocol_code(frozenset().union(*(step.blocks for step in (*usual, *steps))))
         stack = build.stack(_traceback(cause.worst), code)
         ranked = ranking.suspects(finding, steps, events, [frame.name for frame in stack])

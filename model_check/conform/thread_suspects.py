@@ -10,12 +10,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import Literal, NamedTuple
+from itertools import islice
+from math import inf
+from typing import NamedTuple
 
 import msgspec
 
 from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.world.remarks import COMES_BACK
 from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction
 from model_check.targets.probes.table import ProbeTable
@@ -36,24 +39,27 @@ class _Topic(NamedTuple):
     """A pattern for their names."""
     words: str
     """A pattern for words in its functions' names."""
-    when: Literal["violation", "evidence", "restart"] = "violation"
-    """Whether it runs at the violation, from the earlier events on, or also at a restart."""
+    runs_early: bool = False
+    """Whether it may run at the earlier events of a finding, or between them."""
+    runs_last: bool = True
+    """Whether it may run at the violation itself, and does not merely show it."""
 
 
 _STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
+_EARLY = {"runs_early": True, "runs_last": False}
 _TOPICS = (
-    _Topic("RESTART-LOG", f"{_STORAGE}|append", "restart"),
-    _Topic("RESTART-.*", f"{_STORAGE}|vote|elect", "restart"),
-    _Topic("COMMIT-CONFIRMED|FOLLOWER-.*|ACK-.*|LogTermOrder", "append|trunc|conflict", "evidence"),
+    _Topic("RESTART-LOG", f"{_STORAGE}|append", **_EARLY),
+    _Topic("RESTART-.*", f"{_STORAGE}|vote|elect", **_EARLY),
+    _Topic("FOLLOWER-SPLICE-.*", "append|trunc|conflict", **_EARLY),
+    _Topic("COMMIT-CONFIRMED|FOLLOWER-.*|ACK-.*|LogTermOrder", "append|trunc|conflict"),
     _Topic("LogMatching", f"{_STORAGE}|append|trunc|conflict"),
-    _Topic("COMMIT-.*|LeaderCompleteness", "commit|match|replic|repl[yi]|resp|result", "evidence"),
+    _Topic("COMMIT-.*", "commit|match|repl[iy]|resp|result", runs_early=True),
+    _Topic("LeaderCompleteness", "commit|match|repl[iy]|resp|result|vote", **_EARLY),
     _Topic("ELECT-.*|ElectionSafety", "vote|elect|campaign|candid|append|replic"),
-    _Topic("(PRE)?VOTE-.*", "vote|append", "evidence"),
+    _Topic("(PRE)?VOTE-.*", "vote|append", runs_early=True),
     _Topic("APPEND-.*|LEADER-.*|LeaderAppendOnly", "append|replic|send|broadcast|heartbeat"),
-    _Topic("SNAPSHOT-.*", "snap|compact|restor", "evidence"),
-    _Topic(
-        "ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", "evidence"
-    ),
+    _Topic("SNAPSHOT-.*", "snap|compact|restor", **_EARLY),
+    _Topic("ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", **_EARLY),
     _Topic("LinearizableReads", "read|lease|get|query|exec"),
     _Topic("StateMachine.*", "appl|commit|restor"),
 )
@@ -65,6 +71,8 @@ DECAY = 1.0, 0.4, 0.15, 0.05
 MINOR, BETWEEN, ANY_STEP = 0.2, 0.1, 0.002
 """The weights of an event that the topic does not name, of a server's steps between the events, and
 of all other steps before the violation."""
+STARTING_STEPS = 2
+"""The number of steps in which a server loads its state."""
 LEAST_SHARE = 0.02
 """A function with less than this share of the highest score has only run at some time."""
 
@@ -113,15 +121,10 @@ def _weights(
 ) -> Iterator[tuple[int, float]]:
     """Yield the numbers of the steps that may have caused ``finding``, each with a weight."""
     *earlier, last = finding.moments
-    is_early = topic.when != "violation" and bool(earlier)
-    for moment in finding.moments:
-        weight = 1 if (moment is last) != is_early else MINOR
-        if (
-            moment is last
-            and topic.when == "evidence"
-            and finding.rule.startswith(("VOTE", "COMMIT"))
-        ):
-            weight = 1
+    is_early = topic.runs_early and bool(earlier)
+    moments = [(it, 1 if is_early else MINOR) for it in earlier]
+    moments.append((last, 1 if topic.runs_last or not earlier else MINOR))
+    for moment, weight in moments:
         before = (
             number
             for number in reversed(range(len(steps)))
@@ -132,7 +135,7 @@ def _weights(
     if is_early:
         since = min(moment.time for moment in earlier)
         yield from ((number, BETWEEN) for number, time in own if since <= time <= last.time)
-    if topic.when == "restart" or any("comes back" in it.text for it in earlier):
-        starts = [it.time for it in events if it.text == f"server {last.server} restarts"]
-        for start in [time for time in starts if time <= last.time][-1:]:
-            yield from ((number, 1) for number in [n for n, time in own if time >= start][:2])
+    if finding.rule.startswith("RESTART-") or any(COMES_BACK in it.text for it in earlier):
+        restarts = [it.time for it in events if it.text == f"server {last.server} restarts"]
+        start = max((time for time in restarts if time <= last.time), default=inf)
+        yield from islice(((number, 1) for number, time in own if time >= start), STARTING_STEPS)

@@ -11,6 +11,8 @@ from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.notes import Note, StateNote, notes_of
 from model_check.recorded.threaded.world.states import ReportedLife, StateJudge, entry_text
 
+COMES_BACK = "comes back with"
+"""The words of a remark on a log that a restart has changed."""
 _OF_LOGS = "LogMatching", "StateMachineSafety", "LeaderCompleteness", "RESTART-LOG"
 
 
@@ -58,9 +60,9 @@ def _changes_by_restarts(
         changed = (
             it for it in before.log if it > note.log.first and loaded.get(it) != before.log[it]
         )
-        if (index := next(changed, None)) is not None:
+        index = next(changed, None)
+        # An entry of a later term may have come from a leader before the first sample.
+        if index is not None and loaded.get(index, (0,))[0] <= before.log[index][0]:
             now, then = entry_text(loaded.get(index)), entry_text(before.log[index])
-            text = (
-                f"server {note.server} comes back with {now} at index {index}, where it had {then}"
-            )
+            text = f"server {note.server} {COMES_BACK} {now} at index {index}, where it had {then}"
             yield Moment(note.t, note.line, note.server, text)

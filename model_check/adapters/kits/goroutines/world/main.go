@@ -19,6 +19,7 @@
 //	SNAPSHOTS    1 if the Raft may take snapshots, for which some runs need many entries
 //	OUTPUT       0 drops what the servers print
 //	SPECTRA      1 notes the blocks of code that each step has executed
+//	BRIEF        1 ends the run with its faults, if only its spectra are wanted
 //	HELLO        1 only checks that the adapter starts, and that its Config is valid
 //
 // The files:
@@ -107,8 +108,10 @@ func main() {
 	} else {
 		w.plan()
 	}
-	w.endFaults()
-	w.awaitRecovery()
+	if steering.Number("BRIEF") == 0 {
+		w.endFaults()
+		w.awaitRecovery()
+	}
 	w.finish()
 }
 
