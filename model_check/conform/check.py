@@ -132,10 +132,11 @@ def _run_plan(
                 # After a finding that risks no data, the time goes to the search for a worse one.
                 if options.baseline.extend or all(it.is_safe for it in found.search_findings):
                     return ""
-                if not locator.locates_early(deadline, seconds):
-                    return ""
                 first = next(it for it in found.search_findings if not it.is_safe).counterexample
-                name = "a crash" if first.is_failure else first.violation.property
+                # The headline of a crash has its line.
+                if first.is_failure or not locator.locates_early(deadline, seconds):
+                    return ""
+                name = first.violation.property
                 on_phase(f"found {name}; locating it in the source")
                 place = locator.locate_first(first, subject.setup, deadline)
                 return place and f"{name}, perhaps at {place}"

@@ -37,11 +37,12 @@ _OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any])
 LEAST_SECONDS = 5.0
 """The time for locating if the search has left less of the budget."""
 SLOW_SECONDS = 10.0
-"""The duration of the searches above which a check without a budget locates a finding early."""
+"""The duration of the searches above which a check without a budget locates a finding early.
+It is also the time for the passing runs of a very slow adapter."""
 COMPARISON_SHARE = 0.15
 """The share of the remaining budget after which no more passing runs are taken for comparison."""
-STARTS = 3
-"""The processes that locating starts: to try the probes, for the finding, and for passing runs."""
+STARTS = 2
+"""The processes that locating starts at least: to try the probes, and to take the runs."""
 _ERRORS = TargetError, AdapterFailed, OSError
 
 
@@ -139,7 +140,7 @@ class CauseLocator:
         needed = SPEED.mean_start * (1 if self._locator else STARTS)
         if deadline.left is not None and needed > max(deadline.left, LEAST_SECONDS):
             raise OutOfTime
-        if self._target.builds_to_probe:
+        if self._target.builds_to_probe or SPEED.is_very_slow:
             self._observer.before_slow_locating(outcome)
         locator = self._locator_for(outcome.setup, deadline)
         with self._observer.status("locating the findings in the source"):
@@ -151,5 +152,7 @@ class CauseLocator:
             build = self._target.probed_for_locating(self._adapter, self._session)
             left = deadline.left
             seconds = None if left is None else max(left * COMPARISON_SHARE, LEAST_SECONDS / 2)
+            if seconds is None and SPEED.is_very_slow:
+                seconds = SLOW_SECONDS
             self._locator = SourceLocator(build, setup, self._base, comparison_seconds=seconds)
         return self._locator

@@ -64,7 +64,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         self._kept = {} if kept is None else kept
         self._subject, self._search, self._deadline = subject, search, deadline
         self._servers: Servers[MessageT] = servers
-        self._confirmed: Callable[[Run[MessageT]], SearchFinding[CounterexampleT]] = confirmed
+        self._confirm: Callable[[Run[MessageT]], SearchFinding[CounterexampleT]] = confirmed
+        self._last_confirmed: tuple[object, SearchFinding[CounterexampleT]] | None = None
         self._steps = search.steps if isinstance(search, RandomRuns) else 0
         self.seed = search.seed_from(subject.seed)
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
@@ -189,6 +190,15 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         if (base := self._subject.base) and run.label in base.new_runs:
             return self._finished(*base.new_runs[run.label])  # the run that was shown to be new
         return self._subject.shortened_finding(run, self._deadline, self._confirmed)
+
+    def _confirmed(self, run: Run[MessageT]) -> SearchFinding[CounterexampleT]:
+        """Return the finding of ``run``. A run that was confirmed to test for a deviation, and that
+        shortening has left as it was, needs no second new process."""
+        actions = [move.action for move in run.moves]
+        key = run.label, run.stall, run.servers.setup, run.servers.initial, actions
+        if self._last_confirmed is None or self._last_confirmed[0] != key:
+            self._last_confirmed = key, self._confirm(run)
+        return self._last_confirmed[1]
 
     def _finished(
         self, shortest: Run[MessageT], is_minimal: bool

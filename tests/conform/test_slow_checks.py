@@ -1,6 +1,7 @@
 """A check that runs out of time, or is interrupted, still says where to look and what was slow."""
 
 import sys
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -12,8 +13,10 @@ from model_check.plan.consequences import _ConsequenceAnalysis
 from model_check.plan.results import SearchFinding
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.speed import AdapterSpeed
-from tests.support import projects
+from model_check.stepped.self_test.checks import CUT_SHORT, self_test
+from tests.support import in_process, projects
 from tests.support.partial_plans import use_only
+from tests.support.paths import PEERS
 
 repository, raft_ref = projects.repository, projects.raft_ref
 
@@ -72,3 +75,16 @@ def test_only_a_slow_adapter_is_mentioned_and_its_explanation_comes_once(monkeyp
         assert str(status) == f"searching{expected}"
         output.explain_slowness()
     assert capsys.readouterr().err == "note: state() is slow\n"
+
+
+@pytest.mark.expensive
+def test_a_self_test_that_is_too_slow_for_the_budget_is_cut_short_and_allows_no_pass(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    command = sys.executable, str(PEERS / "toy/adapter.py")
+    adapter = Adapter(command=command, servers=3, step_timeout=60)
+    ample, tight = (
+        self_test(adapter, Deadline(budget, clock=count().__next__)) for budget in (10**6, 1500)
+    )
+    assert (ample.verdict, tight.verdict) == ("passed", "inconclusive")
+    assert (tight.shortfalls, tight.can_be_played) == ((CUT_SHORT,), True)
+    assert len(tight.steps) < len(ample.steps)

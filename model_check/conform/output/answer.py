@@ -110,8 +110,9 @@ def _advice_on_findings(outcome: SteppedOutcome, text: VerdictText, worst: Answe
     if outcome.status == "failed" and worst.severity == "BROKEN RULE" and has_no_consequence:
         return _IF_INTENDED
     plan = outcome.searched.result if isinstance(outcome.searched, PlanRun) else None
-    has_stopped = plan and plan.unfinished_searches and not (plan.stopped_by or outcome.failure)
-    if has_stopped and worst.severity == "minor":
+    if plan and plan.unfinished_searches and not outcome.failure and worst.severity == "minor":
+        if plan.stopped_by:
+            return f"worse bugs may remain; {text.advice_if_undecided}"
         is_test = outcome.setup.adapter.runs_test_class
         remedy = 'give fail_on="progress"' if is_test else "leave out --stop-at-first"
         return f"worse bugs may remain; to search on, {remedy}"

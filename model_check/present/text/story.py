@@ -41,7 +41,7 @@ from model_check.present.text.clauses import (
     write_answer_clauses,
 )
 from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, server_name
-from raft_ref import Leader, ReadRequest
+from raft_ref import ClientRequest, Leader, ReadRequest
 from spec.monitor.run import RuleViolation
 
 FEW_STEPS = 5
@@ -120,6 +120,9 @@ class _Narrator:
             is_decisive = number in self._marks or number in self._path_to_consequence
             lateness = _lateness(self._moments, number, self._deliveries.get(number))
             clauses = step_clauses(moment, lateness, is_decisive)
+            if _repeats_command(self._moments, number):
+                again = "gets another client request with the same command"
+                clauses = [StepClause(again), *(effect_clauses(moment) if is_decisive else clauses)]
             if self._violated == CLIENT_ANSWERS:
                 clauses += write_answer_clauses(moment)
         return [_with_durability(clause, self._moments, number) for clause in clauses]
@@ -152,6 +155,19 @@ class _Narrator:
         if number in self._path_to_consequence:
             weight += _PATH_BONUS
         return weight
+
+
+def _repeats_command(moments: Sequence[AnyMoment], number: int) -> bool:
+    """Whether action ``number`` makes its server append a command that it was given before, which
+    would look like one request that was appended twice."""
+    moment = moments[number - 1]
+    action, before, outcome = moment.action, moment.before, moment.outcome
+    if not (
+        isinstance(action, Occur) and type(action.event) is ClientRequest and before and outcome
+    ):
+        return False
+    has_appended = outcome.state.log.last_index > before.log.last_index
+    return has_appended and any(earlier.action == action for earlier in moments[: number - 1])
 
 
 def _last_commit(moments: Sequence[AnyMoment]) -> int:

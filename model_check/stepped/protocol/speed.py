@@ -43,6 +43,11 @@ class AdapterSpeed:
         """The seconds that a new process takes until its first reply."""
         return self.start_seconds / max(self.starts, 1)
 
+    @property
+    def is_very_slow(self) -> bool:
+        """Whether a few starts and some hundred steps take a good part of a minute."""
+        return 2 * self.mean_start + 500 * self.step_seconds / max(self.steps, 1) > 20
+
     def remark(self) -> str:
         """Return what is slow; an empty string if nothing is.
 

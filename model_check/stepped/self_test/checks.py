@@ -65,6 +65,10 @@ CHECKS: dict[AdapterCheck, str] = {
 
 NO_MESSAGE = "no server sent a message: election_timeout must start an election"
 
+CUT_SHORT = "only some runs were repeated, since the adapter is too slow for this --budget"
+RECORDING_SHARE, LEAST_RECORDING_SECONDS = 0.03, 1.5
+"""The share of the budget, and the least seconds, after which no more runs are recorded, and only
+the first is repeated. The plan has over 50 times the steps, so it could only fail, not pass."""
 RANDOM_RUNS = 3
 REPETITIONS = 12
 """If repeating an event gives this many new fingerprints, it probably always will."""
@@ -158,18 +162,21 @@ def self_test(
     Raises:
         OutOfTime: at the deadline.
     """
-    result, check_time = SelfTest(adapter=adapter), (deadline or Deadline()).check
+    deadline = deadline or Deadline()
+    result, check_time = SelfTest(adapter=adapter), deadline.check
     start = start or type(adapter).start
     try:
         with closing(start(adapter)) as cluster:
             reader = StepReader.of(adapter, cluster)
             result = replace(result, init=reader.init, hidden=reader.hidden)
             refused = _refused_presets(adapter, cluster)
-            runs, failed = _record(cluster, reader.initial, check_time, is_brief=is_brief)
-            if cluster.init.events and not failed:
+            is_slow = _slowness_test(deadline)
+            runs, failed = _record(cluster, reader.initial, check_time, is_slow, is_brief=is_brief)
+            is_cut = is_slow()
+            if cluster.init.events and not (failed or is_cut):
                 steps, failure_text = _record_custom_events(cluster, reader.initial, check_time)
                 runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
-            if SLOW_START in cluster.init.provided and not adapter.reuses_processes:
+            if SLOW_START in cluster.init.provided and not (adapter.reuses_processes or is_cut):
                 cluster.discard()  # a shared process would not show a fault at its exit
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
         if failed:
@@ -177,6 +184,8 @@ def self_test(
             result = replace(result, shortfalls=(why,), failed_step=failure_label(failed.how))
         else:
             result = replace(result, shortfalls=(*_shortfalls(result), *refused))
+        if is_cut:
+            runs, result = runs[:1], replace(result, shortfalls=(*result.shortfalls, CUT_SHORT))
         with closing(start(adapter)) as cluster:
             repeater = StepRepeater(adapter, cluster, reader.initial, check_time)
             for name in repeater.checks(runs):
@@ -189,6 +198,14 @@ def self_test(
         return replace(result, failure=diagnosed(failure))
     except StepFailed as failure:
         return replace(result, failure=failure.as_adapters_fault())
+
+
+def _slowness_test(deadline: Deadline) -> Callable[[], bool]:
+    """Return a test of whether the recording that begins now has taken too much of the budget."""
+    if (before := deadline.left) is None or deadline.seconds is None:
+        return lambda: False
+    most = max(RECORDING_SHARE * deadline.seconds, LEAST_RECORDING_SECONDS)
+    return lambda: before - (deadline.left or 0) > most
 
 
 def with_five_servers(result: SelfTest) -> SelfTest:
@@ -235,6 +252,7 @@ def _record(
     cluster: Cluster,
     initial: tuple[ObservedState, ...],
     check_time: Callable[[], None],
+    is_slow: Callable[[], bool],
     *,
     is_brief: bool,
 ) -> tuple[list[list[RecordedStep]], StepFailed | None]:
@@ -245,6 +263,8 @@ def _record(
     plans += walks[:1] if is_brief else walks
     try:
         for plan in plans:
+            if plan in walks and is_slow():
+                break
             runs.append([])
             for step in plan(RunRecorder(cluster, initial)):
                 runs[-1].append(step)

@@ -26,6 +26,6 @@ class _ScriptTarget(CommandTarget):
         adapter = replace(settings, command=self.words)
         return session.once(
             (self, "probes"),
-            "the adapter with probes",
+            "a tracer for the adapter",
             lambda: probed_script(adapter, session.scratch()),
         )

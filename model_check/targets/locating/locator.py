@@ -7,11 +7,13 @@ that run in the first step on which the two builds differ.
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import cached_property
+from tempfile import NamedTemporaryFile
 
 from model_check.findings.location import CauseLocation
 from model_check.kernel.machine import cores
@@ -55,6 +57,11 @@ class SourceLocator:
     ) -> None:
         """``comparison_seconds`` limits the time for the passing runs."""
         self._comparison_seconds = comparison_seconds
+        # With one file for the hits of probes, a Python process that starts slowly serves all runs.
+        self._hits = None
+        if build.language == "python":
+            self._hits = NamedTemporaryFile()  # noqa: SIM115 - it lives as long as this object
+            weakref.finalize(self, self._hits.close)
         self._build, self._table, self._base = build, build.table, base
         self._places = SuspectPlaces(build, base)
         adapter = replace(setup.adapter, command=build.command)
@@ -80,6 +87,8 @@ class SourceLocator:
                     if (location := self._build.crash_location(cause, printed)).stack:
                         yield location
             raise TargetError("the Raft has no sources that compile with raft-ref's probes")
+        if self._hits:
+            _ = self._passing  # first, so that no finding's run has the imports of a new process
         # Each run needs a new process, whose start takes most of the time in a JVM. Other languages
         # use no thread, since a thread cannot be interrupted.
         pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
@@ -92,7 +101,7 @@ class SourceLocator:
             pool.shutdown(cancel_futures=True)
 
     def _spectra(self, run: AdapterReplay) -> RunSpectra:
-        return run_spectra(self._setup_of(run), self._table, run)
+        return run_spectra(self._setup_of(run), self._table, run, self._hits)
 
     def _location(
         self, cause: int, run: AdapterReplay, breach: RuleViolation | None, spectra: RunSpectra
@@ -123,7 +132,11 @@ class SourceLocator:
     def _passing(self) -> PassingSpectra:
         all_are_named = 0 < len(self._places.changed) <= MOST_FUNCTIONS
         return passing_spectra(
-            self._setup, self._table, is_brief=all_are_named, seconds=self._comparison_seconds
+            self._setup,
+            self._table,
+            self._hits,
+            is_brief=all_are_named,
+            seconds=self._comparison_seconds,
         )
 
     @cached_property

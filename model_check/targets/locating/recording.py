@@ -10,11 +10,11 @@ from __future__ import annotations
 import mmap
 import re
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 from tempfile import NamedTemporaryFile
-from typing import NamedTuple, TypeAlias
+from typing import IO, NamedTuple, TypeAlias
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.findings.consequence import CASCADING_VIOLATIONS, risks_no_data
@@ -126,35 +126,49 @@ class _PassingSearch(GuidedSearch[AdapterMessage]):
 
 
 @contextmanager
-def _probed(setup: AdapterSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
-    """Provide servers in a new process whose probes write to a temporary file."""
-    with NamedTemporaryFile() as file:
+def _probed(
+    setup: AdapterSetup, table: ProbeTable, shared: IO[bytes] | None
+) -> Iterator[_ProbedServers]:
+    """Provide servers whose probes write to a temporary file. If that is a ``shared`` file, they
+    may be in the process of an earlier call."""
+    with nullcontext(shared) if shared else NamedTemporaryFile() as file:
         file.truncate(len(table.probes) or 1)  # an empty file cannot be mapped
         command = "env", f"{VARIABLE}={file.name}", *setup.adapter.command
         setup = replace(setup, adapter=replace(setup.adapter, command=command))
-        with mmap.mmap(file.fileno(), 0) as hits, closing(_ProbedServers(setup, hits)) as servers:
-            yield servers
+        with mmap.mmap(file.fileno(), 0) as hits:
+            hits[:] = bytes(len(hits))
+            with closing(_ProbedServers(setup, hits)) as servers:
+                yield servers
 
 
-def run_spectra(setup: AdapterSetup, table: ProbeTable, run: AdapterReplay) -> RunSpectra:
-    """Repeat ``run`` on a new process of its own ``setup``, and return what it executes."""
+def run_spectra(
+    setup: AdapterSetup, table: ProbeTable, run: AdapterReplay, shared: IO[bytes] | None = None
+) -> RunSpectra:
+    """Repeat ``run`` on servers of its own ``setup``, and return what it executes."""
     with NamedTemporaryFile() as file:
         errors, command = Path(file.name), ("sh", "-c", _WITH_STACKS, file.name)
         adapter = replace(setup.adapter, command=(*command, *setup.adapter.command))
         # Stacks are slow, also those of the panics that an adapter expects and catches.
         is_crash = run.violation is not None and run.violation.property == TOTALITY
-        with _probed(replace(setup, adapter=adapter) if is_crash else setup, table) as servers:
+        with _probed(
+            replace(setup, adapter=adapter) if is_crash else setup, table, shared
+        ) as servers:
             servers.repeat(run, errors)
         return RunSpectra(servers.spectra, file.read(1 << 20).decode(errors="replace"))
 
 
 def passing_spectra(
-    setup: AdapterSetup, table: ProbeTable, *, is_brief: bool = False, seconds: float | None = None
+    setup: AdapterSetup,
+    table: ProbeTable,
+    shared: IO[bytes] | None = None,
+    *,
+    is_brief: bool = False,
+    seconds: float | None = None,
 ) -> PassingSpectra:
     """Return the spectra of random steps that are harmless. They are the same on each call, but end
     early after ``seconds``."""
     is_brief |= setup.adapter.runs_test_class
-    with _probed(setup, table) as servers:
+    with _probed(setup, table, shared) as servers:
         search = _PassingSearch(servers, deadline := Deadline(seconds))
         try:
             search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
