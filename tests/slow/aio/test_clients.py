@@ -52,8 +52,9 @@ STYLES = [
 
 
 @pytest.mark.parametrize("bug", BUGS)
-def test_a_planted_bug_is_found(tmp_path, bug):
-    result = check(tmp_path, f"../{STORE.name}/check.py {bug}", output="")  # with the severity
+def test_a_planted_bug_is_found(tmp_path, monkeypatch, bug):
+    monkeypatch.delenv("RAFT_REF_VERBOSE")  # only the short answer has the severity
+    result = check(tmp_path, f"../{STORE.name}/check.py {bug}", output="")
     assert result.returncode == 1, result.stdout + result.stderr
     assert "SAFETY BUG" in result.stdout or "SNAPSHOT-" in result.stdout or "CRASH" in result.stdout
 
