@@ -109,6 +109,9 @@ func (f *file) replaces(descriptor int) {
 
 // keep makes the size and the writes durable, and what mappings have changed within a span.
 func (f *file) keep(mapped span) {
+	if f.isNew = false; len(f.unsynced) == 0 && !f.isMapped && !f.header.IsResized {
+		return // some Rafts sync in a loop
+	}
 	synced, size := f.openSynced(), f.live.size()
 	defer synced.close()
 	if f.header.IsResized {
@@ -123,7 +126,7 @@ func (f *file) keep(mapped span) {
 	if f.isMapped {
 		synced.copyFrom(f.live, f.live.extents(span{mapped.from, min(mapped.to, size)})...)
 	}
-	f.unsynced, f.isNew = f.unsynced[:0], false
+	f.unsynced = f.unsynced[:0]
 }
 
 // sync makes the file durable, and takes the time for that.
