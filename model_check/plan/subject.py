@@ -42,7 +42,6 @@ from model_check.runs.guided.variants import VariantRun
 from model_check.runs.run import Run
 from model_check.runs.servers import Servers
 from model_check.runs.shorten import shortened_within
-from model_check.stepped.protocol.speed import SPEED
 from spec.extensions.membership.rules import removed_leader
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
@@ -249,6 +248,11 @@ class Subject(ABC, Generic[CounterexampleT]):
     def confirmed(self, run: Run[Any]) -> SearchFinding[CounterexampleT]:
         """Return the finding of a run on `servers_like`, after an independent replay."""
 
+    @property
+    def start_seconds(self) -> float:
+        """The time that a new process of its servers takes to start, if they need one."""
+        return 0
+
     def shortened_finding(
         self,
         run: Run[Any],
@@ -259,7 +263,7 @@ class Subject(ABC, Generic[CounterexampleT]):
     ) -> SearchFinding[CounterexampleT]:
         """Return the finding of ``run``, shortened until the deadline and then ``confirmed``."""
         most = MOST_SPARED_SHARE * (deadline.seconds or 0)
-        with deadline.sparing(min(STARTS_AFTER_SHORTENING * SPEED.mean_start, most)):
+        with deadline.sparing(min(STARTS_AFTER_SHORTENING * self.start_seconds, most)):
             shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
         with deadline.finishing():
             return replace(confirmed(shortest), is_shortened=is_minimal)

@@ -46,6 +46,7 @@ from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, monitored_steps
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.reuse import end_idle_processes, start_reusable
+from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import compare_finding
@@ -242,6 +243,11 @@ class AdapterSubject(DeclaredSubject):
         )
         simpler = self.finding_of(variant, (), deadline)
         return simpler if simpler and simpler.labels == finding.labels else finding
+
+    @property
+    def start_seconds(self) -> float:
+        """The mean time that the adapter has taken to start."""
+        return SPEED.mean_start
 
     def shortened_finding(
         self,
