@@ -80,7 +80,8 @@ def thread_locations(
             finding, [it for it in ranked if code(it.function.file, it.function.name)]
         )
         suspects = [it for it in ranked if it in likely or it.function in places.changed]
-        functions = places.of(suspects, code, stack)
+        # The stack of a stall shows a goroutine that waits, and not the one that it waits for.
+        functions = places.of(suspects, code, () if finding.rule == PROGRESS else stack)
         yield CauseLocation(cause=cause.number, functions=functions, stack=stack)
 
 
