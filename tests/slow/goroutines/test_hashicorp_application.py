@@ -50,7 +50,9 @@ def test_a_restore_that_replaces_the_state_and_then_fails_is_found_and_replayed(
 
 def test_a_correct_restore_shows_only_the_stalls_of_the_library(harness, tmp_path):
     early = []
-    for seed in islice(seeds_from(0), 30):
+    for number, seed in enumerate(islice(seeds_from(0), WORLD_RUNS["quick"])):
+        if early and number >= 30:
+            break
         run = run_and_check(harness, seed, tmp_path, frozenset(), SHORT_LOG, DETAILED)
         assert not run.inconclusive_reason
         for finding in run.findings:
