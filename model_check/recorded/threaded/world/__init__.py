@@ -12,6 +12,7 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 - `notes`: the types of the world's notes.
 - `judges`: the entry point, which applies `clients`, `states`, `applied` and `messages` to a run.
 - `failures`: panics, endless loops and stalls, with their stacks.
+- `remarks`: what the states add to a finding.
 - `records`: compares two runs that should be the same.
 - `story`: the events of a run that a reader needs.
 - `scope`: what all runs together have checked, and what they have left out.
