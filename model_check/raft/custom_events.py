@@ -19,6 +19,7 @@ from typing import Annotated, Literal, cast
 
 from msgspec import Meta, Struct
 
+from model_check.raft.disk_faults import DISK_EVENTS
 from raft_ref import ApplyTurn, RoleName
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, kind_of
 
@@ -88,6 +89,12 @@ class EventDeclaration(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             if (self.argument, self.like, self.listed_only) != (argument, None, True):
                 wanted = f"the argument {argument!r}" if argument else "no argument"
                 raise ValueError(f"{start} is reserved: give it {wanted}, listed_only and no like")
+        if reserved := DISK_EVENTS.get(self.name):
+            names = "argument", "like", "arms", "listed_only"
+            # A kit may offer a fault only in the states in which it can strike.
+            checked = names if reserved.listed_only else names[:-1]
+            if any(getattr(self, name) != getattr(reserved, name) for name in checked):
+                raise ValueError(f"{start} is reserved: give it {reserved.declaration}")
         if self.name == FORCE_ELECTION and self.like != "election_timeout":
             raise ValueError(f"{start} is reserved: make it like election_timeout")
         if self.max and self.argument != "number":

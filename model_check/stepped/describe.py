@@ -13,6 +13,7 @@ from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.raft.check import RaftReplay
 from model_check.raft.custom_events import as_custom
+from model_check.raft.disk_faults import DISK_EVENTS
 from model_check.raft.most_general import Forged, MessageOrForged, MostGeneralRun
 from model_check.stepped.protocol.observed import (
     AdapterEvent,
@@ -274,6 +275,8 @@ def describe_event(node: NodeId, event: AnyEvent) -> str:
 def event_predicate(event: AnyEvent) -> str:
     """An event as the rest of a sentence whose subject is its server, such as "times out"."""
     if custom := as_custom(event):
+        if reserved := DISK_EVENTS.get(custom.name):
+            return reserved.text_for(custom.argument or 0)
         has_field = custom.like and kind_of(custom.like).argument
         field = f"it {event_predicate(custom.for_rules)}" if has_field else ""
         remarks = "; ".join(filter(None, (custom.description, field)))

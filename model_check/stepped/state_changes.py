@@ -19,7 +19,7 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk
 from spec.describe import servers_text
-from spec.extensions.disk.evidence import disk_of
+from spec.extensions.disk.evidence import disk_of, storage_of
 from spec.observation.observed_step import ShutDown
 
 
@@ -32,6 +32,7 @@ def changes(before: NodeState, after: NodeState) -> list[str]:
         ("log", describe_log(before.log), describe_log(after.log)),
         ("commit_index", str(before.commit_index), str(after.commit_index)),
         ("shut_down", *(str(isinstance(each.role, ShutDown)) for each in (before, after))),
+        *((name, str(old), str(new)) for name, (old, new) in _storage(before, after).items()),
         *_role_fields(before.role, after.role),
         *_read_fields(before, after),
         *_disk_fields(disk_of(before), disk_of(after)),
@@ -40,6 +41,16 @@ def changes(before: NodeState, after: NodeState) -> list[str]:
     if not found and before != after and isinstance(before, ObservedState):
         return ["(only what cannot be observed)"]
     return found
+
+
+def _storage(before: NodeState, after: NodeState) -> dict[str, tuple[object, object]]:
+    old, new = storage_of(before), storage_of(after)
+    return {
+        "disk_error": (old.has_error, new.has_error),
+        "fault_armed": (old.is_armed, new.is_armed),
+        "damaged_from": (old.damaged_from, new.damaged_from),
+        "resumed_at": (old.resumed_at, new.resumed_at),
+    }
 
 
 def _role_fields(before: Role, after: Role) -> Iterator[tuple[str, str, str]]:

@@ -9,16 +9,19 @@ from itertools import product
 
 from raft_ref.compat.changes import renamed_methods
 from raft_ref.events import (
+    Apply,
     ClientRequest,
     Compact,
     ElectionTimeout,
+    ReadReady,
+    Restore,
     Send,
 )
-from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
+from raft_ref.messages import AppendEntriesReply, LeaderRequest, PreVote, PreVoteReply, RequestVote
 from raft_ref.node import restart
-from raft_ref.types import Leader, NodeState
+from raft_ref.types import Candidate, Leader, NodeState
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import Released, holds_base
+from spec.extensions.disk.evidence import Released, holds_base, storage_of
 from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
 from spec.extensions.pulling.messages import PullRequest
 from spec.extensions.snapshots.compaction import before_compaction
@@ -37,6 +40,7 @@ from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import TIMER_RULES, rules_of
 from spec.rules.append import append_truthful
 from spec.rules.message import message_well_formed, with_unknown_log
+from spec.rules.term import term_adopt
 
 _NO_RULES = frozenset[str]()
 _DECIDABLE_PART = {
@@ -44,6 +48,11 @@ _DECIDABLE_PART = {
     append_truthful.id: without_discarded_heartbeats,
 }
 """By rule, the part of a step that can be judged without the discarded entries."""
+_ON_CONTENT = frozenset(
+    {"VOTE-TRUTHFUL", "VOTE-GRANT-TERM", "VOTE-REQUEST-TRUTHFUL", "ACK-TERM", "ACK-CONFIRMED"}
+    | {"APPEND-LEADER", "APPEND-TRUTHFUL", "SNAPSHOT-TRUTHFUL", "READ-ROUND"}
+)
+"""The rules that compare a message with the state in which it is made."""
 
 
 @renamed_methods(judge="check")
@@ -103,7 +112,7 @@ class RuleChecker:
             steps = (_joined(*steps),)
         undecided = None
         for step in steps:
-            if rule.serves_liveness and isinstance(step.after.state.role, ShutDown):
+            if _is_exempt(rule, step):
                 continue
             if rule is rejoin and may_ignore_old_leader(step, self.features):
                 continue
@@ -145,6 +154,35 @@ class RuleChecker:
     def is_concerned(self, rule: Rule, aspects: frozenset[str]) -> bool:
         """Whether `check` may have a verdict on ``rule`` for a step with these aspects."""
         return _is_concerned(rule, aspects, self.unobserved, self._promised)
+
+
+def _is_exempt(rule: Rule, step: ObservedStep) -> bool:
+    """Whether a step is exempt from ``rule``, since its server has shut down or its disk has
+    failed."""
+    before, after = step.before.state, step.after.state
+    if not storage_of(after).is_faulty:
+        return rule.serves_liveness and isinstance(after.role, ShutDown)
+    if rule.serves_liveness:
+        return True
+    if rule.id in _ON_CONTENT and storage_of(before).has_error and _sends_outdated(step):
+        return True  # it was made before a write that is retried only now
+    if rule is term_adopt and after.current_term == before.current_term + 1:
+        return True  # it may give up an election whose vote it cannot store
+    # A stop may interrupt a handler. Its memory is then lost, and matters only if it was shown.
+    is_shown = any(isinstance(it, Send | Apply | Restore | ReadReady) for it in step.outputs)
+    is_lost = storage_of(after).has_stopped and not is_shown
+    return is_lost and rule.group not in ("disk", "restart")
+
+
+def _sends_outdated(step: ObservedStep) -> bool:
+    """Whether a step sends a message of a term or role that its server has left."""
+    state = step.after.state
+    return any(
+        message.term < state.current_term
+        or (isinstance(message, RequestVote) and not isinstance(state.role, Candidate))
+        or (isinstance(message, LeaderRequest) and not isinstance(state.role, Leader))
+        for message in (it.message for it in step.outputs if isinstance(it, Send))
+    )
 
 
 def _is_concerned(

@@ -71,6 +71,10 @@ BARE_ROLES: Mapping[RoleName, Role] = {
 class ShutDown(Follower):
     """The role of a server that has shut down. No rule that serves liveness binds it."""
 
+    stopped_as: Role | None = None
+    """The role in which a fault of its disk has stopped it. The rules check it in that role, since
+    it may have acted in it until the stop."""
+
 
 @monitor_record
 class ObservedStep:
@@ -366,8 +370,12 @@ def observe(
     do not forbid that a crash loses what was not durable.
     """
     if isinstance(event, Restart):
-        crashed = replace(before, disk=before.disk or acknowledged_disk(outputs)).after_crash()
-        before = before if crashed.state is before.state else replace(crashed, disk=before.disk)
+        left = acknowledged_disk(outputs) or before.disk
+        crashed = replace(before, disk=left).after_crash()
+        if crashed.state is not before.state or (before.disk and left is not before.disk):
+            before = replace(crashed, disk=before.disk and left)
+    if type(role := state.role) is ShutDown and role.stopped_as is not None:
+        state = replace(state, role=role.stopped_as)
     made: tuple[Any, ...] = outputs
     released = None
     for place, output in enumerate(outputs):

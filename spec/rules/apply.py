@@ -6,6 +6,7 @@ from raft_ref import commit
 from raft_ref.events import Apply, Restore
 from raft_ref.types import Index
 from spec.describe import base_text, entry_at, entry_text
+from spec.extensions.disk.evidence import storage_of
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 
@@ -70,15 +71,23 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
     """Between two restarts, a server applies entries in index order, each once and without gaps."""
     # After a restart, a server may begin with its first entry, with the entry after its snapshot,
     # or, if its state machine is durable, at most one after the last entry it applied before.
+    # If it reports the index that its state machine holds, it must continue exactly there.
     last = 0 if step.is_restart else step.before.evidence.last_applied
     evidence = step.after.evidence
     snapshot = step.after.state.log.snapshot_index
+    resumed = storage_of(step.after.state).resumed_at
     for applied in step.outputs:
         if isinstance(applied, Restore):
             if mismatch := _wrong_snapshot(step, applied, last):
                 return mismatch
             last = applied.index
         if not isinstance(applied, Apply):
+            continue
+        if last == 0 and resumed is not None:
+            loaded = snapshot if snapshot > evidence.snapshot_at_start else 0
+            if applied.index not in (resumed + 1, max(resumed, loaded) + 1):
+                return _wrong_resumption(resumed, applied.index)
+            last = applied.index
             continue
         least = last + 1
         # A snapshot is loaded in place of the entries that it covers: at the start, or later one
@@ -91,6 +100,17 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
             return Mismatch("the index applied", expected, str(applied.index), key="applied-index")
         last = applied.index
     return None
+
+
+def _wrong_resumption(resumed: Index, index: Index) -> Mismatch:
+    """The mismatch of a first entry that does not follow those of a durable state machine."""
+    harm = "is applied twice" if index <= resumed else f"skips entry {resumed + 1}"
+    return Mismatch(
+        "the first index applied after a restart",
+        f"{resumed + 1}, since the state machine holds the entries up to {resumed}",
+        f"{index}, which {harm}",
+        key="resumed-index",
+    )
 
 
 def _wrong_snapshot(step: ObservedStep, restored: Restore, last: Index) -> Mismatch | None:

@@ -101,6 +101,8 @@ def commit_confirmed(step: ObservedStep) -> Mismatch | None:
         return None
     seen = step.after.state.commit_index
     most = f"at most {confirmed}, the last index confirmed in this term"
+    if step.is_restart and seen > (last := step.after.state.log.last_index):
+        most = f"at most {last}, the end of the log that the crash has left"
     return Mismatch("the commit index", most, str(seen), key="commit-index")
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from model_check.present.text.notes import Note
+from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
 from model_check.stepped.protocol.declarations import (
     ELECTION_TIMEOUTS,
     ELECTION_TIMER,
@@ -32,8 +33,20 @@ def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> I
     lacking = {name: fault for name, fault in FAULTS.items() if name not in provided}
     if KEY_VALUE in provided:  # its own tasks apply, as late as they do
         lacking.pop("apply_turn", None)
-    with_names = (f"{fault} (no {name})" for name, fault in lacking.items())
+    with_names = [f"{fault} (no {name})" for name, fault in lacking.items()]
+    phrases = [*lacking.values()]
+    if missing := [name for name in DISK_FAULTS if name not in provided]:
+        with_names.append(f"disk faults (no {', '.join(missing)})")
+        is_every = len(missing) == len(DISK_FAULTS)
+        phrases += ["disk faults"] if is_every else _disk_phrases(missing)
     if whole := ", ".join([*with_names, *left_out]):
-        brief = ", ".join([*lacking.values(), *left_out])
+        brief = ", ".join([*phrases, *left_out])
         caveat = "left out", f"by the adapter: {whole}", brief
         yield Note(f"the adapter leaves out {whole}", caveat=caveat)
+
+
+def _disk_phrases(missing: Collection[str]) -> list[str]:
+    """Return the names of the ``missing`` faults as words; one word for both kinds of damage."""
+    lacks_damage = all(name in missing for name in DAMAGE)
+    named = (name for name in missing if not (lacks_damage and name in DAMAGE))
+    return [name.replace("_", " ") for name in named] + ["damage"] * lacks_damage

@@ -26,6 +26,7 @@ from typing import Generic
 
 from model_check.findings.stall import PROGRESS, HealingWorkload, Stall
 from model_check.runs.healing import exemptions
+from model_check.runs.healing.disks import repairs
 from model_check.runs.healing.finding import PeriodEnd, with_stall
 from model_check.runs.healing.goals import NO_LEADER, Goals
 from model_check.runs.healing.limits import RecoveryLimits
@@ -47,6 +48,7 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
+from spec.extensions.disk.evidence import storage_of
 from spec.extensions.reads.evidence import ALL_ROUNDS
 
 LONGEST_CIRCLE = 32
@@ -160,6 +162,7 @@ class PhaseHealer(Generic[MessageT]):
         """
         run, undecided = self._run, None
         try:
+            self._repair_disks()
             if self._down and not self._goals.has_quorums():
                 raise _End(exemptions.NO_QUORUM)
             self._stabilize()
@@ -313,6 +316,8 @@ class PhaseHealer(Generic[MessageT]):
         election."""
         self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
         self._outlasting = None
+        if self._repair_disks():  # a fault of the adapter's own has struck within the phase
+            self._stabilize()
         self._timers.begin_period()
         goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
         if self._retries_often:
@@ -352,6 +357,14 @@ class PhaseHealer(Generic[MessageT]):
         raise _End
 
     # --- messages and writes ---------------------------------------------------------------------
+
+    def _repair_disks(self) -> bool:
+        """End the faults of disks, restart the servers that have had an error, and return whether
+        there was any such work."""
+        start = len(self._run.moves)
+        for move in repairs(self._run, self._linked):
+            self._take(move)
+        return len(self._run.moves) > start
 
     def _trigger(self, node: NodeId, event: EnvironmentEvent) -> None:
         """Give a server a timeout or a request, and then deliver all resulting messages."""
@@ -433,7 +446,8 @@ class PhaseHealer(Generic[MessageT]):
         if self._stalled and self._goals.leader() != self._stalled[0]:
             raise _Deposed
         self._goals.notice(step)
-        if self._limits.makes_progress(step, move.sent_message):
+        is_repaired = storage_of(step.before).has_error and not storage_of(step.after).has_error
+        if self._limits.makes_progress(step, move.sent_message) or is_repaired:
             self._restart_time_limit()
         self._timers.notice(move, step)
 

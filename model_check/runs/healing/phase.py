@@ -25,6 +25,7 @@ from collections.abc import Callable
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload, Stall
 from model_check.runs.healing import exemptions
+from model_check.runs.healing.disks import damaged_servers
 from model_check.runs.healing.goals import workloads
 from model_check.runs.healing.healer import Healing, PhaseHealer
 from model_check.runs.healing.lasting.phase import heal_despite
@@ -68,10 +69,10 @@ def heal(
 ) -> Healing[MessageT]:
     """Heal a copy of ``run``, which must be able to take steps, and afterwards needs `Run.resume`.
 
-    The servers that are ``down`` stay cut off. No property or rule is checked meanwhile. Recurring
-    states end the phase early only for a pure step function, or with ``trusts_fingerprints``: the
-    digest by which an adapter reports a state may omit a timer. ``before_each`` is called before
-    each move, and may raise an exception.
+    The servers that are ``down`` or damaged stay cut off. No property or rule is checked meanwhile.
+    Recurring states end the phase early only for a pure step function, or with
+    ``trusts_fingerprints``: the digest by which an adapter reports a state may omit a timer.
+    ``before_each`` is called before each move, and may raise an exception.
 
     A ``workload`` names the requests that the recovered cluster must serve. If it is None,
     ``first`` and each other workload that applies get a phase each. A replay thus shows the stall
@@ -83,6 +84,7 @@ def heal(
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
+    down |= damaged_servers(run)
     if fault is not None:
         return heal_despite(run, fault, before_each)
     if first == "transfer" and first not in workloads(run):

@@ -86,6 +86,13 @@ def _as_state(state: ObservedState, decode: Callable[[str], object]) -> dict[str
         volatile["shut_down"] = True
     if state.skips_pre_vote:
         volatile["skips_pre_vote"] = True
+    storage = state.storage
+    flags = {"disk_error": storage.has_error, "fault_armed": storage.is_armed}
+    volatile |= {name: True for name in flags if flags[name]}
+    if storage.damaged_from:
+        volatile["damaged_from"] = storage.damaged_from
+    if storage.resumed_at is not None:
+        volatile["resumed_at"] = storage.resumed_at
     volatile["backlog"] = state.backlog
     volatile["due"] = [*map(str, state.due)]
     volatile["offered"] = [

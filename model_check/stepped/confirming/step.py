@@ -22,6 +22,7 @@ from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, un
 from model_check.findings.promises import BrokenPromise, broken_promises
 from model_check.kernel.node import Outcome
 from model_check.raft.custom_events import FORCE_ELECTION, TICK, as_custom
+from model_check.raft.disk_faults import REORDER_WRITES
 from model_check.stepped.protocol.observed import (
     AdapterEvent,
     AdapterOutcome,
@@ -52,6 +53,7 @@ from raft_ref import (
     NodeState,
     NotLeader,
     Output,
+    PersistentState,
     ReadReady,
     ReadRequest,
     RequestTimeout,
@@ -61,7 +63,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import Released, disk_of
+from spec.extensions.disk.evidence import Acknowledged, Released, disk_of, storage_of
+from spec.extensions.disk.faults import left_by_damage, left_by_reordering
 from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import ForcedElection
@@ -266,6 +269,18 @@ def _termless_heartbeats(outputs: tuple[AdapterOutput, ...], sender: NodeState) 
     ]
 
 
+def _left_by_fault(before: NodeState, restart: Restart, after: NodeState) -> PersistentState | None:
+    """Return the state that a fault has left for a restart; None if that is the durable state."""
+    if (disk := disk_of(before)) is None:
+        return None
+    left, custom = disk.durable, as_custom(restart)
+    if custom and custom.name == REORDER_WRITES:
+        left = left_by_reordering(disk, after.persistent)
+    if storage_of(after).damaged_from:
+        left = left_by_damage(left, after.persistent)
+    return None if left == disk.durable else left
+
+
 def monitored_step(
     node: NodeId,
     before: NodeState,
@@ -280,6 +295,8 @@ def monitored_step(
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
+    if isinstance(event, Restart) and (left := _left_by_fault(before, event, after)):
+        seen.append(cast("Output", Acknowledged(left)))
     if custom := as_custom(event):
         if custom.name == FORCE_ELECTION:
             seen.append(cast("Output", ForcedElection()))

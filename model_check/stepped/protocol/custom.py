@@ -17,6 +17,7 @@ from model_check.encoding.values import ProtocolPart
 from model_check.findings.lasting_fault import FAULT_KINDS, SURVIVES
 from model_check.findings.promises import BrokenPromise, LibraryPromise, OpenCall
 from model_check.raft.custom_events import CustomEvent, EventArgument, EventDeclaration
+from model_check.raft.disk_faults import DISK_EVENTS, DISK_RECOVERS
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, kind_of
 from raft_ref.files.text import printable
 
@@ -61,6 +62,10 @@ def check_declarations(
     for name in (promise.name for promise in promises if promise.name.startswith(SURVIVES)):
         if name.removeprefix(SURVIVES) not in FAULT_KINDS:
             raise ValueError(f"the promise {name} must end with one of {', '.join(FAULT_KINDS)}")
+    declared = {event.name for event in events}
+    errors = sorted(name for name in declared & DISK_EVENTS.keys() if DISK_EVENTS[name].arms)
+    if errors and DISK_RECOVERS not in declared:
+        raise ValueError(f"init_ok declares {errors[0]}: add {DISK_RECOVERS}, which ends the fault")
     for event in events:
         if event.like and ("disk" if event.like == "persist" else event.like) not in provided:
             raise ValueError(

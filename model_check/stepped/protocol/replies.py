@@ -26,6 +26,7 @@ from model_check.encoding.values import (
 )
 from model_check.findings.promises import LibraryPromise
 from model_check.raft.custom_events import EventDeclaration
+from model_check.raft.disk_faults import DISK_FAULTS, faults_caused_by
 from model_check.stepped.protocol.continuations import ContinuationPart
 from model_check.stepped.protocol.custom import (
     BrokenPromisePart,
@@ -63,7 +64,7 @@ from spec.observation.key_value import KEY_VALUE
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
-    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, *CAPABILITIES),
+    "reports": (*get_args(OptionalName), *FEATURE_REPORTS, *CAPABILITIES, *DISK_FAULTS),
     "features": (*WITH_RULES, KEY_VALUE),
     "requires": (UNIQUE_IDS,),
 }
@@ -199,6 +200,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     def provided(self) -> frozenset[str]:
         """The names of all fields that the adapter gives and all events that it can cause."""
         implied = [] if MEMBERSHIP.isdisjoint(self.features) else ["snapshot_members"]
+        implied += faults_caused_by({event.name for event in self.events})
         if KEY_VALUE in self.features:
             implied.append(KEY_VALUE)
         if self.election_timeouts:

@@ -46,6 +46,7 @@ from raft_ref import (
     RoleName,
 )
 from raft_ref.disk import AsyncDisk, Write
+from spec.extensions.disk.evidence import StorageReport
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
 _encoded = msgspec.json.Encoder().encode
@@ -85,9 +86,18 @@ def _translated(
         raise AdapterProtocolError("state.busy needs an event in state.due, which ends the wait")
     persistent = persistent_state("state", part, provided)
     disk, waiting = (None, ()) if isinstance(part.disk, UnsetType) else _disk(part.disk, provided)
+    role = _role(part.role, part.in_contact, part.transferee)
+    storage = StorageReport(
+        has_error=part.disk_error,
+        is_armed=part.fault_armed,
+        has_stopped=part.shut_down and (part.disk_error or part.damaged_from > 0),
+        damaged_from=part.damaged_from,
+        resumed_at=part.resumed_at,
+    )
     return ObservedState(
         persistent=persistent,
-        role=ShutDown() if part.shut_down else _role(part.role, part.in_contact, part.transferee),
+        role=ShutDown(stopped_as=role if storage.has_stopped else None) if part.shut_down else role,
+        storage=storage,
         commit_index=part.commit_index or 0,
         fingerprint=fingerprint,
         reads=_reads(part.reads),

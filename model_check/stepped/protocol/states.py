@@ -95,6 +95,14 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     """The number of items that wait for the thread that applies."""
     shut_down: bool = False
     """Whether the server has stopped, and ignores all events but a restart."""
+    disk_error: bool = False
+    """Whether a call to the storage has returned an error since the last start."""
+    fault_armed: bool = False
+    """Whether a later call to the storage will return an error."""
+    damaged_from: Natural = 0
+    """The lowest index whose record has been damaged in this run."""
+    resumed_at: Natural | None = None
+    """The last index that a durable state machine held at the last start."""
     skips_pre_vote: bool = False
     """Whether the server is configured to campaign without asking for pre-votes."""
     due: tuple[ListedEventPart, ...] = ()

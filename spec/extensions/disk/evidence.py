@@ -30,6 +30,30 @@ class DiskState(ExtendedState):
 
 
 @dataclass(frozen=True, slots=True)
+class StorageReport:
+    """The faults of a server's disk, and the index of its durable state machine."""
+
+    has_error: bool = False
+    """Whether a call to its storage has returned an error since its last start."""
+    is_armed: bool = False
+    """Whether a later call will return an error."""
+    has_stopped: bool = False
+    """Whether it has stopped because of an error or of damage."""
+    damaged_from: Index = 0
+    """The lowest index whose record has been damaged in this run; 0 without damage."""
+    resumed_at: Index | None = None
+    """The last index that its state machine held at the last start, if that is reported."""
+
+    @property
+    def is_faulty(self) -> bool:
+        """Whether the server may stop or stay silent, since its disk has failed."""
+        return self.has_error or self.damaged_from > 0
+
+
+NO_STORAGE_REPORT = StorageReport()
+
+
+@dataclass(frozen=True, slots=True)
 class ReportedState(NodeState):
     """The state of a server that reports its disk and members, as other implementations do."""
 
@@ -45,6 +69,7 @@ class ReportedState(NodeState):
     """Whether it declares the narrower causes for a reset that etcd raft and its ports have."""
     has_equal_timeouts: bool = field(default=False, kw_only=True)
     """Whether a majority of its cluster shares one fixed election timeout."""
+    storage: StorageReport = field(default=NO_STORAGE_REPORT, kw_only=True, repr=False)
 
     @property
     def has_pending_work(self) -> bool:
@@ -73,7 +98,8 @@ class Acknowledged:
     """An observation among the outputs of a restart: the state that the crash had to leave.
 
     It stands for the disk of a server that shows none, and `spec.extensions.disk.losable` derives
-    it. Without it, such a server must keep its whole persistent state.
+    it. Without it, such a server must keep its whole persistent state. After a fault, it replaces
+    the disk that a server shows; see `spec.extensions.disk.faults`.
     """
 
     persistent: PersistentState
@@ -89,7 +115,7 @@ def disk_at_crash(step: Step[NodeState, E, O]) -> AsyncDisk | None:
     """The disk from which ``step`` restarts; None if it is no restart, or may lose nothing."""
     if not isinstance(step.event, Restart):
         return None
-    return disk_of(step.before) or acknowledged_disk(step.outputs)
+    return acknowledged_disk(step.outputs) or disk_of(step.before)
 
 
 def with_disk(server: NodeState, disk: AsyncDisk) -> DiskState:
@@ -108,6 +134,11 @@ def disk_of(state: NodeState) -> AsyncDisk | None:
             return state.disk
         state = state.server
     return state.disk if isinstance(state, ReportedState) else None
+
+
+def storage_of(state: NodeState) -> StorageReport:
+    """What a server reports about its storage. The core's storage has no faults."""
+    return state.storage if isinstance(state, ReportedState) else NO_STORAGE_REPORT
 
 
 def reported_members(state: NodeState) -> Members | None:

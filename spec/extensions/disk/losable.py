@@ -27,7 +27,8 @@ from raft_ref.messages import (
     proposes_term,
 )
 from raft_ref.types import Index, IndexMap, Log, Members, NodeId, NodeState, PersistentState, Term
-from spec.extensions.disk.evidence import Acknowledged, ReportedState, last_common_index
+from spec.extensions.disk.evidence import Acknowledged, ReportedState, last_common_index, storage_of
+from spec.extensions.disk.faults import left_by_damage
 from spec.extensions.pulling.messages import LastEntryReply
 from spec.observation.events import (
     HarmlessMessage,
@@ -103,15 +104,21 @@ def acknowledged_at(
 ) -> Acknowledged | None:
     """Return the state that the crash may leave and that is most like the recovered state. Return
     None if that is the state before the crash, or if ``step`` is no restart."""
-    if known is None or not isinstance(step.event, Restart):
+    if not isinstance(step.event, Restart):
         return None
     recovered = step.after.persistent
+    nearest = step.before.persistent if known is None else _nearest_state(known, recovered)
+    if storage_of(step.after).damaged_from:
+        nearest = left_by_damage(nearest, recovered)
+    return None if nearest == step.before.persistent else Acknowledged(nearest)
+
+
+def _nearest_state(known: Losable, recovered: PersistentState) -> PersistentState:
     log = _nearest_log(known.logs, recovered.log)
     # A write of entries must include their term.
     votes = [vote for vote in known.votes if vote[0] >= max(recovered.current_term, log.last_term)]
     vote = recovered.current_term, recovered.voted_for
-    nearest = PersistentState(*(vote if vote in votes else [*votes, known.votes[-1]][0]), log)
-    return None if nearest == step.before.persistent else Acknowledged(nearest)
+    return PersistentState(*(vote if vote in votes else [*votes, known.votes[-1]][0]), log)
 
 
 def _nearest_log(logs: tuple[HeldLog, ...], recovered: Log) -> Log:

@@ -20,7 +20,7 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
 from spec.describe import base_text, entry_at, entry_text
-from spec.extensions.disk.evidence import holds_base, last_common_index
+from spec.extensions.disk.evidence import holds_base, last_common_index, storage_of
 from spec.extensions.pulling.messages import LastEntryReply
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
@@ -95,9 +95,13 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
     entries that the log keeps, even to write them again."""
     # An answer to a heartbeat may confirm a read. It says that the server has not voted in a later
     # term, and no crash makes that false.
-    for reply, made_in in step.maybe_leaving(AppendEntriesReply):
+    state = step.after.state
+    for reply, written in step.maybe_leaving(AppendEntriesReply):
         if not reply.success or not reply.match_index:
             continue
+        # After a fault, the write for which the reply has waited may lack its entries.
+        is_doubtful = storage_of(state).is_faulty and reply.term == state.current_term
+        made_in = state.persistent if is_doubtful else written
         if isinstance(reply, LastEntryReply) and _goes_to_non_leader(reply, step.after):
             continue
         mismatch = (
@@ -121,6 +125,8 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
 def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
     """A disk stores a vote and its term atomically. Only a new term without a vote may be stored
     first."""
+    if storage_of(step.after.state).has_error:
+        return _overwritten_vote(step)
     for before, stored in step.maybe_stored:
         if (mismatch := _torn_vote(before, stored, step.after.state.persistent)) is None:
             continue
@@ -224,6 +230,22 @@ def _torn_vote(
     votes = " or ".join(sorted(map(candidate_text, allowed)))
     where = f"the vote stored with term {stored.current_term}"
     return Mismatch(where, votes, candidate_text(stored.voted_for), key="vote-stored-with-term")
+
+
+def _overwritten_vote(step: ObservedStep) -> Mismatch | None:
+    """How a write loses a term or vote that the server both holds and has stored.
+
+    A write that fails may still take effect. The disk is then ahead of the memory, and a later
+    write may undo what the server has never acted on.
+    """
+    held = step.after.state.persistent
+    for before, stored in step.stored:
+        if stored.current_term < (term := min(before.current_term, held.current_term)):
+            return _forgotten_term(stored, term)
+        is_held = held.voted_for is not None and _term_and_vote(before) == _term_and_vote(held)
+        if is_held and stored.current_term == term and stored.voted_for != held.voted_for:
+            return _torn_vote(before, stored, held)
+    return None
 
 
 def _term_and_vote(state: PersistentState) -> tuple[Term, NodeId | None]:

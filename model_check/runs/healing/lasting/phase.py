@@ -21,6 +21,7 @@ from model_check.findings.stall import PROGRESS, Stall
 from model_check.raft.custom_events import DISK_FAILS, TICK
 from model_check.runs.healing import exemptions
 from model_check.runs.healing.cluster import RunningCluster
+from model_check.runs.healing.disks import damaged_servers, repairs
 from model_check.runs.healing.healer import Healing
 from model_check.runs.healing.lasting.clocks import TIMEOUT_TICKS, RealTicks, ScheduledTimers
 from model_check.runs.healing.lasting.guarantees import promise_against, why_owed, why_promised
@@ -108,7 +109,11 @@ class _Phase(Generic[MessageT]):
         self._run: Run[MessageT] = run
         self._fault, self._before_each, self._begins = fault, before_each, len(run.moves)
         self._chance = Random(seed)  # noqa: S311 - no secret
-        self._healthy = RunningCluster(run, frozenset(run.nodes) - fault.healthy(run.nodes))
+        for move in repairs(run, run.nodes):
+            if run.violated is None:
+                run.take(move)
+        unhealthy = frozenset(run.nodes) - fault.healthy(run.nodes)
+        self._healthy = RunningCluster(run, unhealthy | damaged_servers(run))
         clock = RealTicks if TICK in run.servers.custom_events else ScheduledTimers
         self._clocks = {node: clock(run, node, self._chance) for node in run.nodes}
         self._commands: dict[tuple[NodeId, Term], _Commands] = {}
@@ -121,8 +126,8 @@ class _Phase(Generic[MessageT]):
 
     def result(self, timeouts: int) -> Healing[MessageT]:
         run = shown = self._run
-        if not self._healthy.has_quorums():
-            return Healing(run, 0, exemptions.NO_QUORUM)
+        if run.violated or not self._healthy.has_quorums():
+            return self._ended(run, None if run.violated else exemptions.NO_QUORUM)
         self._begin()
         middle, overflows, last_busy = timeouts * TIMEOUT_TICKS // 2, 0, 0
         for now in range(1, 2 * middle + 1):

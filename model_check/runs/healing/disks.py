@@ -1,0 +1,36 @@
+"""Ends the faults of disks for a healing phase, as an operator would.
+
+A server owes progress only once its disk works and it has been restarted: after an error, it may
+stop, step down or stay silent. A server with a damaged disk may abstain for ever.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from model_check.raft.custom_events import as_custom
+from model_check.raft.disk_faults import DISK_RECOVERS
+from model_check.runs.run import Run, RunMove
+from model_check.runs.servers import MessageT
+from raft_ref import NodeId, Restart
+from spec.extensions.disk.evidence import storage_of
+
+
+def damaged_servers(run: Run[Any]) -> frozenset[NodeId]:
+    """Return the servers whose disk has been damaged in ``run``."""
+    return frozenset(node for node in run.nodes if storage_of(run.states[node - 1]).damaged_from)
+
+
+def repairs(run: Run[MessageT], nodes: Iterable[NodeId]) -> Iterator[RunMove[MessageT]]:
+    """Yield the moves that end the faults at ``nodes``, and restart each server that has had an
+    error. Take each move before asking for the next."""
+    recovery = run.servers.custom_events.get(DISK_RECOVERS)
+    for node in sorted(nodes):
+        state = run.states[node - 1]
+        due = filter(None, map(as_custom, run.servers.due(state)))
+        is_failing = storage_of(state).is_armed or any(it.name == DISK_RECOVERS for it in due)
+        if recovery and is_failing:
+            yield from run.moves_for(node, recovery.event())
+        if storage_of(run.states[node - 1]).has_error:
+            yield from run.moves_for(node, Restart())

@@ -1,0 +1,53 @@
+"""The states from which a server may restart after a fault of its disk.
+
+A plain crash leaves exactly the durable state. Reordered writes leave a mix of that state and the
+outstanding writes, and damage takes entries that were durable. The rules on restarts judge the
+step from the state that is left. The properties judge what the server then does without the rest.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from raft_ref.disk import AsyncDisk
+from raft_ref.types import Log, PersistentState
+from spec.extensions.disk.evidence import holds_base, last_common_index
+
+
+def left_by_reordering(disk: AsyncDisk, recovered: PersistentState) -> PersistentState:
+    """Return the mix of the states on ``disk`` that is most like ``recovered``."""
+    durable = disk.durable
+    states = [durable, *(write.persistent for write in disk.writes)]
+    votes = {(state.current_term, state.voted_for) for state in states}
+    # A term may be stored before its vote, or be taken from the last entry at the start.
+    votes |= {(term, None) for term, _ in votes if term > durable.current_term}
+    vote, log = (recovered.current_term, recovered.voted_for), recovered.log
+    is_mix = any(state.log.base == log.base for state in states) and any(
+        _is_left_of(state.log, durable.log, log) for state in states
+    )
+    return PersistentState(
+        *(vote if vote in votes else (durable.current_term, durable.voted_for)),
+        log if is_mix else durable.log,
+    )
+
+
+def _is_left_of(written: Log, durable: Log, recovered: Log) -> bool:
+    """Return whether ``recovered`` has the entries of ``written``, at least as far as these were
+    durable, or is a snapshot that replaces them."""
+    if not holds_base(written, recovered):
+        return not recovered.entries
+    least = last_common_index(durable, written)
+    return least <= recovered.last_index <= last_common_index(written, recovered)
+
+
+def left_by_damage(stored: PersistentState, recovered: PersistentState) -> PersistentState:
+    """Return the part of ``stored`` that a server with a damaged disk has kept.
+
+    It may cut its log anywhere, or discard everything. Whether that is safe depends on its later
+    votes. It may not invent an entry, or keep its log and forget its term or vote.
+    """
+    if recovered == PersistentState():
+        return recovered
+    is_prefix = recovered.log.last_index <= last_common_index(stored.log, recovered.log)
+    is_prefix &= recovered.log.snapshot_index <= stored.log.snapshot_index
+    return replace(stored, log=recovered.log) if is_prefix else stored
