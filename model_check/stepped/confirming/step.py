@@ -295,8 +295,8 @@ def monitored_step(
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
-    if isinstance(event, Restart) and (left := _left_by_fault(before, event, after)):
-        seen.append(cast("Output", Acknowledged(left)))
+    if isinstance(event, Restart) and (kept := _left_by_fault(before, event, after)):
+        seen.append(cast("Output", Acknowledged(kept)))
     if custom := as_custom(event):
         if custom.name == FORCE_ELECTION:
             seen.append(cast("Output", ForcedElection()))

@@ -1,0 +1,102 @@
+"""Disks that fail or are damaged: faulty servers are found, and odd but legal servers pass."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.present.text.left_out import FAULTS, notes_on_left_out
+from model_check.raft.custom_events import EventDeclaration
+from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
+from model_check.stepped.protocol.custom import check_declarations
+from raft_ref import Entry, Log, PersistentState
+from raft_ref.disk import AsyncDisk, Write
+from spec.extensions.disk.faults import left_by_damage, left_by_reordering
+from tests.support.failing_disk_adapter import COMMAND
+from tests.support.schedules import played
+
+LED = "timeout 1\nsettle\n"
+COMMITTED = f"{LED}request 1 v1\nsettle\n"
+FAILED_VOTE = "custom 2 raft.write_error 0\ntimeout 1\ndeliver 1 -> 2\n"
+FAILED_APPEND = f"{LED}custom 2 raft.write_error 0\nrequest 1\ndeliver 1 -> 2\n"
+RESUMED = f"{COMMITTED}crash 1\ntimeout 1\nsettle\nrequest 1 v2\nrequest 1 v3\nsettle"
+DAMAGED = f"{LED}request 1 v1\nsettle 1 2\ncustom 1 raft.torn_record\n"
+ELECTED_WITHOUT_ENTRY = f"{DAMAGED}lose all 1 -> 3\ntimeout 3\nsettle 1 3\n"
+
+
+def play(does: str, text: str):
+    return played(f"option does={does}\n{text}", COMMAND)
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("does", "text", "label"),
+    [
+        ("ignores", FAILED_VOTE, "VOTE-DURABLE"),
+        ("ignores", FAILED_APPEND, "ACK-DURABLE"),
+        ("repeats", RESUMED, "APPLY-ORDER"),
+        ("skips", RESUMED, "APPLY-ORDER"),
+        ("votes-on", ELECTED_WITHOUT_ENTRY, "LeaderCompleteness"),
+        ("forgets-vote", DAMAGED, "VoteOncePerTerm"),
+    ],
+)
+def test_a_wrong_reaction_is_found(does, text, label):
+    assert [each.label for each in play(does, text).replay.findings] == [label]
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("does", "text"),
+    [
+        (
+            "stops",
+            f"{FAILED_VOTE}custom 1 raft.write_error 1\ntimeout 1\ncustom 3 raft.writes_fail",
+        ),
+        ("stops", f"{LED}custom 1 raft.write_error 1\nrequest 1\ncustom 2 raft.write_error 0"),
+        ("stops", RESUMED),
+        ("is-silent", FAILED_APPEND),
+        # The failed write has stored a vote for S1, which the next write replaces.
+        ("refuses", FAILED_VOTE.replace("error 0", "error 1") + "timeout 3\ndeliver 3 -> 2"),
+        ("abstains", ELECTED_WITHOUT_ENTRY),
+    ],
+)
+def test_a_legal_reaction_passes_and_the_cluster_recovers(does, text):
+    result = play(does, f"{text}\nheal\nexpect commit 2 > 0")
+    assert (result.verdict, result.reason) == ("played", "")
+
+
+def stored(term, vote, *terms):
+    return PersistentState(term, vote, Log(tuple(Entry(each, "v") for each in terms)))
+
+
+def test_reordering_mixes_the_stores_but_loses_nothing_durable():
+    durable = stored(1, 1, 1)
+    disk = AsyncDisk(durable, (Write(stored(2, 2, 1), ()), Write(stored(2, 2, 1, 2), ())))
+    for legal in (stored(1, 1, 1, 2), stored(2, 2, 1), stored(2, None, 1, 2)):
+        assert left_by_reordering(disk, legal) == legal
+    for wrong in (stored(1, None, 1), stored(1, 1), stored(2, 3, 1), stored(1, 1, 1, 1)):
+        assert left_by_reordering(disk, wrong) == durable
+
+
+def test_damage_takes_entries_or_everything_but_invents_nothing():
+    before = stored(2, 2, 1, 2)
+    for legal in (stored(2, 2, 1), stored(2, 2), PersistentState()):
+        assert left_by_damage(before, legal) == legal
+    assert left_by_damage(before, stored(2, 2, 1, 1)) == before
+    assert left_by_damage(before, stored(2, None, 1)) == stored(2, 2, 1)
+
+
+def test_a_wrong_declaration_is_refused():
+    with pytest.raises(ValueError, match="reserved: give it the argument 'number', arms, no like"):
+        EventDeclaration(name="raft.write_error", description="an error")
+    endless = EventDeclaration(name="raft.syncs_fail", description="errors", arms=True)
+    with pytest.raises(ValueError, match=r"add raft\.disk_recovers"):
+        check_declarations([endless], [], frozenset())
+
+
+@pytest.mark.parametrize(
+    ("missing", "briefs"),
+    [((), []), (DISK_FAULTS, ["disk faults"]), (("read_errors", *DAMAGE), ["read errors, damage"])],
+)
+def test_a_pass_names_the_faults_that_are_left_out(missing, briefs):
+    notes = notes_on_left_out({*FAULTS, *DISK_FAULTS} - {*missing}, ())
+    assert [note.caveat[-1] for note in notes] == briefs
