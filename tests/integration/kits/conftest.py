@@ -72,8 +72,8 @@ def variants(language, tmp_path_factory):
         assert text.count(old) == 1, old
         text = text.replace(old, new)
     adapter.write_text(text, "utf-8")
-    for name in ("variants", "designs"):
-        shutil.copy(Path(__file__).with_name(name + adapter.suffix), adapter.parent)
+    for source in Path(__file__).parent.glob(f"*{adapter.suffix}"):
+        shutil.copy(source, adapter.parent)
     if language == "rust":  # the designs read and change the log
         example = adapter.with_stem("example")
         example.write_text(example.read_text("utf-8").replace("    log: ", "    pub log: ", 1))

@@ -18,6 +18,8 @@ func main() {
 	switch {
 	case has("designs"):
 		runDesign()
+	case has("disks"):
+		runOnDisk()
 	case has("removals"):
 		runWith(func(v variant) *removable { return &removable{v} })
 	case has("empty"):

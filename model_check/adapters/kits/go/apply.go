@@ -33,7 +33,7 @@ func (h *Host[M, E]) applyIsBlocked() bool {
 // backlog counts the items that wait for the apply thread, in the kit's queue and in the library's.
 func (h *Host[M, E]) backlog() (count int) {
 	if h.queued != nil && h.node != nil {
-		h.withoutRaces(func() { count = h.queued(h.node) })
+		h.inspect(func() { count = h.queued(h.node) })
 	}
 	return count + len(h.tasks)
 }
@@ -86,7 +86,13 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 	reported := described.Report(&members)
 	h.out.Applied = append(h.out.Applied, protocol.Applied{Index: described.Index, Entry: reported})
 	h.answerClient(described)
-	if node, isApplier := h.node.(Applier[E]); isApplier {
+	next := Snapshot{Index: described.Index, Term: described.Term, Members: members}
+	h.saveMachine(next)
+	if node, isApplier := h.node.(Applier[E]); isApplier && h.features.DurableMachine {
+		h.isApplying, h.isWriteOpen = true, true
+		node.Applied(entry)
+		h.isApplying, h.isWriteOpen = false, h.isWriteOpen && h.joinsWrites()
+	} else if isApplier {
 		node.Applied(entry)
 	}
 	if reported.Members != nil {
@@ -95,8 +101,17 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 			h.reads.DropUnconfirmed()
 		}
 	}
-	h.advanceMachine(Snapshot{Index: described.Index, Term: described.Term, Members: members})
+	h.advanceMachine(next)
 	return reported.Members != nil
+}
+
+// saveMachine writes a durable state machine.
+func (h *Host[M, E]) saveMachine(machine Snapshot) {
+	if h.features.DurableMachine {
+		next, held := h.saved, machine
+		next.machine = &held
+		h.save(next, MachineStore)
+	}
 }
 
 func (h *Host[M, E]) advanceMachine(next Snapshot) {

@@ -17,7 +17,11 @@ type Disk[E any] struct {
 	Snapshot Snapshot
 	// Data is the value of the last Host.SaveData, or nil.
 	Data any
+	// Damage is the record that cannot be read, or nil. It needs TornRecords or BadRecords.
+	Damage *Damage
 
+	// machine is the durable state machine, or nil.
+	machine *Snapshot
 	entries []E
 	// used counts the places of the array behind entries that any copy of the Disk has filled. The
 	// longest copy appends in place, so that a long log is not copied for each entry.
@@ -35,6 +39,16 @@ func (d *Disk[E]) Base() Position { return d.view.base }
 
 // LastIndex returns the index of the last entry, or of Base if there are no entries.
 func (d *Disk[E]) LastIndex() uint64 { return d.view.last }
+
+// Applied returns the last entry that the state machine holds at a start.
+func (d *Disk[E]) Applied() uint64 { return d.machineAtStart().Index }
+
+func (d *Disk[E]) machineAtStart() Snapshot {
+	if d.machine != nil {
+		return *d.machine
+	}
+	return d.Snapshot
+}
 
 // TermAt returns the term of an entry, and whether the index is between Base and LastIndex.
 func (d *Disk[E]) TermAt(index uint64) (term uint64, isKnown bool) { return d.view.termAt(index) }

@@ -10,8 +10,9 @@
 //
 // # If the library does more by itself
 //
-//   - It calls its state machine: set Features.AppliesAtOnce. If the state machine is durable, store
-//     its applied index with [Host.SaveData], and pass that index to [Host.Resume] in Start.
+//   - It calls its state machine: set Features.AppliesAtOnce.
+//   - Its state machine survives a crash: set Features.DurableMachine, and give the library
+//     [Disk.Applied] in Start, or the index that the library has stored by itself.
 //   - It queues entries for its own apply thread: give Library.Backlog and Library.ApplyNext.
 //   - It answers its clients: set Features.OwnAnswers, and call [Host.Answer]. For reads, see
 //     [Host.ReadReady].
@@ -29,6 +30,24 @@
 // If the storage keeps the term and the vote apart, call [Host.SaveState] once for each change. Save
 // a snapshot before the entries that follow it. If the library cannot start from a snapshot without
 // its commit index, save both with [Host.Atomically].
+//
+// # Disks that fail
+//
+// List the faults of the storage in Library.DiskFaults, and hand each error to the library:
+//
+//		func (s storage) Append(entries []Entry) error {
+//			if err := s.host.TryWrite(func() { s.host.SaveEntries(entries...) }); err != nil {
+//				return err
+//			}
+//			return s.host.TrySync(kit.LogStore)
+//		}
+//
+//	  - Errors come from [Host.TryWrite], [Host.TrySync] and [Host.TryRead]. The server may go on, or
+//	    stop with [Host.Stop] or a panic.
+//	  - With [ReorderedWrites], only a sync, [Host.Barrier] and [Host.Atomically] order the writes to
+//	    different stores. A log of keys overwrites its entries with [Host.PutEntries].
+//	  - If the library claims to survive [Damage], pass it Disk.Damage in Start.
+//	  - A fault of your own, in Library.Calls, can use [Host.DiskError] and [Host.MarkDamaged].
 //
 // # Private code
 //
@@ -52,7 +71,7 @@
 //
 // # What the kit never does
 //
-// The kit completes writes in order, stores the commit index with a compaction, sends changes of
-// members only to a leader, and never removes the last voter. If the library allows applications to
-// do otherwise, that case goes unchecked: name it in Library.LeftOut.
+// The kit stores the commit index with a compaction, sends changes of members only to a leader, never
+// removes the last voter, and damages no record if members can change. If the library allows
+// applications to do otherwise, that case goes unchecked: name it in Library.LeftOut.
 package kit

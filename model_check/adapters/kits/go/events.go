@@ -7,7 +7,10 @@ import "raftref/kit/protocol"
 // customEvent is a declaration with its implementation.
 type customEvent[M, E any] struct {
 	protocol.CustomEvent
+	// run comes before the crash, in an event like a restart.
 	run func(*Host[M, E], protocol.Event)
+	// isOutside is whether the event changes only the disk's health, even at a stopped server.
+	isOutside bool
 }
 
 // builtInEvents returns the events that the node's methods and features allow.
@@ -15,7 +18,7 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 	type declared = protocol.CustomEvent
 	add := func(isPossible bool, event declared, run func(*Host[M, E], protocol.Event)) {
 		if isPossible {
-			events = append(events, customEvent[M, E]{event, run})
+			events = append(events, customEvent[M, E]{CustomEvent: event, run: run})
 		}
 	}
 	node, atLeader := s.prototype, []string{"leader"}
@@ -106,14 +109,26 @@ func eventFor[N, M, E any](call Call[N]) customEvent[M, E] {
 	} else if call.Max > 0 {
 		event.Argument, event.Max = "number", call.Max
 	}
-	return customEvent[M, E]{event, func(h *Host[M, E], e protocol.Event) { call.Run(h.node.(N), e.Argument) }}
+	return customEvent[M, E]{CustomEvent: event, run: func(h *Host[M, E], e protocol.Event) { call.Run(h.node.(N), e.Argument) }}
 }
 
-func (h *Host[M, E]) runCustom(event protocol.Event) {
+// diskEvents returns the faults of the disk, and the start of a server that has stopped.
+func (s *setup[M, E]) diskEvents() []customEvent[M, E] {
+	events := append(append(s.errorEvents(), s.orderEvents()...), s.damageEvents()...)
+	if s.hasStartEvent {
+		events = append(events, customEvent[M, E]{CustomEvent: startEvent, run: func(*Host[M, E], protocol.Event) {}})
+	}
+	return events
+}
+
+// customEventOf returns the declaration of a custom event, and nil for a standard event.
+func (h *Host[M, E]) customEventOf(event protocol.Event) *customEvent[M, E] {
+	if event.Type != "custom" {
+		return nil
+	}
 	for i := range h.events {
 		if h.events[i].Name == event.Name {
-			h.events[i].run(h, event)
-			return
+			return &h.events[i]
 		}
 	}
 	panic(protocol.AdapterError("this adapter has no event " + event.Name))
@@ -121,8 +136,9 @@ func (h *Host[M, E]) runCustom(event protocol.Event) {
 
 // listedEvents returns the events that the application owes, and those that matter now.
 func (h *Host[M, E]) listedEvents() (due, offered []protocol.ListedEvent) {
-	if h.isRemoved && !h.isShutDown {
-		due = []protocol.ListedEvent{{Name: "Shutdown"}}
+	due, offered = h.dueAfterFault(), h.earlyCompletions()
+	if h.isRemoved && !h.isShutDown && h.stopped == nil {
+		due = append(due, protocol.ListedEvent{Name: "Shutdown"})
 	}
 	for _, peer := range h.snapshotsTo {
 		offered = append(offered, protocol.ListedEvent{Name: "SnapshotSent", Argument: peer},

@@ -12,14 +12,17 @@ import (
 // Host is the world of one server. Call it in the most daring order that the library's
 // documentation allows: each wait that you add hides the bugs that it prevents.
 //
-// Each Save is a write of its own. Writes become durable in order, but at any later time, so a
-// crash can come before and between them. Send and Apply do not wait for them, except after Sync.
+// Each Save is a write of its own. Writes become durable at any later time, so a crash can come
+// before and between them; in order, unless the library has [ReorderedWrites]. Send and Apply do not
+// wait for them, except after Sync.
 type Host[M, E any] struct {
 	Settings
 	*setup[M, E]
 	lasting[E]
 	volatile[M, E]
 	out protocol.Outputs
+	// isRunning is whether the library works on an event, so that its calls may fail.
+	isRunning, isRestarting bool
 }
 
 // Disk returns all that the node has saved, durable or not. In Start, that is what the crash has
@@ -27,13 +30,13 @@ type Host[M, E any] struct {
 func (h *Host[M, E]) Disk() *Disk[E] { return &h.saved }
 
 // Machine returns the state machine: its last applied entry, and the members as of that entry.
-// After a restart, it is the disk's snapshot.
+// After a restart, it is the disk's snapshot, unless it is durable.
 func (h *Host[M, E]) Machine() Snapshot { return h.machine }
 
-// Resume says, in Start, that a durable state machine has applied the entries up to index. Keep
-// that index with SaveData.
+// Resume says, in Start, that a durable state machine has applied the entries up to index. The kit
+// takes the index on trust; with Features.DurableMachine it knows better, and ignores the call.
 func (h *Host[M, E]) Resume(index uint64) {
-	if index <= h.machine.Index {
+	if index <= h.machine.Index || h.features.DurableMachine {
 		return
 	}
 	term, isKnown := h.saved.TermAt(index)
@@ -41,6 +44,9 @@ func (h *Host[M, E]) Resume(index uint64) {
 		panic(fmt.Sprintf("the state machine has applied entry %d, but the log ends at %d", index, h.saved.LastIndex()))
 	}
 	h.advanceMachine(Snapshot{Index: index, Term: term, Members: h.saved.view.MembersAt(index)})
+	if h.diskFaults != 0 {
+		h.resumedAt = &index
+	}
 }
 
 // IsNew reports, during Start, whether the server starts for the first time and with an empty disk.
@@ -62,60 +68,108 @@ func (h *Host[M, E]) JoinedAs() Suffrage { return h.joinedAs }
 func (h *Host[M, E]) SaveState(term, vote, commit uint64) {
 	next := h.saved
 	next.Term, next.Vote, next.Commit = term, vote, commit
-	if term != h.saved.Term || vote != h.saved.Vote {
-		h.save(next)
-	} else if commit != h.saved.Commit {
-		h.saveQuietly(next)
+	isVisible := term != h.saved.Term || vote != h.saved.Vote || h.stale&StateStore != 0
+	switch {
+	case !isVisible && commit == h.saved.Commit || !h.admitsSave():
+	case isVisible:
+		h.save(next, StateStore)
+	default:
+		h.saveQuietly(next, StateStore)
 	}
 }
 
 // SaveEntries writes consecutive entries in place of all entries from the first of them on. A
 // crash may keep only some. The library must not change the slice until it is synced or durable.
 func (h *Host[M, E]) SaveEntries(entries ...E) {
-	if len(entries) == 0 {
+	h.saveEntries(entries, Disk[E].WithEntries)
+}
+
+// PutEntries is SaveEntries for a store of keys: it overwrites these entries, and keeps all later
+// entries. Delete those with Truncate, where the library does.
+func (h *Host[M, E]) PutEntries(entries ...E) {
+	h.saveEntries(entries, func(d Disk[E], entries []E) Disk[E] {
+		tail := d.entries[d.countBelow(h.lastOf(entries).Index+1):]
+		return d.WithEntries(entries).WithEntries(tail)
+	})
+}
+
+func (h *Host[M, E]) saveEntries(entries []E, with func(Disk[E], []E) Disk[E]) {
+	if len(entries) == 0 || !h.admitsSave() {
 		return
 	}
-	if half := entries[:len(entries)/2]; len(half) > 0 && h.splitsWrites && !h.saved.Holds(h.lastOf(half)) {
-		h.save(h.saved.WithEntries(half))
+	from := h.lastOf(entries[:1]).Index
+	if damage := h.saved.Damage; damage != nil && damage.IsTorn && from == damage.Index {
+		from++ // an append begins behind the torn record
 	}
-	h.save(h.saved.WithEntries(entries))
-	w := h.lastWrite()
-	w.lent = append(w.lent, lentEntries[E]{entries, h.lastOf(entries)})
+	isCut := h.attempt != nil && h.attempt.effect == partialEffect
+	if half := entries[:len(entries)/2]; len(half) > 0 && (h.splitsWrites || isCut) && !h.saved.Holds(h.lastOf(half)) {
+		h.saveLog(with(h.saved, half), 0, from)
+	}
+	if !isCut {
+		h.saveLog(with(h.saved, entries), 0, from)
+		w := h.lastWrite()
+		w.lent = append(w.lent, lentEntries[E]{entries, h.lastOf(entries)})
+	}
 }
 
 // Truncate deletes the entries after index.
 func (h *Host[M, E]) Truncate(index uint64) {
-	if index < h.saved.LastIndex() {
-		h.save(h.saved.Truncated(index))
+	hasMore := index < h.saved.LastIndex() || index < h.hole || h.saved.Damage != nil && index < h.saved.Damage.Index
+	if hasMore && h.admitsSave() {
+		h.saveLog(h.saved.Truncated(index), 0, index+1)
 	}
 }
 
 // SaveSnapshot writes a leader's snapshot in place of the whole log; to keep the entries after it,
 // use SaveCompaction. Also call Restore.
-func (h *Host[M, E]) SaveSnapshot(snapshot Snapshot) { h.save(h.saved.WithSnapshot(snapshot)) }
+func (h *Host[M, E]) SaveSnapshot(snapshot Snapshot) {
+	base := h.saved.Base()
+	h.bases = []Snapshot{{Index: base.Index, Term: base.Term, Members: h.saved.view.MembersAt(base.Index)}, snapshot}
+	if h.admitsSave() {
+		h.saveLog(h.saved.WithSnapshot(snapshot), SnapshotStore, 1)
+	}
+}
 
 // SaveCompaction writes a snapshot whose last entry is in the log, and discards the entries up to
-// index. It raises the stored commit index to the snapshot.
+// index. It raises the stored commit index to the snapshot. If the library takes two steps, first
+// pass the index Disk().Base().Index, and then the snapshot Disk().Snapshot.
 func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 	if !is[Compactor](h.prototype) {
 		panic(protocol.AdapterError("the library compacts its log: give the node the method Compact, which may be empty"))
+	}
+	if !h.admitsSave() {
+		return
 	}
 	if h.beforeCompaction == nil {
 		before := h.saved.view
 		h.beforeCompaction = &before
 	}
-	if next := h.saved.Compacted(snapshot, index); len(h.writes) == 0 && !h.isAtomic {
+	next, stores := h.saved.Compacted(snapshot, index), Store(0)
+	cutsLog := next.Base() != h.saved.Base()
+	if !cutsLog || snapshot.Index != h.saved.Snapshot.Index {
+		stores |= SnapshotStore
+	}
+	if next.Commit != h.saved.Commit && h.stale&StateStore == 0 {
+		stores |= StateStore
+	}
+	switch {
+	case len(h.writes) == 0 && !h.isAtomic && h.mayBeQuiet():
 		h.saved, h.durable = next, next // a crash before this write equals a crash before the event
-	} else {
-		h.save(next)
+	case !cutsLog:
+		h.save(next, stores)
+	case h.hole > 0 && index >= h.hole:
+		h.saveLog(next, stores, h.hole)
+	default:
+		h.saveLog(next, stores, noEntry)
 	}
 }
 
 // SaveData replaces Disk.Data, which has what else the library stores. The value must not change.
 func (h *Host[M, E]) SaveData(data any) {
 	next := h.saved
-	next.Data = data
-	h.saveQuietly(next)
+	if next.Data = data; h.admitsSave() {
+		h.saveQuietly(next, DataStore)
+	}
 }
 
 // Atomically makes one write of the saves in the function. Use it only if the library requires
@@ -125,17 +179,14 @@ func (h *Host[M, E]) Atomically(saves func()) {
 	h.isAtomic = true
 	saves()
 	h.isAtomic = wasAtomic
-	h.isWriteOpen = h.isWriteOpen && (wasAtomic || !h.splitsWrites)
+	h.isWriteOpen = h.isWriteOpen && h.joinsWrites()
 }
 
 // Sync blocks the server until all writes are durable. The call returns at once, but later
 // messages wait for the writes, and so does the next event. A crash meanwhile loses the messages.
 func (h *Host[M, E]) Sync() {
 	h.closeWrite()
-	h.blocking, h.hasSynced = len(h.writes), true
-	for _, w := range h.writes {
-		w.lent = nil
-	}
+	h.block(len(h.writes))
 }
 
 // Send sends messages now. The kit copies them. A message to the server itself is never lost.
@@ -155,7 +206,7 @@ func (h *Host[M, E]) SendAfterSave(messages ...M) {
 func (h *Host[M, E]) AfterSave(token any) {
 	h.checkToken(token)
 	if h.closeWrite(); len(h.writes) == 0 && h.callsBackLate && !h.hasSynced {
-		h.writes = append(h.writes, &write[M, E]{disk: h.saved})
+		h.writes = append(h.writes, &write[M, E]{disk: h.stored(), from: noEntry})
 	}
 	h.callAfter(len(h.writes), callback[M]{token: token})
 }
@@ -172,6 +223,10 @@ func (h *Host[M, E]) Apply(entries ...E) {
 
 // Restore passes a leader's snapshot to the apply thread, which applies earlier entries first.
 func (h *Host[M, E]) Restore(snapshot Snapshot) {
+	if h.node == nil && h.features.DurableMachine {
+		h.RestoreNow(snapshot)
+		return
+	}
 	snapshot.Members = snapshot.Members.Sorted()
 	h.tasks = append(h.tasks, task[E]{snapshot: &snapshot})
 	h.applyAtOnce()
@@ -182,8 +237,10 @@ func (h *Host[M, E]) Restore(snapshot Snapshot) {
 // threads. It does not call Restored.
 func (h *Host[M, E]) RestoreNow(snapshot Snapshot) {
 	snapshot.Members = snapshot.Members.Sorted()
-	h.advanceMachine(snapshot)
-	h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
+	h.saveMachine(snapshot)
+	if h.advanceMachine(snapshot); h.node != nil || !h.features.DurableMachine { // otherwise it resumes there
+		h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
+	}
 }
 
 // WaitForApply returns when the apply thread has done all the work that Apply and Restore have

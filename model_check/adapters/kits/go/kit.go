@@ -23,6 +23,13 @@ type Library[N Node[M], M, E any] struct {
 	// LastIndex returns the last index of the log in memory. Give it if the library drops entries
 	// that stay on its disk until later entries replace them. It is optional.
 	LastIndex func(N) uint64
+	// DiskFaults has the faults that the storage can have: errors where its interface returns them,
+	// each order that it does not rule out, and the damage that the library claims to survive.
+	DiskFaults DiskFaults
+	// Log returns the entries in memory and the entry before them; those of [Host.Disk] if the library
+	// keeps no copy. After an error, the kit cannot tell them from the disk. [WriteErrors] and
+	// [SyncErrors] need it, unless the node is a [Batcher].
+	Log func(N) (base Position, entries []E)
 	// Backlog and ApplyNext let the library's own apply queue take the place of the kit's. Backlog
 	// counts its items, and ApplyNext lets the library take the first of them. [Host.Apply] and
 	// [Host.Restore] then act at once: call them from the state machine. Both are optional.
@@ -56,7 +63,7 @@ type Library[N Node[M], M, E any] struct {
 	StepsPerSecond int
 }
 
-// Node is one running server. A panic counts as a crash of the library.
+// Node is one running server. A panic counts as a crash of the library; but see [Host.Stop].
 type Node[M any] interface {
 	// Step passes a message to the library.
 	Step(from uint64, message M)
@@ -190,6 +197,10 @@ type Features struct {
 	ConcurrentCompaction bool
 	// AppliesAtOnce is whether the library calls its state machine itself, which so cannot lag.
 	AppliesAtOnce bool
+	// DurableMachine is whether the state machine survives a crash. Each entry that is applied is then
+	// a write, which the saves in [Applier.Applied] join, and [Disk.Applied] shows what a crash has
+	// left. The library must go on with the next entry, or call Host.Restore in Start.
+	DurableMachine bool
 	// NewClustersOnly is whether a server cannot start from a term and a snapshot that the kit has
 	// made up, with numbers of up to 53 bits and no Data.
 	NewClustersOnly bool
@@ -310,7 +321,8 @@ const (
 // Position is the index and the term of an entry.
 type Position = protocol.Position
 
-// Check panics if there is an error, which counts as a crash of the library.
+// Check panics if there is an error, which counts as a crash of the library. After an error of the
+// disk, it is a stop; see [Host.Stop].
 func Check(err error) {
 	if err != nil {
 		panic(err)

@@ -27,6 +27,7 @@ type setup[M, E any] struct {
 	lastIndex                        func(Node[M]) uint64
 	queued                           func(Node[M]) int
 	changeLearner                    func(Node[M], Change)
+	memoryLog                        func(Node[M]) (Position, []E)
 	// prototype is the zero value of the node's type, which shows its methods.
 	prototype     any
 	codec         *codec
@@ -37,6 +38,14 @@ type setup[M, E any] struct {
 	features                                             Features
 	hasMembership, skipsPreVote, callsBackLate           bool
 	hasSlowDisk, splitsWrites, hasSlowApply, flushesLate bool
+	diskFaults                                           DiskFaults
+	// hasStartEvent is whether the adapter has a fault after which a server may stop.
+	hasStartEvent bool
+}
+
+// showsDisk reports whether the disk can differ from the memory.
+func (s *setup[M, E]) showsDisk() bool {
+	return s.hasSlowDisk || s.diskFaults&(WriteErrors|SyncErrors|TornRecords|BadRecords) != 0
 }
 
 func is[Interface any](node any) bool {
@@ -62,6 +71,7 @@ func (l Library[N, M, E]) handshake() func(protocol.Cluster) (protocol.Adapter, 
 		describeMessage: l.DescribeMessage, describeEntry: l.DescribeEntry, prototype: prototype,
 		codec: newCodec(l.Types), fingerprinter: hostFingerprinter(l.Ignore, l.DescribeMessage),
 		hasMembership: is[Changer](prototype) || is[JointChanger](prototype),
+		diskFaults:    l.DiskFaults, hasStartEvent: l.DiskFaults != 0 || len(l.Calls) > 0,
 	}
 	l.passFunctions(&common)
 	isVerified := false
@@ -94,6 +104,9 @@ func (l Library[N, M, E]) passFunctions(s *setup[M, E]) {
 	}
 	if l.LastIndex != nil {
 		s.lastIndex = func(node Node[M]) uint64 { return l.LastIndex(node.(N)) }
+	}
+	if l.Log != nil {
+		s.memoryLog = func(node Node[M]) (Position, []E) { return l.Log(node.(N)) }
 	}
 	if l.Backlog != nil {
 		s.queued = func(node Node[M]) int { return l.Backlog(node.(N)) }
@@ -139,6 +152,7 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	for _, call := range l.Calls {
 		common.events = append(common.events, eventFor[N, M, E](call))
 	}
+	common.events = append(common.events, common.diskEvents()...)
 	setups := make([]setup[M, E], len(settings))
 	for i := range setups {
 		setups[i] = common
@@ -201,7 +215,7 @@ func (s *setup[M, E]) declarations() protocol.Adapter {
 	f, node := s.features, s.prototype
 	declare(true, "", "applied redirect answers no_unknown_fetches")
 	declare(!f.NewClustersOnly, "", "initial_snapshot")
-	declare(s.hasSlowDisk, "", "disk sole_voter_waits")
+	declare(s.showsDisk(), "", "disk sole_voter_waits")
 	declare(s.splitsWrites, "", "split_writes")
 	declare(s.hasSlowApply, "", "apply_turn")
 	declare(s.swapElapsed != nil, "", "election_timer")
@@ -243,6 +257,12 @@ func (l Library[N, M, E]) verify() error {
 	if prototype := *new(N); l.ChangeLearner != nil && (is[Changer](prototype) || !is[JointChanger](prototype)) {
 		return errors.New("ChangeLearner is for a library that changes its voters only jointly: " +
 			"give the node EnterJoint and LeaveJoint, and no Change")
+	}
+	if l.DiskFaults&(WriteErrors|SyncErrors) != 0 && l.Log == nil && !is[Batcher[M, E]](*new(N)) {
+		return errors.New("after a failed write or sync, the disk does not show the log in memory: give Library.Log")
+	}
+	if l.DiskFaults&ReorderedCompletions != 0 && !is[Continuer](*new(N)) {
+		return errors.New("ReorderedCompletions concerns Host.AfterSave: give the node the method Done(token any)")
 	}
 	if node.Kind() != reflect.Pointer {
 		return fmt.Errorf("the node's type %v may hide optional methods: let Start return a pointer to a struct", node)

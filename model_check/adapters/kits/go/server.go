@@ -18,6 +18,27 @@ type lasting[E any] struct {
 	learners              uint64
 	joinedAs              Suffrage
 	isRemoved, isShutDown bool
+	faults                faults
+}
+
+// recovery is the part of the volatile state that concerns faults of the disk.
+type recovery[E any] struct {
+	// hasError is whether a call has failed since the start; errors counts those of this event.
+	hasError bool
+	errors   int
+	attempt  *attempt
+	// stale has the stores in which the disk will never hold what was saved. The log differs from
+	// the index hole on.
+	stale Store
+	hole  uint64
+	// bases has the bases of the log before and after the last SaveSnapshot. Memory may have either.
+	bases []Snapshot
+	// shown is the memory before this event, and stopped is that at the stop, or nil.
+	shown                       memory[E]
+	stopped                     *memory[E]
+	isStopping, hasRefusedStart bool
+	// resumedAt is what a durable state machine held at the restart, until it moves on.
+	resumedAt *uint64
 }
 
 // volatile is the state of a host that a crash loses.
@@ -31,10 +52,14 @@ type volatile[M, E any] struct {
 	writes []*write[M, E]
 	// blocking counts the oldest writes, for which a Sync waits.
 	blocking int
+	// ordered counts the oldest writes, which a Barrier puts before all later writes.
+	ordered int
 	// hasSynced is whether the node has called Sync in this event.
 	hasSynced bool
 	// isWriteOpen is whether the next save joins the last write.
 	isWriteOpen, isAtomic bool
+	// isApplying is whether saves join the write of a durable state machine.
+	isApplying bool
 	// These are whether a term or a commit has got out before its write; see runsAhead.
 	hasRevealedTerm, hasRevealedCommit bool
 	callbacks                          []callback[M]
@@ -54,6 +79,7 @@ type volatile[M, E any] struct {
 	clients []client
 	reads   Reads
 	rounds  rounds
+	recovery[E]
 }
 
 // server implements protocol.Server, whose methods are not for nodes.
@@ -66,19 +92,31 @@ type server[M, E any] struct {
 // Handle processes one event.
 func (s server[M, E]) Handle(event protocol.Event) (out protocol.Outputs) {
 	h := s.Host
-	switch {
+	if h.resumedAt != nil && *h.resumedAt != h.machine.Index {
+		h.resumedAt = nil
+	}
+	switch custom := h.customEventOf(event); {
 	case s.repeatFailure != nil:
 		s.repeatFailure()
-	case h.node == nil && event.Type != "deliver":
+	case h.node == nil && h.stopped == nil && event.Type != "deliver":
 	case event.Type == "restart":
-		h.out, h.isShutDown = protocol.Outputs{}, false // until it sees again that it is removed
-		h.start(false)
-		h.settle()
+		h.restart()
+	case custom != nil && custom.Like == "restart":
+		custom.run(h, event)
+		h.restart()
+	case custom != nil && custom.isOutside:
+		custom.run(h, event)
+	case h.stopped != nil:
+		if event.Type == "persist" && len(h.writes) > 0 {
+			h.completeWrite()
+		}
 	case !h.isShutDown:
 		h.mayRace = true
-		h.watchTimer(event, func() {
-			h.dispatch(event)
-			h.settle()
+		h.untilStop(func() {
+			h.watchTimer(event, func() {
+				h.dispatch(event)
+				h.settle()
+			})
 		})
 	}
 	h.finishEvent()
@@ -123,7 +161,7 @@ func (h *Host[M, E]) dispatch(event protocol.Event) {
 	case "quorum_check", "transfer_timeout":
 		h.timeout(LeaderTimer)
 	case "custom":
-		h.runCustom(event)
+		h.customEventOf(event).run(h, event)
 	}
 	if h.flushesLate && !h.isShutDown && h.hasUnflushedState() {
 		h.pause()
@@ -219,9 +257,10 @@ func (h *Host[M, E]) hasUnflushedWork() bool {
 
 // finishEvent collects the outputs of an event.
 func (h *Host[M, E]) finishEvent() {
-	if h.mayRace, h.isWriteOpen, h.hasSynced = false, false, false; len(h.writes) == 0 {
+	if h.mayRace, h.isWriteOpen, h.hasSynced = false, false, false; len(h.writes) == 0 && !h.hasError {
 		h.hasRevealedTerm, h.hasRevealedCommit = false, false
 	}
+	h.errors = 0
 	h.trackTerm()
 	h.finishMessages()
 	h.out.ReadReady = h.reads.Answer(h.machine.Index)
@@ -235,16 +274,27 @@ func (h *Host[M, E]) withoutRaces(call func()) {
 	h.mayRace = mayRace
 }
 
+// inspect runs a call by which the kit looks at the node. No fault strikes during it.
+func (h *Host[M, E]) inspect(call func()) {
+	isRunning := h.isRunning
+	h.isRunning = false
+	h.withoutRaces(call)
+	h.isRunning = isRunning
+}
+
 func (h *Host[M, E]) status() (status Status) {
+	if h.stopped != nil {
+		return h.stopped.status
+	}
 	if h.node == nil {
 		return Status{Term: h.saved.Term, Commit: h.saved.Commit}
 	}
-	h.withoutRaces(func() { status = h.node.Status() })
+	h.inspect(func() { status = h.node.Status() })
 	return status
 }
 
 func (h *Host[M, E]) unflushedWork() (snapshot *Snapshot, entries []E, messages []M) {
-	h.withoutRaces(func() { snapshot, entries, messages = h.batcher.Unflushed() })
+	h.inspect(func() { snapshot, entries, messages = h.batcher.Unflushed() })
 	return snapshot, entries, messages
 }
 
@@ -255,11 +305,12 @@ var roleNames = [...]string{Follower: "follower", Candidate: "candidate", Leader
 // State returns the state in the protocol's form.
 func (s server[M, E]) State() protocol.State {
 	h := s.Host
-	status := h.status()
-	state := protocol.State{Stored: h.log().Report(status.Term, status.Vote, h.hasMembership),
-		Role: roleNames[status.Role], CommitIndex: status.Commit, ShutDown: h.isShutDown, SkipsPreVote: h.skipsPreVote}
+	status := h.shownStatus()
+	state := protocol.State{Stored: h.shownLog().Report(status.Term, status.Vote, h.hasMembership),
+		Role: roleNames[status.Role], CommitIndex: status.Commit, ShutDown: h.isShutDown || h.stopped != nil, SkipsPreVote: h.skipsPreVote,
+		DiskError: h.hasError, FaultArmed: h.faults.isArmed(), DamagedFrom: h.faults.damagedFrom, ResumedAt: h.resumedAt}
 	state.Due, state.Offered = h.listedEvents()
-	if h.hasSlowDisk {
+	if h.showsDisk() {
 		state.Disk = h.reportDisk(status)
 	}
 	if h.hasSlowApply {
@@ -275,17 +326,25 @@ func (s server[M, E]) State() protocol.State {
 		}
 	}
 	if h.hasMembership && is[MembersReporter](h.prototype) {
-		members := h.machine.Members
-		if h.node != nil {
-			members = h.node.(MembersReporter).Members()
-		}
-		state.Members = members.Sorted().reported()
+		state.Members = h.members().Sorted().reported()
 	}
 	return state
 }
 
+// members returns the members by which the library counts its quorums, as far as it shows them.
+func (h *Host[M, E]) members() Members {
+	if h.stopped != nil {
+		return h.stopped.members
+	}
+	if node, isReporter := h.node.(MembersReporter); isReporter {
+		return node.Members()
+	}
+	return h.machine.Members
+}
+
 // notCompared has the kit's fields that the State covers, or that have no influence.
-var notCompared = []string{"volatile.batcher", "volatile.unflushed", "write.messages", "Disk.used", "Disk.view"}
+var notCompared = []string{"volatile.batcher", "volatile.unflushed", "write.messages", "Disk.used", "Disk.view",
+	"recovery.bases", "recovery.shown", "recovery.stopped", "recovery.errors"}
 
 // Fingerprint returns an encoding of the node and the host.
 func (s server[M, E]) Fingerprint() string {

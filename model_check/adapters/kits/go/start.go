@@ -21,7 +21,9 @@ func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position)
 		if hasMembers || origin.Index > 0 {
 			snapshot.Members.Voters = h.cluster.Voters
 		}
-		h.durable = NewDisk(snapshot, h.describeEntry)
+		if h.durable = NewDisk(snapshot, h.describeEntry); h.features.DurableMachine {
+			h.durable.machine = &snapshot
+		}
 		return h
 	}
 	s.Host = newHost(!setup.features.Bootstraps)
@@ -64,7 +66,23 @@ func (h *Host[M, E]) begin(origin Position) {
 
 func (h *Host[M, E]) crash() {
 	h.stopNode()
-	h.volatile = volatile[M, E]{saved: h.durable, machine: h.durable.Snapshot}
+	h.volatile = volatile[M, E]{saved: h.durable, machine: h.durable.machineAtStart()}
+}
+
+// restart starts a server again after a crash or a stop.
+func (h *Host[M, E]) restart() {
+	h.out, h.isShutDown = protocol.Outputs{}, false // until it sees again that it is removed
+	h.crash()
+	h.isRestarting = true
+	h.untilStop(func() {
+		h.start(false)
+		h.noteMemory()
+		if held := h.machine.Index; h.features.DurableMachine {
+			h.resumedAt = &held
+		}
+		h.settle()
+	})
+	h.isRestarting = false
 }
 
 // stopNode lets the library end the goroutines of a node that is dropped. A crash is no clean
@@ -74,6 +92,7 @@ func (h *Host[M, E]) stopNode() {
 		return
 	}
 	kept, out := h.lasting, h.out
+	h.writes, h.blocking, h.ordered, h.isAtomic = nil, 0, 0, false
 	defer func() {
 		_ = recover() // the node may have failed already
 		h.lasting, h.out, h.node, h.batcher = kept, out, nil, nil
@@ -100,7 +119,7 @@ func (h *Host[M, E]) finishWork() {
 		h.persist()
 		h.settle()
 	}
-	h.durable = h.saved
+	h.durable = h.stored()
 }
 
 // join starts a server to which the cluster has sent its first message.

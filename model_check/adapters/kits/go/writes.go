@@ -20,7 +20,14 @@ type write[M, E any] struct {
 	lent      []lentEntries[E]
 	// isPause marks a write that changes nothing, and before whose end the kit calls no Flush.
 	isPause bool
+	// stores has the stores that it changes, and from is the first entry that it changes.
+	stores Store
+	from   uint64
+	// after counts the oldest writes, which it follows whatever their stores.
+	after int
 }
+
+func (w *write[M, E]) isAwaited() bool { return len(w.messages) > 0 || len(w.callbacks) > 0 }
 
 // callback is a message of a server to itself, or else a token for Done.
 type callback[M any] struct {
@@ -47,25 +54,64 @@ func (h *Host[M, E]) lastOf(entries []E) Position {
 	return Position{Index: last.Index, Term: last.Term}
 }
 
-// save queues a write that leads to this content.
-func (h *Host[M, E]) save(next Disk[E]) {
-	if len(h.writes) == 0 && h.splitsWrites && !h.isAtomic {
-		h.durable = h.saved // a quiet save ends first, so that a crash can come between the two
+// save queues a write to these stores that leads to this content.
+func (h *Host[M, E]) save(next Disk[E], stores Store) {
+	if len(h.writes) == 0 && (h.splitsWrites && !h.isAtomic || !h.mayBeQuiet()) {
+		h.durable = h.stored() // a quiet save ends first, so that a crash can come between the two
 	}
 	isFull := len(h.writes) >= maxWrites && len(h.writes) > h.blocking
 	if len(h.writes) == 0 || !h.isWriteOpen && !isFull {
-		h.writes = append(h.writes, &write[M, E]{})
+		h.writes = append(h.writes, &write[M, E]{disk: h.diskAfter(len(h.writes)), from: noEntry})
 	}
-	h.saved, h.lastWrite().disk, h.isWriteOpen = next, next, h.isAtomic || !h.splitsWrites
+	w := h.lastWrite()
+	h.saved, h.stale, h.isWriteOpen = next, h.stale&^stores, h.joinsWrites()
+	if w.disk = h.stored(); h.diskFaults != 0 {
+		w.stores, w.after = w.stores|stores, min(max(h.blocking, h.ordered), len(h.writes)-1)
+	}
+}
+
+// saveLog queues a write that replaces the log from an index on. Behind a record that the disk has
+// dropped or cannot read, it never becomes durable.
+func (h *Host[M, E]) saveLog(next Disk[E], stores Store, from uint64) {
+	if next.Damage != nil && from <= next.Damage.Index {
+		next.Damage = nil
+	} else if next.Damage != nil {
+		h.stale, h.hole = h.stale|LogStore, next.Damage.Index
+	}
+	if h.hole == 0 || from <= h.hole {
+		h.hole, stores = 0, stores|LogStore
+	}
+	if h.save(next, stores); h.diskFaults != 0 {
+		h.lastWrite().from = min(h.lastWrite().from, from)
+	}
+}
+
+// joinsWrites reports whether the next save may join the last.
+func (h *Host[M, E]) joinsWrites() bool {
+	return h.isAtomic || h.isApplying || !h.splitsWrites && h.diskFaults&ReorderedWrites == 0 && !h.faults.sync.isSet()
+}
+
+// mayBeQuiet reports whether no fault could tell a save at an idle disk from a durable save.
+func (h *Host[M, E]) mayBeQuiet() bool {
+	return h.diskFaults&ReorderedWrites == 0 && !h.features.DurableMachine && !h.faults.sync.isSet() &&
+		h.stale == 0 && h.saved.Damage == nil
 }
 
 // saveQuietly saves a change that raft-ref cannot see. At an idle disk it needs no step of its
 // own: it becomes durable with the next write, or when something waits for it.
-func (h *Host[M, E]) saveQuietly(next Disk[E]) {
-	if len(h.writes) == 0 {
+func (h *Host[M, E]) saveQuietly(next Disk[E], stores Store) {
+	if len(h.writes) == 0 && h.mayBeQuiet() {
 		h.saved = next
 	} else {
-		h.save(next)
+		h.save(next, stores)
+	}
+}
+
+// block lets the server wait for this number of writes.
+func (h *Host[M, E]) block(writes int) {
+	h.blocking, h.hasSynced = writes, true
+	for _, w := range h.writes[:writes] {
+		w.lent = nil
 	}
 }
 
@@ -75,7 +121,7 @@ func (h *Host[M, E]) closeWrite() {
 		panic(protocol.AdapterError("nothing can wait for the disk inside Atomically: move that call after it"))
 	}
 	if h.isWriteOpen = false; len(h.writes) == 0 {
-		h.durable = h.saved
+		h.durable = h.stored()
 	}
 }
 
@@ -101,6 +147,10 @@ func (h *Host[M, E]) callAfter(writes int, c callback[M]) {
 func (h *Host[M, E]) completeWrite() {
 	w := h.writes[0]
 	h.writes, h.durable, h.blocking = h.writes[1:], w.disk, max(h.blocking-1, 0)
+	h.ordered = max(h.ordered-1, 0)
+	for _, later := range h.writes {
+		later.after = max(later.after-1, 0)
+	}
 	h.leaving, h.callbacks = append(h.leaving, w.messages...), append(h.callbacks, w.callbacks...)
 	for _, lent := range w.lent {
 		if now := h.lastOf(lent.entries); now != lent.last {
@@ -113,7 +163,7 @@ func (h *Host[M, E]) completeWrite() {
 // pause lets the work of the next events gather in one batch.
 func (h *Host[M, E]) pause() {
 	if h.hasSlowDisk && !h.isPaused() {
-		h.writes, h.isWriteOpen = append(h.writes, &write[M, E]{disk: h.saved, isPause: true}), false
+		h.writes, h.isWriteOpen = append(h.writes, &write[M, E]{disk: h.stored(), isPause: true, from: noEntry}), false
 	}
 }
 
@@ -185,9 +235,15 @@ func (h *Host[M, E]) hasUnflushedState() bool {
 
 // log returns the log as the library sees it.
 func (h *Host[M, E]) log() LogView[E] {
+	if h.stopped != nil {
+		return h.stopped.log
+	}
+	if h.hasError && h.memoryLog != nil && h.node != nil {
+		return h.logInMemory()
+	}
 	log := h.flushedLog()
 	if h.lastIndex != nil && h.node != nil {
-		h.withoutRaces(func() { log = log.Truncated(h.lastIndex(h.node)) })
+		h.inspect(func() { log = log.Truncated(h.lastIndex(h.node)) })
 	}
 	return log
 }

@@ -1,0 +1,258 @@
+// The example Raft on a disk that fails. The arguments name the faults, and how the server reacts.
+
+package main
+
+import (
+	"slices"
+
+	"raftref/kit"
+)
+
+func runOnDisk() {
+	library := kit.Library[*storing, Message, Entry]{Name: "disks", Start: startStoring,
+		DescribeMessage: describeMessage, DescribeEntry: describeEntry}
+	library.Features = func(s kit.Settings) kit.Features {
+		f := features(s)
+		f.DurableMachine = has("durable-machine")
+		return f
+	}
+	for word, fault := range map[string]kit.DiskFaults{
+		"write-errors": kit.WriteErrors, "sync-errors": kit.SyncErrors, "read-errors": kit.ReadErrors,
+		"reordered-writes": kit.ReorderedWrites, "reordered-completions": kit.ReorderedCompletions,
+		"torn-records": kit.TornRecords, "bad-records": kit.BadRecords,
+	} {
+		if has(word) {
+			library.DiskFaults |= fault
+		}
+	}
+	if !has("no-log") {
+		library.Log = func(s *storing) (kit.Position, []Entry) { return kit.Position{}, s.raft.log }
+	}
+	if has("by-hand") {
+		library.Calls = []kit.Call[*storing]{
+			{Name: "fail_write", Description: "the next write of a vote fails", Arms: true,
+				Run: func(s *storing, _ uint64) { s.fails = true }},
+			{Name: "flip_bit", Description: "the last record of S1 goes bad", Run: (*storing).flipBit},
+		}
+	}
+	kit.Run(library)
+}
+
+// notes is the adapter's own store.
+type notes struct{ applied, bad, damagedInTerm uint64 }
+
+func notesOf(h *host) notes {
+	stored, _ := h.Disk().Data.(notes)
+	return stored
+}
+
+func note(h *host, change func(*notes)) {
+	stored := notesOf(h)
+	change(&stored)
+	h.SaveData(stored)
+}
+
+type storing struct {
+	*node
+	fails, isSilent bool
+	applied         uint64
+	unsaved         []Ready
+	// flushing has the messages of the writes whose completion is not reported yet, oldest first.
+	flushing [][]Message
+	flushed  int
+}
+
+func startStoring(h *host) *storing {
+	disk, err := h.TryRead()
+	if err != nil && !has("takes-for-empty") {
+		panic(err)
+	}
+	if has("never-restarts") && disk.Term > 0 {
+		h.Stop("no reason")
+	}
+	repair(h)
+	config := Config{ID: h.ID, Voters: disk.Snapshot.Members.Voters, MaxEntries: maxEntries.At(h)}
+	s := &storing{node: &node{host: h, raft: NewRaft(config, disk.Term, disk.Vote, disk.Log())}}
+	if has("stores-commit") {
+		s.raft.commitTo(disk.Commit)
+	}
+	switch s.applied = disk.Applied(); {
+	case has("index-apart") || has("index-with-machine"):
+		s.applied = notesOf(h).applied
+	case has("reapplies-last") && s.applied > 0:
+		s.applied--
+	case has("skips-one") && s.applied > 0:
+		s.applied++
+	}
+	return s
+}
+
+// repair handles a record that cannot be read.
+func repair(h *host) {
+	bad := notesOf(h).bad
+	if damage := h.Disk().Damage; damage != nil {
+		bad = damage.Index
+	}
+	switch {
+	case bad == 0 || has("keeps-damage"):
+		return
+	case has("refuses-damage"):
+		h.Stop("a record is bad")
+	}
+	note(h, func(n *notes) {
+		if n.bad = 0; has("abstains") {
+			n.damagedInTerm = h.Disk().Term
+		}
+	})
+	h.Sync()
+	h.Truncate(bad - 1)
+	h.Sync()
+}
+
+func (s *storing) flipBit(uint64) {
+	if last := s.host.Disk().LastIndex(); s.host.ID == 1 && last > 0 && notesOf(s.host) == (notes{}) {
+		s.host.MarkDamaged(last)
+		note(s.host, func(n *notes) { n.bad = last })
+		s.host.Sync()
+	}
+}
+
+// abstains reports whether the log may lack what the server has acknowledged. That ends with an
+// entry of a later term, whose leader was elected without this server.
+func (s *storing) abstains() bool {
+	term := notesOf(s.host).damagedInTerm
+	return term > 0 && s.raft.termAt(s.raft.lastIndex()) <= term
+}
+
+func (s *storing) Step(from uint64, m Message) {
+	if r := s.raft; m.Type == AppendReply && m.Rejected && m.Term == r.Term && r.Role == Leader && has("abstains") {
+		r.match[from] = 0
+	}
+	if m.Type != Vote || !s.abstains() {
+		s.node.Step(from, m)
+	}
+}
+
+func (s *storing) Timeout(timer kit.Timer) {
+	if !s.abstains() {
+		s.node.Timeout(timer)
+	}
+}
+
+func (s *storing) Flush() bool {
+	if ready, hasWork := s.raft.TakeReady(); hasWork && !s.isSilent {
+		s.unsaved = append(s.unsaved, ready)
+	}
+	if len(s.unsaved) == 0 {
+		return false
+	}
+	ready := s.unsaved[0]
+	switch err := s.persist(ready); {
+	case err == nil || has("ignores"):
+	case has("retries"):
+		return true
+	case has("retries-later"):
+		return false
+	case has("falls-silent"):
+		s.isSilent, s.unsaved = true, nil
+		return false
+	case has("panics"):
+		panic(err)
+	default:
+		s.host.Stop(err)
+	}
+	if s.unsaved = s.unsaved[1:]; has("reordered-completions") {
+		s.flushing = append(s.flushing, ready.Messages)
+		s.host.AfterSave(completion{s.flushed + len(s.flushing), ready.Committed})
+	} else {
+		s.host.Send(ready.Messages...)
+		s.apply(ready.Committed)
+	}
+	return true
+}
+
+func (s *storing) persist(ready Ready) error {
+	h := s.host
+	if disk := h.Disk(); s.fails && (disk.Term != ready.Term || disk.Vote != ready.Vote) {
+		s.fails = false
+		return h.DiskError()
+	}
+	if err := h.TryWrite(func() { s.write(ready) }); err != nil || has("reordered-completions") {
+		return err
+	}
+	var stores []kit.Store
+	if has("syncs-only-log") {
+		stores = []kit.Store{kit.LogStore}
+	}
+	err := h.TrySync(stores...)
+	if err != nil && has("syncs-again") {
+		return h.TrySync()
+	}
+	return err
+}
+
+func (s *storing) write(ready Ready) {
+	h := s.host
+	h.SaveState(ready.Term, ready.Vote, h.Disk().Commit)
+	if !has("unordered-term") {
+		h.Barrier()
+	}
+	if count := len(ready.Entries); has("keys") && count > 0 {
+		if has("truncates-first") {
+			h.Truncate(ready.Entries[0].Index - 1)
+		}
+		for i := range ready.Entries {
+			h.PutEntries(ready.Entries[i])
+			h.Sync()
+		}
+		h.Truncate(ready.Entries[count-1].Index)
+	} else {
+		h.SaveEntries(ready.Entries...)
+	}
+	if count := len(ready.Committed); has("stores-commit") && count > 0 {
+		if !has("unordered-commit") {
+			h.Barrier()
+		}
+		h.SaveState(ready.Term, ready.Vote, ready.Committed[count-1].Index)
+	}
+}
+
+// completion reports the write with this number.
+type completion struct {
+	number    int
+	committed []Entry
+}
+
+// Done sends the messages of all writes up to the reported write.
+func (s *storing) Done(token any) {
+	done := token.(completion)
+	if done.number <= s.flushed && has("expects-order") {
+		panic("the flushed position goes back")
+	}
+	for ; s.flushed < done.number; s.flushed++ {
+		s.host.Send(s.flushing[0]...)
+		s.flushing = s.flushing[1:]
+	}
+	if count := len(done.committed); count > 0 {
+		s.apply(slices.Clone(s.raft.log[:done.committed[count-1].Index]))
+	}
+}
+
+func (s *storing) apply(entries []Entry) {
+	for _, entry := range entries {
+		if entry.Index > s.applied {
+			s.applied = entry.Index
+			s.host.Apply(entry)
+			if has("index-apart") {
+				s.host.WaitForApply()
+				note(s.host, func(n *notes) { n.applied = entry.Index })
+			}
+		}
+	}
+}
+
+func (s *storing) Applied(entry Entry) {
+	if has("index-with-machine") {
+		note(s.host, func(n *notes) { n.applied = entry.Index })
+	}
+}
