@@ -57,9 +57,8 @@ type storing struct {
 	fails, isSilent bool
 	applied         uint64
 	unsaved         []Ready
-	// flushing has the messages of the writes whose completion is not reported yet, oldest first.
-	flushing [][]Message
-	flushed  int
+	// begun and flushed are the numbers of the last write, and of the last that was reported.
+	begun, flushed int
 }
 
 func startStoring(h *host) *storing {
@@ -162,8 +161,9 @@ func (s *storing) Flush() bool {
 		s.host.Stop(err)
 	}
 	if s.unsaved = s.unsaved[1:]; has("reordered-completions") {
-		s.flushing = append(s.flushing, ready.Messages)
-		s.host.AfterSave(completion{s.flushed + len(s.flushing), ready.Committed})
+		s.begun++
+		s.host.SendAfterSave(ready.Messages...)
+		s.host.AfterSave(completion{s.begun, ready.Committed})
 	} else {
 		s.host.Send(ready.Messages...)
 		s.apply(ready.Committed)
@@ -223,16 +223,13 @@ type completion struct {
 	committed []Entry
 }
 
-// Done sends the messages of all writes up to the reported write.
+// Done applies all that was committed up to the reported write.
 func (s *storing) Done(token any) {
 	done := token.(completion)
 	if done.number <= s.flushed && has("expects-order") {
 		panic("the flushed position goes back")
 	}
-	for ; s.flushed < done.number; s.flushed++ {
-		s.host.Send(s.flushing[0]...)
-		s.flushing = s.flushing[1:]
-	}
+	s.flushed = max(s.flushed, done.number)
 	if count := len(done.committed); count > 0 {
 		s.apply(slices.Clone(s.raft.log[:done.committed[count-1].Index]))
 	}

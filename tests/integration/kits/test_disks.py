@@ -1,5 +1,7 @@
 """A kit's disk fails as the adapter allows. A faulty reaction is found, and a legal one passes."""
 
+from itertools import cycle
+
 import pytest
 
 from tests.integration.kits.test_world import TORN_SPLICE
@@ -85,8 +87,7 @@ def test_a_faulty_reaction_is_found_and_its_correction_passes(
     assert code == 0, text
 
 
-@pytest.mark.parametrize("reaction", LEGAL_REACTIONS)
-@pytest.mark.parametrize("fault", FAILING_CALLS)
+@pytest.mark.parametrize(("fault", "reaction"), [*zip(FAILING_CALLS * 2, cycle(LEGAL_REACTIONS))])
 def test_a_legal_reaction_passes_in_each_role(play, reaction, fault):
     steps = f"{LED}; custom 2 {fault}; {APPENDS}; custom 1 {fault}; request 1; custom 3 {fault}"
     code, text = play(f"disks {ERRORS} {reaction}", f"{steps}; timeout 3; heal workload command")

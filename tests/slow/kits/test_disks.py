@@ -1,0 +1,33 @@
+"""``quick`` finds each faulty reaction to a failing disk, and passes its correction."""
+
+import pytest
+
+from model_check.cli.main import run
+from tests.integration.kits.conftest import language, variants  # noqa: F401
+
+FAULTY = [
+    "write-errors ignores",
+    "sync-errors syncs-again",
+    "read-errors takes-for-empty",
+    "by-hand ignores",
+    "keys",
+    "reordered-writes syncs-only-log",
+    "reordered-writes stores-commit unordered-commit",
+    "reordered-completions expects-order",
+    "durable-machine reapplies-last",
+    "durable-machine reordered-writes index-apart",
+    "torn-records keeps-damage",
+    "bad-records",
+]
+CORRECTED = [
+    "write-errors sync-errors read-errors reordered-writes retries-later stores-commit "
+    "keys truncates-first durable-machine index-with-machine",
+    "reordered-completions",
+    "by-hand torn-records bad-records abstains",
+]
+
+
+@pytest.mark.parametrize("words", FAULTY + CORRECTED)
+def test_quick_tells_a_faulty_reaction_from_a_correct_one(variants, words):  # noqa: F811
+    flags = "--depth", "quick", "--stop-at-first"
+    assert run(["conform", *flags, "--", *variants, "disks", *words.split()]) == (words in FAULTY)
