@@ -91,7 +91,8 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 	if node, isApplier := h.node.(Applier[E]); isApplier && h.features.DurableMachine {
 		h.isApplying, h.isWriteOpen = true, true
 		node.Applied(entry)
-		h.isApplying, h.isWriteOpen = false, h.isWriteOpen && h.joinsWrites()
+		h.isApplying = false
+		h.isWriteOpen = h.isWriteOpen && h.joinsWrites()
 	} else if isApplier {
 		node.Applied(entry)
 	}
