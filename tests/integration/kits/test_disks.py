@@ -119,8 +119,8 @@ def test_a_failed_call_has_none_some_or_all_of_its_effect(play, fault, last):
 
 
 def test_a_server_fails_to_start_until_its_disk_recovers(play):
-    steps = f"{LED}; custom 2 raft.reads_fail; crash 2; crash 2; request 1; deliver 1 -> 2"
-    code, text = play(f"disks {ERRORS}", f"{steps}; expect last 2 = 1; heal")
+    steps = f"{APPLIED}; custom 1 raft.reads_fail; crash 1; crash 1; timeout 1; expect term 1 = 1"
+    code, text = play(f"disks {ERRORS} stores-commit", f"{steps}; heal")
     assert code == 0, text
 
 

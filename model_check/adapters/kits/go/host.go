@@ -23,6 +23,8 @@ type Host[M, E any] struct {
 	out protocol.Outputs
 	// isRunning is whether the library works on an event, so that its calls may fail.
 	isRunning, isRestarting bool
+	// commitAtCrash is the commit index that a failed start shows, so that the next may recover it.
+	commitAtCrash uint64
 }
 
 // Disk returns all that the node has saved, durable or not. In Start, that is what the crash has

@@ -72,6 +72,9 @@ func (h *Host[M, E]) crash() {
 // restart starts a server again after a crash or a stop.
 func (h *Host[M, E]) restart() {
 	h.out, h.isShutDown = protocol.Outputs{}, false // until it sees again that it is removed
+	if h.hasStartEvent {
+		h.commitAtCrash = h.durableCommit()
+	}
 	h.crash()
 	h.isRestarting = true
 	h.untilStop(func() {

@@ -80,7 +80,7 @@ func (h *Host[M, E]) halt() {
 	}
 	last := h.shown
 	if h.node == nil {
-		last = memory[E]{Status{Term: h.durable.Term, Vote: h.durable.Vote, Commit: h.durable.Base().Index}, h.durable.view, h.machine.Members}
+		last = memory[E]{Status{Term: h.durable.Term, Vote: h.durable.Vote, Commit: max(h.commitAtCrash, h.durable.Base().Index)}, h.durable.view, h.machine.Members}
 	} else if now, isReadable := h.readMemory(); isReadable {
 		last = now
 	}
@@ -93,6 +93,17 @@ func (h *Host[M, E]) halt() {
 		beforeCompaction: kept.beforeCompaction, machine: kept.machine, rounds: kept.rounds,
 		recovery: recovery[E]{stopped: &last, hasError: true, hasRefusedStart: refuses, resumedAt: kept.resumedAt}}
 	h.out.ElectionTimer = "unknown"
+}
+
+// durableCommit returns the last entry that the server knows to be committed, and that its disk has.
+func (h *Host[M, E]) durableCommit() uint64 {
+	log, commit := h.shownLog(), min(h.shownStatus().Commit, h.durable.LastIndex())
+	for ; commit > h.durable.Base().Index; commit-- {
+		if term, isKnown := log.termAt(commit); isKnown && h.durable.Holds(Position{Index: commit, Term: term}) {
+			break
+		}
+	}
+	return commit
 }
 
 // readMemory returns the memory of a node that has stopped halfway through an event.
