@@ -23,6 +23,7 @@ from model_check.plan.aged import OldClusterSearch
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import (
     ClientRuns,
+    DiskRuns,
     OldClusterRuns,
     PlannedSearch,
     RandomRuns,
@@ -33,6 +34,7 @@ from model_check.plan.subject import Subject
 from model_check.runs.failures import TOO_MANY, is_known
 from model_check.runs.guided.clients import ClientSearch
 from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.runs.guided.disks import DiskSearch
 from model_check.runs.guided.rivals import RivalSearch
 from model_check.runs.guided.search import GuidedSearch, SearchCoverage
 from model_check.runs.run import Run
@@ -85,6 +87,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         given = self._servers, self.seed, self.before_each
         if isinstance(self._search, OldClusterRuns):
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
+        if isinstance(self._search, DiskRuns):
+            return self.result_of(DiskSearch(*given), goes_on=goes_on)
         if isinstance(self._search, RivalRuns):
             scripted = ClientSearch if isinstance(self._search, ClientRuns) else RivalSearch
             return self.result_of(scripted(*given), goes_on=goes_on)

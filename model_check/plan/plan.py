@@ -26,7 +26,6 @@ from model_check.plan.large import large
 from model_check.plan.membership import OF_MEMBERSHIP
 from model_check.plan.runs import (
     AGED,
-    CLIENTS,
     LASTING,
     PLAYS,
     RIVALS,
@@ -228,11 +227,15 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
     )
 
 
-def with_client_runs(
-    searches: Sequence[PlannedSearch], depth: Depth, fixed_servers: int | None
+def with_scenes(
+    searches: Sequence[PlannedSearch],
+    scenes: Sequence[RivalRuns],
+    depth: Depth,
+    fixed_servers: int | None,
 ) -> tuple[PlannedSearch, ...]:
-    """Return the plan for a key-value store. Its own searches precede the other random runs."""
-    added = [search for search in CLIENTS if DEPTHS.index(search.depth) <= DEPTHS.index(depth)]
+    """Return the plan with the ``scenes`` that only some adapters get, such as key-value stores.
+    They precede the other random runs."""
+    added = [search for search in scenes if DEPTHS.index(search.depth) <= DEPTHS.index(depth)]
     return _ordered(*(with_servers(added, fixed_servers) if fixed_servers else added), *searches)
 
 

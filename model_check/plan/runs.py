@@ -12,6 +12,7 @@ from itertools import cycle
 from model_check.plan.search import (
     ClientRuns,
     Depth,
+    DiskRuns,
     GuidedRuns,
     LastingFaultRuns,
     OldClusterRuns,
@@ -114,6 +115,19 @@ CLIENTS = tuple(
     for name, depth, servers, steps in _CLIENTS
 )
 """The searches that only an adapter with the feature ``key_value`` gets."""
+
+_DISKS: Sequence[tuple[str, Depth, int, int]] = (
+    ("disk-faults", "quick", 3, 6_000),
+    ("disk-faults-of-five", "standard", 5, 15_000),
+    ("more-disk-faults", "deep", 3, 100_000),
+)
+DISKS = tuple(
+    DiskRuns(
+        name, "bugs in storage and recovery", Bounds(servers=servers), steps=steps, depth=depth
+    )
+    for name, depth, servers, steps in _DISKS
+)
+"""The searches that only an adapter with split writes or disk faults gets."""
 
 _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults", "quick", 3, 5_000),

@@ -109,6 +109,11 @@ class ClientRuns(RivalRuns):
 
 
 @dataclass(frozen=True, kw_only=True)
+class DiskRuns(RivalRuns):
+    """Scripted runs that aim crashes, errors and damage at a server's storage operations."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class LastingFaultRuns(RandomRuns):
     """Runs that check progress while links stay cut, or a disk or a clock is faulty."""
 

@@ -13,6 +13,7 @@ from math import ceil, sqrt
 from model_check.plan.plan import has_step_limit
 from model_check.plan.search import (
     Depth,
+    DiskRuns,
     GuidedRuns,
     LargeRuns,
     LastingFaultRuns,
@@ -41,7 +42,7 @@ def shortened(searches: Sequence[PlannedSearch], share: float) -> tuple[PlannedS
                 return _with_less_simulation(search, share)
             case GuidedRuns():
                 return _with_fewer_steps(search, share ** _EXPONENTS.get(search.name, 1))
-            case LastingFaultRuns():
+            case LastingFaultRuns() | DiskRuns():
                 return _with_fewer_steps(search, sqrt(share))
             case LargeRuns():
                 return _with_fewer_continuations(search, sqrt(share))

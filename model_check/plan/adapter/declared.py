@@ -6,12 +6,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from model_check.plan.plan import with_client_runs
+from model_check.plan.plan import with_scenes
+from model_check.plan.runs import CLIENTS, DISKS
 from model_check.plan.search import Depth, PlannedSearch
 from model_check.plan.shares import shortened, trimmed
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.disk_faults import faults_caused_by
 from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.self_test.checks import NO_MESSAGE, SelfTest
 from model_check.stepped.self_test.effects import remedy_for
@@ -60,11 +63,21 @@ class DeclaredSubject(Subject[Finding]):
     def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
         """Return the searches of its check at ``depth``; shorter, if a share is declared."""
         searches, target = super().plan(depth), target_of(self.given.adapter)
+        if self._has_disk_faults and searches:
+            searches = with_scenes(searches, DISKS, depth, self.fixed_servers)
         if KEY_VALUE in self.init.features and searches:
-            searches = with_client_runs(searches, depth, self.fixed_servers)
+            searches = with_scenes(searches, CLIENTS, depth, self.fixed_servers)
         if target.quick_share and not target.has_own_adapter and self.simulates:
             return trimmed(searches, depth, target.quick_share)
         return shortened(searches, self.share_at(depth))
+
+    @property
+    def _has_disk_faults(self) -> bool:
+        """Whether the adapter declares a disk fault, or split writes, perhaps as a setting."""
+        init = self.init
+        names = {*init.reports, *(setting.option for setting in init.settings)}
+        faults = faults_caused_by([event.name for event in init.events])
+        return "restart" in init.provided and (SPLIT_WRITES in names or bool(faults))
 
     def share_at(self, depth: Depth) -> float:
         """Return the share of the usual random steps that the user's project file, or else the

@@ -32,6 +32,7 @@ from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.large import smaller
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import (
+    DiskRuns,
     ExhaustiveSearch,
     LargeRuns,
     LastingFaultRuns,
@@ -44,6 +45,7 @@ from model_check.plan.search import (
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.runs.guided.disks import DiskSearch
 from model_check.runs.guided.large import Stratum
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.confirming.reader import StepReader
@@ -140,7 +142,8 @@ class AdapterSearches:
                 self.subject.base.begin(Deadline())
             given = servers, planned.seed_from(self.subject.seed), before_each
             simulated, sized = _simulated_steps(planned, servers), self._sized(planned)
-            search = SimulationSearch(*given, simulated) if simulated else ContinuingSearch(*given)
+            kind = DiskSearch if isinstance(planned, DiskRuns) else ContinuingSearch
+            search = SimulationSearch(*given, simulated) if simulated else kind(*given)
             yield search, sized.steps, strata_of(sized)
 
     def _is_exact(self, search: RandomRuns) -> bool:

@@ -8,5 +8,7 @@
 - `bursts` repeats one event many times, and `sizes` draws how often.
 - `scripted` performs scripts of `actions`; `loads` has the scripts that make runs large, and
   `rivals` a script of contested elections.
+- `scenes` has the parts of the scenes in `clients`, which put answers at risk, and in `disks`,
+  which aim faults at storage operations.
 - `phases` builds random runs from a few leader terms, each kind around one feature of Raft.
 """

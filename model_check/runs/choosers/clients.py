@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
+from model_check.raft.disk_faults import DISK_EVENTS
 from model_check.runs.chooser import ChosenMoves
-from model_check.runs.choosers.actions import Do, ScriptPart
-from model_check.runs.choosers.scripted import ScriptedEnvironment
+from model_check.runs.choosers.actions import Do
+from model_check.runs.choosers.scenes import SceneEnvironment
 from model_check.runs.run import SentMessage, delivery_of
 from model_check.runs.servers import MessageT
 from raft_ref import NodeId, ReadRequest, RequestTimeout
@@ -25,7 +26,7 @@ Scene: TypeAlias = Callable[["ClientEnvironment[MessageT]", NodeId], ChosenMoves
 """Yields the moves of a scene that begins with this leader."""
 
 
-class ClientEnvironment(ScriptedEnvironment[MessageT]):
+class ClientEnvironment(SceneEnvironment[MessageT]):
     """An environment for a new cluster of at least three voters."""
 
     def play(self, scenes: list[Scene[MessageT]]) -> ChosenMoves[MessageT]:
@@ -216,40 +217,15 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         yield from self._do(Do.SYNC, self._current_leader())
         self.requests_time_out = False
 
-    def _replace_by(self, node: NodeId) -> ChosenMoves[MessageT]:
-        """Yield an election of ``node``. Voters that stay loyal to a leader time out first."""
-        yield from self._moves_of(Do.ELECT, node)
-        if node not in self._leaders():
-            for voter in (other for other in self._reached_by(node) if other != node):
-                yield from self._moves_of(Do.TIME_OUT, voter)
-                yield from self._hold_back_from(voter)
-            yield from self._moves_of(Do.ELECT, node)
-
     def _pause(self, node: NodeId, *, at_locks: bool = False) -> ChosenMoves[MessageT]:
         """Leave the background work of ``node`` undone. A server with threads has such work only
         after an event that arms it: one with a number ``at_locks``, or else one without."""
         self._paused_server, argument = node, "number" if at_locks else None
         for kind in self.run.servers.custom_events.values():
-            if kind.arms and kind.argument == argument and not (kind.like or kind.listed_only):
+            is_pause = kind.arms and kind.name not in DISK_EVENTS
+            if is_pause and kind.argument == argument and not (kind.like or kind.listed_only):
                 number = self._chance.randint(0, kind.max) if at_locks else None
                 yield from self.run.moves_for(node, kind.event(number))
-
-    def _hold_back_from(self, node: NodeId) -> ChosenMoves[MessageT]:
-        return self._delay([sent for sent in self.run.deliverable() if sent.link[0] == node])
-
-    def _do(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:
-        yield from self._moves_of(kind, node)
-        yield from self.exchange()
-
-    def _write(self, node: NodeId, count: int, *, in_turn: bool = False) -> ChosenMoves[MessageT]:
-        """Yield ``count`` writes. Unless they come ``in_turn``, some are committed together."""
-        for _ in range(count):
-            yield from self._moves_of(Do.PROPOSE, node)
-            if in_turn or self._happens(0.5):
-                yield from self.exchange()
-            elif self._happens(0.5):
-                yield from self._hold_back_from(node)
-        yield from self.exchange()
 
     def _read(self, node: NodeId) -> ChosenMoves[MessageT]:
         """Yield a read, or an event of the adapter's own that is like one."""
@@ -266,19 +242,3 @@ class ClientEnvironment(ScriptedEnvironment[MessageT]):
         """Whether ``sent`` goes to a deposed ``leader``, and tells it of no later term."""
         term = term_received(sent.arrival) or 0
         return sent.link[1] == leader and term <= self.run.states[leader - 1].current_term
-
-    def _current_leader(self) -> NodeId:
-        return self._server(ScriptPart.LEADER)
-
-    def _others(self, node: NodeId | None) -> list[NodeId]:
-        """All servers but ``node``, in a random order."""
-        others = [other for other in self.run.nodes if other != node]
-        return self._chance.sample(others, len(others))
-
-    def _successor(self, old: NodeId | None) -> NodeId:
-        """A server other than ``old`` whose log lets it win an election."""
-        logs = {node: self.run.states[node - 1].log for node in self._others(old)}
-        return max(logs, key=lambda node: (logs[node].last_term, logs[node].last_index))
-
-    def _happens(self, probability: float) -> bool:
-        return self._chance.random() < probability

@@ -11,6 +11,8 @@ and prefer steps that they have seldom taken:
 `continuing` has the search that goes on after a violation. It records which rules were broken
 before each violation (`earlier_violations`), and other ways to break the same rule (`variants`).
 
+`rivals`, `clients` and `disks` take only scripted runs.
+
 `large` plans runs in which some quantity grows large, and `extent` measures the sizes reached.
 
 As in ModelFuzz (https://arxiv.org/abs/2410.02307), coverage is of the protocol, not the code. The

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
+from model_check.raft.disk_faults import DISK_EVENTS
 from model_check.runs.choosers.clients import SCENES_IN_A_RUN, ClientEnvironment, Scene
 from model_check.runs.choosers.rates import draw_rates
 from model_check.runs.choosers.scripted import ServerParts
@@ -32,7 +33,8 @@ class ClientSearch(ContinuingSearch[MessageT]):
         scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
         scenes += kind.forwarded_write, kind.restarts, kind.lagging_follower
         scenes += [kind.slow_state_machine] * 2
-        if any(each.arms for each in self._servers.custom_events.values()):
+        kinds = self._servers.custom_events.values()
+        if any(each.arms and each.name not in DISK_EVENTS for each in kinds):
             scenes += [kind.overtaken_request] * 2
         if "snapshots" in self._servers.checks.checker.features:
             scenes += kind.lagging_follower, kind.late_snapshot

@@ -18,6 +18,7 @@ from typing import TypeAlias
 
 from model_check.findings.stall import HealingWorkload
 from model_check.raft.custom_events import EventDeclaration
+from model_check.raft.disk_faults import DAMAGE, faults_caused_by
 from model_check.runs.choosers.custom import SUBSET_SIZES
 from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.simulation import ActionTarget, MixPart, SimulatedAction
@@ -259,6 +260,12 @@ def scripts_for(provided: frozenset[str]) -> Mapping[SimulationScript, float]:
     }
 
 
+def _weight(event: EventDeclaration) -> float:
+    """Return the weight of a custom event. Damage has none: a damaged server may abstain for ever,
+    which a simulation would take for a stall."""
+    return event.weight if faults_caused_by([event.name]).isdisjoint(DAMAGE) else 0
+
+
 def draw_mix(
     chance: Random,
     servers: int,
@@ -276,7 +283,7 @@ def draw_mix(
         )
     ]
     factors[0] = factors[0] or 0.25  # some script must have a weight
-    share = chance.choice((0, *SUBSET_SIZES)) / (sum(event.weight for event in events) or 1)
+    share = chance.choice((0, *SUBSET_SIZES)) / (sum(map(_weight, events)) or 1)
     extends = chance.random() < scale * EXTENDING_SHARE
     length = servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES)
     workload = chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0]
@@ -287,7 +294,7 @@ def draw_mix(
         scripts=[weight * factor for weight, factor in zip(scripts.values(), factors, strict=True)],
         # A listed event is seldom possible, so it does not crowd out the others.
         events=[
-            int(chance.random() < event.weight * (0.4 if event.listed_only else share))
+            int(chance.random() < _weight(event) * (0.4 if event.listed_only else share))
             for event in events
         ],
         length=ceil(scale * length),
