@@ -53,6 +53,10 @@ def test_a_wrong_reaction_is_found(does, text, label):
         ),
         ("stops", f"{LED}custom 1 raft.write_error 1\nrequest 1\ncustom 2 raft.write_error 0"),
         ("stops", RESUMED),
+        (
+            "stops",
+            f"{COMMITTED}custom 1 raft.read_error 0\ncrash 1\ncustom 2 raft.reads_fail\ncrash 2",
+        ),
         ("is-silent", FAILED_APPEND),
         # The failed write has stored a vote for S1, which the next write replaces.
         ("refuses", FAILED_VOTE.replace("error 0", "error 1") + "timeout 3\ndeliver 3 -> 2"),

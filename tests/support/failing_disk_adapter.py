@@ -5,17 +5,10 @@ from __future__ import annotations
 import json
 import sys
 
-from raft_ref.adapter import AdapterServer, sent, serve
+from raft_ref.adapter import AdapterServer, FailingDisk, sent, serve
 from raft_ref.examples.toy import ToyRaft, describe, in_words
 
 COMMAND = (sys.executable, __file__)
-EVENTS = [
-    {"name": "raft.write_error", "arms": True, "argument": "number", "max": 1},
-    {"name": "raft.writes_fail", "arms": True},
-    {"name": "raft.disk_recovers", "listed_only": True},
-    {"name": "raft.start", "like": "restart", "listed_only": True},
-    {"name": "raft.torn_record", "like": "restart"},
-]
 
 
 def shown(stored):
@@ -30,17 +23,21 @@ class FailingDiskServer(AdapterServer):
     def __init__(self, node, nodes, options):
         self.node, self.nodes, self.does = node, nodes, options.get("does", "").split(",")
         self.disk = {"term": 0, "vote": None, "log": []}
-        self.effect, self.is_failing, self.damaged_from, self.damaged_in = None, False, 0, -1
+        self.failing_disk = FailingDisk("write", "read")
+        self.damaged_from, self.damaged_in = 0, -1
         self.machine, self.unreported = 0, []
         self.restart()
 
     def restart(self):
-        self.raft = ToyRaft(self.node, self.nodes, dict(self.disk), None)
-        self.has_error = self.is_stopped = False
+        self.failing_disk.call("read", self.load)
+        self.is_silent = False
         self.resumed_at = self.machine
         if self.machine:
             self.raft.applied = self.machine - ("repeats" in self.does) + ("skips" in self.does)
         return []
+
+    def load(self):
+        self.raft = ToyRaft(self.node, self.nodes, dict(self.disk), None)
 
     @property
     def abstains(self):
@@ -63,19 +60,26 @@ class FailingDiskServer(AdapterServer):
 
     def step(self, handler, *arguments):
         raft = self.raft
-        if self.is_stopped or (self.has_error and "is-silent" in self.does):
+        if self.is_silent:
             return []
         raft.save()
         old, commit = dict(raft.disk), raft.commit
         handler(*arguments)
         raft.save()
         outbox, raft.outbox = raft.outbox, []
-        if raft.disk != old and not self.write(raft.disk) and "ignores" not in self.does:
+        try:
+            if raft.disk != old:
+                self.failing_disk.call("write", lambda: self.disk.update(raft.disk))
+        except OSError:
             if "refuses" in self.does:
                 raft.term, raft.vote, raft.log = old["term"], old["vote"], old["log"]
                 raft.role, raft.commit = "follower", commit
-            self.is_stopped = {"refuses", "is-silent"}.isdisjoint(self.does)
-            return []
+                return []
+            self.is_silent = "is-silent" in self.does
+            if self.is_silent:
+                return []
+            if "ignores" not in self.does:
+                raise
         raft.apply(raft.commit)
         self.unreported, raft.machine = raft.machine, []
         self.machine = max(self.machine, raft.applied)
@@ -84,29 +88,15 @@ class FailingDiskServer(AdapterServer):
             for message, (kind, fields) in zip(outbox, map(describe, outbox), strict=True)
         ]
 
-    def write(self, stored):
-        fails = self.is_failing or self.effect is not None
-        if not fails or self.effect:
-            self.disk = dict(stored)
-        self.effect, self.has_error = None, self.has_error or fails
-        return not fails
-
     def custom_events(self):
-        return [event | {"description": "a fault of the disk"} for event in EVENTS]
+        return [{"name": "raft.torn_record", "description": "damage", "like": "restart"}]
 
     def custom_event(self, name, argument, like):
-        match name:
-            case "raft.write_error":
-                self.effect = argument
-            case "raft.writes_fail":
-                self.is_failing = True
-            case "raft.disk_recovers":
-                self.effect, self.is_failing = None, False
-            case "raft.torn_record" if self.node == 1 and (log := self.disk["log"]):
-                self.damaged_from, self.damaged_in = len(log), self.disk["term"]
-                self.disk["log"], self.machine = log[:-1], 0
-                self.disk |= {"vote": None} if "forgets-vote" in self.does else {}
-        return self.restart() if like else []
+        if self.node == 1 and (log := self.disk["log"]):
+            self.damaged_from, self.damaged_in = len(log), self.disk["term"]
+            self.disk["log"], self.machine = log[:-1], 0
+            self.disk |= {"vote": None} if "forgets-vote" in self.does else {}
+        return self.restart()
 
     def applied(self):
         applied, self.unreported = self.unreported, []
@@ -114,22 +104,17 @@ class FailingDiskServer(AdapterServer):
 
     def state(self):
         raft = self.raft
-        due = ["raft.disk_recovers"] if self.is_failing else ["raft.start"] * self.is_stopped
         return shown({"term": raft.term, "vote": raft.vote, "log": raft.log}) | {
             "role": raft.role,
             "commit_index": raft.commit,
             "disk": {"durable": shown(self.disk), "writes": []},
-            "shut_down": self.is_stopped,
-            "disk_error": self.has_error,
-            "fault_armed": self.effect is not None,
             "damaged_from": self.damaged_from,
             "resumed_at": self.resumed_at,
-            "due": [{"name": name} for name in due],
         }
 
     def fingerprint(self):
         raft = self.raft
-        own = self.effect, self.damaged_in, self.machine
+        own = self.is_silent, self.damaged_in, self.machine
         return str((self.state(), sorted(raft.votes), raft.match, raft.applied, own))
 
 

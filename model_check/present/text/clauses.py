@@ -59,6 +59,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import shortened
 from spec.describe import members_text
+from spec.extensions.disk.evidence import NO_STORAGE_REPORT, storage_of
 from spec.extensions.pulling.messages import (
     Fetch,
     FetchDiverged,
@@ -305,8 +306,9 @@ def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
     if before is None or outcome is None or outcome.failure is not None:
         return
     after = outcome.state
-    yield from _election_clauses(before, after, moment.node)
     is_restart = isinstance(moment.action, Occur) and isinstance(moment.action.event, Restart)
+    yield from _storage_clauses(before, after, is_restart=is_restart)
+    yield from _election_clauses(before, after, moment.node)
     yield from _log_clauses(before, after, is_restart=is_restart)
     if after.commit_index > before.commit_index:
         weight = MAJOR - 1 if isinstance(before.role, Leader) else MINOR
@@ -326,6 +328,17 @@ def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
         yield StepClause(f"answers {len(answers):,} reads", MAJOR)
     else:
         yield from (StepClause(answer, MAJOR, is_of_read=True) for answer in answers)
+
+
+def _storage_clauses(
+    before: NodeState, after: NodeState, *, is_restart: bool
+) -> Iterator[StepClause]:
+    """Yield the first error of a server's disk since its start, and the stop that follows."""
+    old, new = NO_STORAGE_REPORT if is_restart else storage_of(before), storage_of(after)
+    if new.has_stopped and not old.has_stopped:
+        yield StepClause("stops because its disk has failed", MAJOR, "restart disk")
+    elif new.has_error and not old.has_error:
+        yield StepClause("gets an error from its disk", MAJOR, "restart disk")
 
 
 def _election_clauses(
