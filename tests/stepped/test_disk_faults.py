@@ -7,10 +7,12 @@ import pytest
 from model_check.present.text.left_out import FAULTS, notes_on_left_out
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
+from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.protocol.custom import check_declarations
 from raft_ref import Entry, Log, PersistentState
 from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.faults import left_by_damage, left_by_reordering
+from spec.monitor.run import rule_violations
 from tests.support.failing_disk_adapter import COMMAND
 from tests.support.schedules import played
 
@@ -58,6 +60,7 @@ def test_a_wrong_reaction_is_found(does, text, label):
             f"{COMMITTED}custom 1 raft.read_error 0\ncrash 1\ncustom 2 raft.reads_fail\ncrash 2",
         ),
         ("is-silent", FAILED_APPEND),
+        ("interrupts", "custom 1 raft.write_error 0\ntimeout 1"),
         # The failed write has stored a vote for S1, which the next write replaces.
         ("refuses", FAILED_VOTE.replace("error 0", "error 1") + "timeout 3\ndeliver 3 -> 2"),
         ("abstains", ELECTED_WITHOUT_ENTRY),
@@ -66,6 +69,13 @@ def test_a_wrong_reaction_is_found(does, text, label):
 def test_a_legal_reaction_passes_and_the_cluster_recovers(does, text):
     result = play(does, f"{text}\nheal\nexpect commit 2 > 0")
     assert (result.verdict, result.reason) == ("played", "")
+
+
+@pytest.mark.expensive
+def test_a_stored_commit_index_beyond_the_log_is_named():
+    (finding,) = play("keeps-commit", DAMAGED).replay.findings
+    found = rule_violations(finding.run.initial, monitored_steps(finding.run))
+    assert "the end of the log that the crash has left" in str(next(found).mismatch)
 
 
 def stored(term, vote, *terms):

@@ -78,6 +78,8 @@ class FailingDiskServer(AdapterServer):
             self.is_silent = "is-silent" in self.does
             if self.is_silent:
                 return []
+            if "interrupts" in self.does:  # as if the handler had not yet come to its vote
+                raft.vote = None if raft.term > old["term"] else raft.vote
             if "ignores" not in self.does:
                 raise
         raft.apply(raft.commit)
@@ -96,7 +98,10 @@ class FailingDiskServer(AdapterServer):
             self.damaged_from, self.damaged_in = len(log), self.disk["term"]
             self.disk["log"], self.machine = log[:-1], 0
             self.disk |= {"vote": None} if "forgets-vote" in self.does else {}
-        return self.restart()
+        commit, messages = self.raft.commit, self.restart()
+        if "keeps-commit" in self.does:
+            self.raft.commit = commit
+        return messages
 
     def applied(self):
         applied, self.unreported = self.unreported, []
