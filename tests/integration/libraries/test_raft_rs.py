@@ -41,6 +41,7 @@ def test_an_unknown_switch_is_named() -> None:
         ("entries-without-commit-index", "violates: LeaderCompleteness"),
         ("empty-change", "config is already joint"),
         ("next-below-matched", "server 2 has 3; next is 2"),
+        ("probed-for-ever", "server 2 has all entries, and stays in Probe"),
         ("priority-defeats-a-transfer", "server 3 of lower priority is refused"),
         ("priority-in-term-0", "term should be set when sending"),
         ("non-voter-campaigns", "violates: CAMPAIGN-MEMBER"),
@@ -96,7 +97,7 @@ def test_an_acknowledgement_may_leave_while_its_copy_waits_for_a_later_term() ->
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
         (cargo.work / "adapter/adapter.rs").write_text("fn main() {}")  # or Cargo compiles it, too
-        assert "16 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+        assert "17 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
 
 
 def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:

@@ -346,6 +346,23 @@ fn a_late_rejection_moves_the_next_index_below_the_matched_index() {
 }
 
 #[test]
+fn a_follower_with_the_whole_log_stays_in_probe() {
+    let mut cluster = Cluster::new(&[1, 2], &[]);
+    cluster.elect(1, &[1, 2]);
+    cluster.node(1).report_unreachable(2);
+    for _ in 0..100 {
+        cluster.node(1).tick();
+        cluster.settle(&[1, 2]);
+    }
+    let progress = cluster.node(1).raft.prs().get(2).unwrap();
+    assert_eq!((progress.matched, progress.state), (1, raft::ProgressState::Probe));
+
+    (0..2).for_each(|_| cluster.node(1).propose(vec![], vec![1]).unwrap());
+    cluster.deliver_from(1);
+    assert_eq!([1, 2].map(|id| cluster.node(id).raft.raft_log.last_index()), [3, 2]);
+}
+
+#[test]
 fn a_read_without_a_context_waits_for_the_next_read() {
     let mut cluster = Cluster::new(&[1, 2, 3], &[]);
     cluster.elect(1, &[1, 2, 3]);

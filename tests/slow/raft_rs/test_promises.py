@@ -17,7 +17,7 @@ NAME = "raft-rs"
 MUTANTS = read_edits(NAME, "mutants.toml")
 KNOWN_BREACHES = [
     *("read-in-a-joint-of-one", "empty-change", "priority-defeats-a-transfer"),
-    *("next-below-matched", "read-without-context", "oversized-batch"),
+    *("next-below-matched", "probed-for-ever", "read-without-context", "oversized-batch"),
 ]
 RUNS = [
     LIBRARIES / "raft_rs" / name

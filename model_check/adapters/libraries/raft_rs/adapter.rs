@@ -81,6 +81,8 @@ struct Peer {
     handed: check_ready::Handed,
     /// For each follower, the last index of each append that it has not acknowledged.
     in_flight: BTreeMap<Id, VecDeque<u64>>,
+    /// The followers in `Probe` that have the whole log, and have answered a heartbeat.
+    probed: BTreeMap<Id, check_replication::Probing>,
     /// The bytes of this leader's own entries that no `Ready` has handed out as committed.
     uncommitted_bytes: usize,
     /// Whether time passes tick by tick, so that the counters of the timers must stay exact.
@@ -234,6 +236,7 @@ impl Peer {
             window: None,
             groups: None,
             in_flight: BTreeMap::new(),
+            probed: BTreeMap::new(),
             uncommitted_bytes: 0,
             has_real_ticks: false,
             effects: Effects::default(),

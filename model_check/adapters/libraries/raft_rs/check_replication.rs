@@ -13,6 +13,7 @@ impl Peer {
     pub fn check_replication(&mut self, done: &Completed, waiting: &[Message]) {
         if !self.leads() {
             self.in_flight.clear();
+            self.probed.clear();
             self.check_answer(done);
             self.check_request_kept(done);
             return self.check_restore(done);
@@ -22,7 +23,9 @@ impl Peer {
             return self.check_new_leader(done);
         }
         let mut in_flight = std::mem::take(&mut self.in_flight);
+        let mut probed = std::mem::take(&mut self.probed);
         let raft = &self.node.raft;
+        probed.retain(|&id, _| raft.prs().get(id).is_some());
         in_flight.retain(|&id, _| raft.prs().get(id).is_some_and(|it| it.state == Replicate));
         for (&id, now) in raft.prs().iter().filter(|(&id, _)| id != raft.id) {
             let Some(old) = done.earlier(id) else {
@@ -37,11 +40,14 @@ impl Peer {
             follower.check_rejection();
             follower.check_pauses();
             follower.check_reports();
+            if let Some(stage) = follower.check_probing(probed.remove(&id), waiting) {
+                probed.insert(id, stage);
+            }
             if now.state == Replicate {
                 follower.check_window(in_flight.entry(id).or_default());
             }
         }
-        self.in_flight = in_flight;
+        (self.in_flight, self.probed) = (in_flight, probed);
         self.check_commit(done);
     }
 
@@ -213,6 +219,18 @@ impl Peer {
     }
 }
 
+/// What has happened since a follower in `Probe`, which has the whole log, answered a heartbeat.
+#[derive(Clone, Copy, Hash)]
+pub enum Probing {
+    Answered,
+    /// The heartbeat timer has fired, and the follower has got no append.
+    Overdue,
+    /// The follower was sent an append.
+    Sent,
+    /// The breach is reported.
+    Stuck,
+}
+
 /// A leader's view of one follower, before and after a call.
 struct Follower<'a> {
     peer: &'a Peer,
@@ -330,6 +348,45 @@ impl Follower<'_> {
                 Some(last) => require_eq!(SNAPSHOT_STATE, waits, last < index, "{id}'s pause"),
             }
         }
+    }
+
+    /// Checks that a follower with the whole log leaves `Probe`, and returns the next `stage`.
+    ///
+    /// A leader may end probing at the answer to a heartbeat. Or it sends an append, at the latest
+    /// when the next heartbeat is answered, and ends probing at the acknowledgement.
+    fn check_probing(&self, stage: Option<Probing>, waiting: &[Message]) -> Option<Probing> {
+        let Self { id, now, answer, .. } = *self;
+        let last = self.peer.node.raft.raft_log.last_index();
+        let has_log = now.matched == last && now.next_idx > last;
+        let starts_anew = self.done.call == Call::ReportUnreachable(id);
+        if now.state != Probe || !has_log || now.pending_request_snapshot != 0 || starts_anew {
+            return None;
+        }
+        let is_heard = answer.is_some_and(|it| it.msg_type == MsgHeartbeatResponse);
+        let is_acknowledged = answer
+            .is_some_and(|it| it.msg_type == MsgAppendResponse && !it.reject && it.index == last);
+        // With batch_append, a probe joins an append that waits.
+        let is_sent =
+            waiting.iter().chain(self.done.made).any(|it| it.to == id && it.msg_type == MsgAppend);
+        let is_beat = self.done.call == Call::Tick && self.sent(MsgHeartbeat).next().is_some();
+        Some(match stage.or(is_heard.then_some(Probing::Answered))? {
+            Probing::Sent if is_acknowledged => {
+                require!(
+                    PROBING_ENDS,
+                    false,
+                    "server {id} acknowledges {last}, and stays in Probe"
+                );
+                Probing::Stuck
+            }
+            Probing::Answered | Probing::Overdue if is_sent => Probing::Sent,
+            Probing::Sent if is_heard && !is_sent => Probing::Answered,
+            Probing::Answered if is_beat => Probing::Overdue,
+            Probing::Overdue if is_heard => {
+                require!(PROBING_ENDS, false, "server {id} has all entries, and stays in Probe");
+                Probing::Stuck
+            }
+            stage => stage,
+        })
     }
 
     fn check_reports(&self) {

@@ -39,6 +39,7 @@ impl Peer {
         for (id, appends) in self.in_flight.iter().filter(|(_, appends)| !appends.is_empty()) {
             (id, appends.len(), appends.front()).hash(hasher);
         }
+        self.probed.iter().for_each(|follower| follower.hash(hasher));
         hasher.finish()
     }
 

@@ -55,6 +55,8 @@ declare! {
         "The buffer of an empty window can be freed."
     PROBE "one-probe" "tracker/progress.rs, Progress::state and Progress::paused"
         "After it sends entries to a probed follower, a leader waits for an answer or a heartbeat."
+    PROBING_ENDS "probing-ends" "tracker/progress.rs, Progress::state"
+        "Probing ends for a follower that has the whole log, and answers heartbeats and probes."
     NEW_PROGRESS "progress-of-a-new-leader" "raft.rs, Raft::reset and Raft::become_leader"
         "A new leader probes each follower afresh, and replicates to itself."
     ACKNOWLEDGEMENT "acknowledgement" "tracker/progress.rs, Progress::maybe_update"
