@@ -148,3 +148,22 @@ async fn a_restart_purges_entries_that_its_snapshot_lacks() {
     let snapshot = cluster.raft(3).get_snapshot().await.unwrap().unwrap();
     assert!(snapshot.meta.last_log_id < cluster.stores[&3].data().purged);
 }
+
+#[tokio::test(start_paused = true)]
+async fn no_snapshot_follows_the_entries_that_commit_during_a_build() {
+    let cluster = Cluster::new(1, 1).await;
+    cluster.stores[&1].data().builds_slowly = true;
+    cluster.raft(1).trigger().snapshot().await.unwrap();
+    pass(1).await;
+    for _ in 0..6000 {
+        assert!(cluster.write(1, "").await); // the default policy is LogsSinceLast(5000)
+    }
+    cluster.raft(1).runtime_config().tick(true);
+    let snapshot_end = || cluster.raft(1).metrics().borrow().snapshot.unwrap().index;
+    pass(600_000).await;
+    assert_eq!(snapshot_end(), 1);
+
+    assert!(cluster.write(1, "").await);
+    pass(600_000).await;
+    assert_eq!(snapshot_end(), 6002);
+}

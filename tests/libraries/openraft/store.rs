@@ -1,6 +1,6 @@
 //! A log store and state machine in memory. Everything in `Data` counts as durable.
 
-use crate::cluster::Types;
+use crate::cluster::{pass, Types};
 use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::*;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -25,6 +25,7 @@ pub struct Data {
     pub machine: Machine,
     pub snapshot: Option<Machine>,
     pub installs_slowly: bool,
+    pub builds_slowly: bool,
 }
 
 #[derive(Clone, Default)]
@@ -141,6 +142,9 @@ impl RaftStateMachine<Types> for Store {
 impl RaftSnapshotBuilder<Types> for Store {
     async fn build_snapshot(&mut self) -> Result<Snapshot<Types>> {
         let machine = self.data().machine.clone();
+        if self.data().builds_slowly {
+            pass(60_000).await;
+        }
         self.data().snapshot = Some(machine);
         Ok(self.get_current_snapshot().await?.unwrap())
     }

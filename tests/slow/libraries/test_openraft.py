@@ -51,6 +51,7 @@ def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) ->
         ("removed-leader-restarts", "violates: Progress"),
         ("replaced-task-skips-entries", "violates: LogMatching"),
         ("snapshot-behind-the-log", "the snapshot ends at entry 1"),
+        ("snapshot-not-rearmed", "LogsSinceLast(2) is reached, and no snapshot follows"),
         ("write-behind-a-snapshot", "client_write(v7) does not end"),
     ],
 )
@@ -146,11 +147,15 @@ def test_save_committed_prevents_the_stale_read(variant: str) -> None:
     assert report["verdict"] == "played"
 
 
+def test_a_release_that_asks_the_policy_after_a_build_is_not_reported() -> None:
+    assert not played_on(NEWER, "snapshot-not-rearmed").replay.findings
+
+
 def test_the_bugs_show_without_raft_ref(tmp_path: Path) -> None:
     require_tools("openraft")
     command = ["cargo", "test", "--locked", f"--target-dir={tmp_path}"]
     done = subprocess.run(command, cwd=RUNS, capture_output=True, text=True, check=False)  # noqa: S603
-    assert "7 passed; 0 failed" in done.stdout, done.stdout + done.stderr
+    assert "8 passed; 0 failed" in done.stdout, done.stdout + done.stderr
 
 
 def test_a_burst_in_an_old_cluster_is_committed() -> None:

@@ -19,6 +19,12 @@ from tests.support.libraries import LIBRARIES, adapter_command, played_on, requi
 
 FAULTS = tomllib.loads((LIBRARIES / "openraft" / "faults.toml").read_text("utf-8"))
 DELAYS = tomllib.loads((LIBRARIES / "openraft" / "delays.toml").read_text("utf-8"))
+LATE_REPORT = {
+    "file": "src/storage/callback.rs",
+    "line": 113,
+    "code": "&& (!FAULT || new_io_id == current_io_id)",
+}
+"""Issue 1960 of openraft: an append that reports its flush last hides that of a later append."""
 VARIABLE = "OPENRAFT_FAULT"
 ELECTION = """\
 servers 4
@@ -38,7 +44,7 @@ def faulty(tmp_path_factory: pytest.TempPathFactory) -> Path:
     require_tools("openraft")
     files = dict(release_files("openraft", "0.10.2"))
     delays = ((name, edit) for name, edits in DELAYS.items() for edit in edits)
-    for name, fault in (*FAULTS.items(), *delays):
+    for name, fault in (*FAULTS.items(), *delays, ("late-report", LATE_REPORT)):
         is_chosen = f'std::env::var("{VARIABLE}").is_ok_and(|it| it == "{name}")'
         lines, at = files[fault["file"]].split(b"\n"), fault["line"] - 1
         lines[at] = fault["code"].replace("FAULT", is_chosen).encode() + b" " + lines[at]
@@ -72,8 +78,24 @@ def test_a_harmless_delay_breaks_no_promise(
     assert played_on("openraft", run, faulty).verdict == "played"
 
 
+def test_a_lost_flush_shows_only_if_completions_are_reordered(
+    faulty: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run = LIBRARIES / "openraft" / "flushes-out-of-order.txt"
+    assert played_on("openraft", run, faulty).verdict == "played"
+    monkeypatch.setenv(VARIABLE, "late-report")
+    assert played_on("openraft", run, faulty, reordered_completions="false").verdict == "played"
+    (finding,) = played_on("openraft", run, faulty).replay.findings
+    assert finding.violation.property == "Progress"
+
+
 def test_each_promise_has_a_fault() -> None:
     text = (choose("openraft").library.directory / "promises.rs").read_text("utf-8")
     declared = {*re.findall(r'[A-Z] = "([a-z-]+)"', text)}
-    broken_by_releases = {"no-wait-for-a-peer", "postponed-purge", "snapshot-covers-purge"}
+    broken_by_releases = {
+        "no-wait-for-a-peer",
+        "postponed-purge",
+        "snapshot-after-a-build",
+        "snapshot-covers-purge",
+    }
     assert declared - {*FAULTS, *broken_by_releases} == {"max-chunk-size"}  # 0.10 sends no chunks

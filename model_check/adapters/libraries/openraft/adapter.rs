@@ -101,7 +101,7 @@ impl Server for Node {
             Event::Deliver { from, payload } => digest((from, payload)),
             other => digest(format!("{other:?}")),
         };
-        let (committed, was_idle) = (api::committed(&self.core), self.host.get().machine.is_idle());
+        let committed = api::committed(&self.core);
         let timer = self.watch_election_timer(&event);
         match event {
             Event::Restart => return self.restart(),
@@ -113,7 +113,7 @@ impl Server for Node {
                 }
                 return self.restart();
             }
-            Event::Persist => self.host.get().disk.complete_write(),
+            Event::Persist => self.host.get().complete_write(),
             Event::Custom { name, argument, like } if self.is_running || name == "Raft.run" => {
                 self.custom(&name, argument, like.map(|event| *event));
                 (self.keeps_history, activity) = (true, Activity::Other);
@@ -140,7 +140,7 @@ impl Server for Node {
             other => unreachable!("{other:?} is not among the declared events"),
         }
         self.observe();
-        if was_idle && api::committed(&self.core) > committed {
+        if api::committed(&self.core) > committed {
             self.note_commit();
         }
         let effects = Effects { election_timer: timer(self), ..self.finish_event() };
@@ -351,7 +351,7 @@ impl Node {
         let host = &mut *self.host.get();
         host.machine.may_compact = true;
         host.machine.lags = host.settings.apply_thread;
-        host.machine.arriving = None;
+        (host.machine.arriving, host.machine.has_built) = (None, false);
         host.calls.forget_ended();
         self.keeps_history |=
             api::DESIGN.has_deadlines && (self.leads() || !host.calls.waiting.is_empty());

@@ -23,8 +23,16 @@ pub struct Compactions {
     follows_snapshot: bool,
     /// The purge that was outstanding when replication tasks were last closed.
     postponed: u64,
-    /// The end of the last snapshot that the snapshot policy has found too old.
-    outdated_snapshot: Option<u64>,
+    due_snapshot: Option<DueSnapshot>,
+}
+
+/// The last commit at which the snapshot policy has called for a snapshot.
+#[derive(Clone, Copy, Hash)]
+struct DueSnapshot {
+    /// The number of entries that a snapshot must cover to satisfy the policy.
+    end: u64,
+    /// Whether a build has ended since, which may have begun before that commit.
+    has_met_a_build: bool,
 }
 
 impl Compactions {
@@ -88,6 +96,10 @@ impl Host {
     }
 
     pub fn note_built_snapshot(&mut self, last: Option<LogId>) {
+        self.machine.has_built = true;
+        if let Some(due) = &mut self.compactions.due_snapshot {
+            due.has_met_a_build = true;
+        }
         let end = self.configured_purge(last);
         if end > self.compactions.allowed && last > self.disk.cached.snapshot_end() {
             (self.compactions.allowed, self.compactions.follows_snapshot) = (end, true);
@@ -179,9 +191,9 @@ impl Node {
         host.expect(PURGE_LIMIT, first <= allowed, || format!("entry {allowed} is purged"));
         if first >= allowed {
             // All purges are done.
-            let outdated_snapshot = host.compactions.outdated_snapshot;
+            let due_snapshot = host.compactions.due_snapshot;
             host.compactions =
-                Compactions { allowed: first, outdated_snapshot, ..Compactions::default() };
+                Compactions { allowed: first, due_snapshot, ..Compactions::default() };
         }
     }
 
@@ -196,23 +208,24 @@ impl Node {
             .find_map(|(promise, end)| (is_unused && end > first).then(|| (promise, end - 1)))
     }
 
-    /// Notes whether a step that has committed entries, and has found the state machine idle,
-    /// leaves a snapshot to be built.
+    /// Notes whether a step that has committed entries leaves a snapshot to be built.
     pub fn note_commit(&self) {
         let host = &mut *self.host.get();
         let SnapshotPolicy::LogsSinceLast(limit) = self.raft.config().snapshot_policy else {
             return;
         };
-        let covered = host.disk.cached.snapshot_end().next_index();
-        let since = api::committed(&self.core).next_index().saturating_sub(covered);
-        if since >= limit && host.machine.is_idle() {
-            host.compactions.outdated_snapshot = Some(covered);
-        }
+        let end = (api::committed(&self.core).next_index() + 1).saturating_sub(limit);
+        let is_due = host.disk.cached.snapshot_end().next_index() < end;
+        let has_met_a_build = host.machine.has_built;
+        host.compactions.due_snapshot = is_due.then_some(DueSnapshot { end, has_met_a_build });
     }
 
-    /// Returns whether the snapshot that the policy has called for is still missing.
-    pub fn lacks_snapshot(&self) -> bool {
+    /// Returns the promise that demands a further snapshot, if the policy has called for one that is
+    /// still missing.
+    pub fn missing_snapshot(&self) -> Option<Promise> {
         let host = self.host.get();
-        host.compactions.outdated_snapshot == Some(host.disk.cached.snapshot_end().next_index())
+        let covered = host.disk.cached.snapshot_end().next_index();
+        let due = host.compactions.due_snapshot.filter(|due| covered < due.end)?;
+        Some(if due.has_met_a_build { SNAPSHOT_AFTER_BUILD } else { SNAPSHOT_POLICY })
     }
 }

@@ -14,7 +14,7 @@ use crate::protocol::{Body, Id, Members, Message, Position};
 use crate::types::{members, Membership, Terms};
 use openraft::{EntryPayload, LogIdOptionExt};
 use std::collections::{BTreeMap, VecDeque};
-use std::rc::Rc;
+use std::{mem, rc::Rc};
 
 /// The persistent state of a server at one moment.
 #[derive(Clone)]
@@ -102,13 +102,17 @@ impl Contents {
     }
 }
 
+/// Tells openraft that an append is durable.
+type Callback = Box<dyn FnOnce()>;
+
 /// A write that is not durable yet: the contents after it, and the messages that wait for it.
 pub struct Write {
     pub contents: Contents,
     pub messages: Vec<Message>,
     /// Whether a message has left ahead of this write, with a term or an entry that it stores.
     pub is_overtaken: bool,
-    callbacks: Vec<Box<dyn FnOnce()>>,
+    /// The reports of the appends that this write stores, oldest first.
+    callbacks: Vec<Callback>,
 }
 
 impl Write {
@@ -127,6 +131,8 @@ pub struct Disk {
     pub cached: Contents,
     pub durable: Contents,
     pub writes: VecDeque<Write>,
+    /// The reports of the last durable write, if they wait for those of the next.
+    late_callbacks: Vec<Callback>,
     /// The messages that leave in this event.
     pub released: Vec<Message>,
 }
@@ -134,7 +140,13 @@ pub struct Disk {
 impl Disk {
     /// Returns a disk with these contents and no outstanding write.
     pub fn holding(durable: Contents) -> Self {
-        Self { cached: durable.clone(), durable, writes: VecDeque::new(), released: Vec::new() }
+        Self {
+            cached: durable.clone(),
+            durable,
+            writes: VecDeque::new(),
+            late_callbacks: Vec::new(),
+            released: Vec::new(),
+        }
     }
 
     pub fn digest(&self) -> u64 {
@@ -142,7 +154,8 @@ impl Disk {
             .writes
             .iter()
             .map(|write| (write.contents.digest(), write.is_overtaken, write.callbacks.len()));
-        digest((self.cached.digest(), self.durable.digest(), Vec::from_iter(writes)))
+        let late = self.late_callbacks.len();
+        digest((self.cached.digest(), self.durable.digest(), Vec::from_iter(writes), late))
     }
 
     /// Queues a write of the cached contents, and notes whether a message has overtaken it.
@@ -170,7 +183,7 @@ impl Disk {
     }
 
     /// Queues a write of the cached contents for which the server does not wait.
-    pub fn flush_in_background(&mut self, callback: Box<dyn FnOnce()>) {
+    pub fn flush_in_background(&mut self, callback: Callback) {
         let (contents, is_behind) = (self.cached.clone(), self.writes.len() >= LONGEST_QUEUE);
         match self.writes.back_mut() {
             Some(last) if is_behind && !last.is_awaited() => {
@@ -231,12 +244,24 @@ impl Disk {
         });
     }
 
-    /// Makes the oldest write durable, and releases its messages.
-    pub fn complete_write(&mut self) {
-        if let Some(write) = self.writes.pop_front() {
-            self.durable = write.contents;
-            self.released.extend(write.messages);
-            write.callbacks.into_iter().for_each(|callback| callback());
+    /// Makes the oldest write durable, releases its messages, and reports its appends.
+    ///
+    /// `RaftLogStorage` orders the writes, but not their callbacks. If those are `reordered`, two
+    /// successive writes of appends report together, the newest append first.
+    pub fn complete_write(&mut self, reordered: bool) {
+        let Some(write) = self.writes.pop_front() else { return };
+        self.durable = write.contents;
+        self.released.extend(write.messages);
+        let mut callbacks = mem::take(&mut self.late_callbacks);
+        let may_wait =
+            callbacks.is_empty() && self.writes.front().is_some_and(|it| !it.is_awaited());
+        callbacks.extend(write.callbacks);
+        if !reordered {
+            callbacks.into_iter().for_each(|callback| callback());
+        } else if may_wait {
+            self.late_callbacks = callbacks;
+        } else {
+            callbacks.into_iter().rev().for_each(|callback| callback());
         }
     }
 }

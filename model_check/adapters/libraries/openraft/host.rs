@@ -62,6 +62,10 @@ impl Host {
         self.disk.flush(self.settings.terms);
     }
 
+    pub fn complete_write(&mut self) {
+        self.disk.complete_write(self.settings.reordered_completions);
+    }
+
     /// Completes the writes that raft-ref may not delay: all without `slow_disk`, and otherwise
     /// those that a leader awaits, unless a message has overtaken them. Returns whether there was any.
     ///
@@ -77,7 +81,7 @@ impl Host {
             if self.settings.slow_disk && !is_fast {
                 break;
             }
-            disk.complete_write();
+            disk.complete_write(self.settings.reordered_completions);
             has_completed = true;
         }
         has_completed

@@ -31,6 +31,8 @@ pub struct Machine {
     waiting: Option<oneshot::Sender<()>>,
     /// A snapshot builder, which goes on when this is dropped.
     pub building: Option<oneshot::Sender<()>>,
+    /// Whether a snapshot builder has finished in this event.
+    pub has_built: bool,
     /// The snapshot that is delivered in this event.
     pub arriving: Option<SnapshotMeta>,
 }

@@ -70,6 +70,9 @@ promises! {
     SNAPSHOT_POLICY = "snapshot-policy", Minor,
         "SnapshotPolicy::LogsSinceLast",
         "A snapshot is built once the log has grown by the configured number of entries.";
+    SNAPSHOT_AFTER_BUILD = "snapshot-after-a-build", Minor,
+        "SnapshotPolicy::LogsSinceLast",
+        "If the log grows by the configured number while a snapshot is built, a further snapshot follows.";
     PURGE_LIMIT = "purge-limit", Minor,
         "Config::max_in_snapshot_log_to_keep, Trigger::purge_log",
         "Only entries of a snapshot are purged, and only as configured or requested.";

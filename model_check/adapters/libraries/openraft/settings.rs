@@ -49,6 +49,7 @@ pub struct Settings {
     pub slow_disk: bool,
     pub split_writes: bool,
     pub split_installs: bool,
+    pub reordered_completions: bool,
     pub apply_thread: bool,
     pub save_committed: bool,
     pub durable: Durable,
@@ -84,6 +85,11 @@ impl Settings {
                 Setting::new("split_installs", false)
                     .about("install_snapshot stores the state machine, and then the snapshot"),
             )?,
+            reordered_completions: !api::DESIGN.awaits_appends
+                && switch(rare(
+                    "reordered_completions",
+                    "an append reports its flush after a later append",
+                ))?,
             apply_thread: switch(usual("apply_thread", "the state machine's task lags"))?,
             slow_snapshots: switch(rare("slow_snapshots", "build_snapshot takes time"))?,
             transport: Transport {
@@ -133,6 +139,7 @@ impl Settings {
         declare(self.membership, api::DESIGN.changes, &["change", "members"]);
         declare(self.slow_disk, &[], &["disk", "sole_voter_waits"]);
         declare(self.slow_disk && self.split_writes, &[], &["split_writes"]);
+        declare(!api::DESIGN.awaits_appends, &[], &["reordered_completions"]);
         declare(self.apply_thread, &[], &["apply_turn"]);
         about
     }

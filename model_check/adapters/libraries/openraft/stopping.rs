@@ -91,11 +91,12 @@ impl Node {
     /// Checks that the outstanding snapshots and purges happen. Neither is promised at once.
     fn check_compactions(&mut self) {
         self.raft.runtime_config().elect(false);
-        let is_built = self.eventually(|node| !node.lacks_snapshot());
-        let policy = &self.raft.config().snapshot_policy;
-        self.host.get().expect(SNAPSHOT_POLICY, is_built, || {
-            format!("{policy:?} is reached, and no snapshot follows")
-        });
+        self.eventually(|node| node.missing_snapshot().is_none());
+        if let Some(promise) = self.missing_snapshot() {
+            let policy = &self.raft.config().snapshot_policy;
+            let details = || format!("{policy:?} is reached, and no snapshot follows");
+            self.host.get().expect(promise, false, details);
+        }
         self.eventually(|node| node.unpurged_entry().is_none());
         self.observe(); // a leader may have stepped down
         if let Some((promise, entry)) = self.unpurged_entry() {
