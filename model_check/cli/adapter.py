@@ -33,7 +33,7 @@ from spec import formats
 
 _PAGES = (
     *("protocol", "snapshots_and_reads", "membership", "pulling"),
-    *("settings", "events_and_promises", "simulation", "key_value"),
+    *("settings", "events_and_promises", "simulation", "key_value", "disk_faults"),
 )
 
 
