@@ -185,9 +185,16 @@ class StepRecorder:
             return bool(then.term_at(fields["last_log_index"]) == fields["last_log_term"])
         if (then := self._last_in_term.get(term)) is None or term == now.current_term:
             return False
-        if kind == APPEND_REPLY and message.agrees and (request := message.request):
-            is_covered = fields["match_index"] <= request.last_index
-            return is_covered and request.fields["term"] == term and _holds(then, request)
+        if kind == APPEND_REPLY and message.agrees:
+            # Replies that overtake each other are paired with the wrong requests.
+            index = fields["match_index"]
+            if index > 0 and then.term_at(index) == term:
+                return True  # only that term's leader can have sent the entry (§5.3)
+            return any(
+                each.fields.get("term") == term and index <= each.last_index and _holds(then, each)
+                for each in (message.request, *self._messages.unanswered)
+                if each and each.kind in LEADER_REQUESTS and each.peer == message.peer
+            )
         return kind == VOTE_REPLY and message.agrees and then.voted_for == message.peer
 
 
