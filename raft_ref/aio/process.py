@@ -62,7 +62,10 @@ class Process:
         self.network = self.loop.network = Network(self.outbox)
         self.threads = self.loop.threads = Threads(self.loop, server, traits, self)
         self._halfway: Thread | None = None
-        """The thread that waits while it has updated only a part of the state."""
+        """The thread that waits, and may have updated only a part of the state."""
+        self._is_hidden = False
+        """Whether that thread is surely amid a handler. A thread that waits for a signal, as at a
+        queue, may have finished."""
         self.network.calls.handle = partial(self._call, server.handle)
         self.sent: list[Message] = []
         """The messages of the current event."""
@@ -269,7 +272,7 @@ class Process:
             state = self.outbox.states.read(thoroughly=True)
         except Exception as error:
             refuse(f"{type(self.server).__name__}.state() fails with {error!r}")
-        self._halfway = None
+        self._halfway, self._is_hidden = None, False
         self._observe(state)
         self.steps.end_event(is_writing=bool(self.loop.jobs))
 
@@ -311,7 +314,8 @@ class Process:
         if isinstance(task, Thread) and self._halfway in (None, task):
             is_amid = (task.sections or task.blocker) and not self.is_whole()
             self._halfway = task if is_amid else None
-        if self._halfway is None or self._unobserved:
+            self._is_hidden = bool(is_amid and (task.sections or (task.blocker and task.blocker())))
+        if not self._is_hidden or self._unobserved:
             self._observe(self._read())
         if task:
             task.last_seen = self.state

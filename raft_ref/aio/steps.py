@@ -10,6 +10,7 @@ Each call of an executor takes a step, so a Raft with many such calls gets less 
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from raft_ref.aio.messages import (
@@ -102,7 +103,7 @@ class StepRecorder:
         if self.has_threads:
             messages = self._split_before_campaign(state, messages)
         if self.open.excludes(state, messages) or any(map(self._is_for_another, messages)):
-            self._finish()
+            self._finish(messages)
         self.open.after = self._last_in_term[state.current_term] = state
         self._last_in_role[state.current_term, state.role] = state
         self.open.messages += messages
@@ -142,22 +143,24 @@ class StepRecorder:
         is_adopted = step.after.current_term in self._messages.terms
         return step.after.role == "candidate" and not is_adopted
 
-    def _finish(self) -> None:
+    def _finish(self, following: Sequence[Message] = ()) -> None:
         step, self.open = self.open, Step(self.open.after, self.open.after)
-        step.request = self._request(step)
+        step.request = self._request(step, following)
         for message in step.messages:
             message.is_late = self._is_late(message, step.after)
         self.finished.append(step)
 
-    def _request(self, step: Step) -> Message | None:
+    def _request(self, step: Step, following: Sequence[Message] = ()) -> Message | None:
         """The request that explains a step. Judging by the effect works for any handler, also for
-        one that takes its requests from a queue."""
+        one that takes its requests from a queue. The ``following`` messages begin the next step,
+        and may include this step's reply."""
         before, after = step.before, step.after
         answered = [each.request for each in step.messages if each.request and each.agrees]
         refused = [each.request for each in step.messages if not each.agrees]
+        waiting = [*self._messages.unanswered, *(each.request for each in following)]
         requests = [
             each
-            for each in (*answered, self._messages.arriving, *refused, *self._messages.unanswered)
+            for each in (*answered, self._messages.arriving, *refused, *waiting)
             if each and each.fields.get("term") == after.current_term
         ]
         if step.new_vote not in (None, self._node):

@@ -274,6 +274,20 @@ def test_a_state_within_a_critical_section_is_never_shown(tmp_path, between):
         assert states[-1]["voted_for"] == 1
 
 
+def test_a_thread_that_waits_at_its_queue_has_finished_its_step(tmp_path):
+    with driving(tmp_path, THREADED / "actor.py") as driver:
+        driver.init()
+        preempt_everywhere(driver, 2)
+        for _ in range(2):
+            driver.event("election_timeout", 1), driver.deliver(1, 2)
+        steps = [each for each in driver.finish(2) if "continues" in each]
+        terms = {
+            each["continues"]["message"]["fields"]["term"]: each["state"]["current_term"]
+            for each in steps
+        }
+        assert terms == {1: 1, 2: 2}
+
+
 def test_an_overdue_election_after_a_new_term_is_a_step_of_its_own(tmp_path):
     source = """
     class Mine(Calls):
