@@ -91,6 +91,17 @@ def test_reordering_mixes_the_stores_but_loses_nothing_durable():
         assert left_by_reordering(disk, wrong) == durable
 
 
+def test_a_state_machine_may_be_ahead_of_the_log_by_committed_entries():
+    def machine(index, term):
+        return PersistentState(2, 2, Log((), snapshot_index=index, snapshot_term=term))
+
+    durable = stored(2, 2, 1, 1)
+    disk = AsyncDisk(durable, (Write(stored(2, 2, 1, 1, 2, 2), ()),))
+    assert left_by_reordering(disk, machine(3, 2), committed=3) == machine(3, 2)
+    for wrong in (machine(4, 2), machine(3, 1), machine(1, 1)):
+        assert left_by_reordering(disk, wrong, committed=3) == durable
+
+
 def test_damage_takes_entries_or_everything_but_invents_nothing():
     before = stored(2, 2, 1, 2)
     for legal in (stored(2, 2, 1), stored(2, 2), PersistentState()):

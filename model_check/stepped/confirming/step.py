@@ -275,7 +275,7 @@ def _left_by_fault(before: NodeState, restart: Restart, after: NodeState) -> Per
         return None
     left, custom = disk.durable, as_custom(restart)
     if custom and custom.name == REORDER_WRITES:
-        left = left_by_reordering(disk, after.persistent)
+        left = left_by_reordering(disk, after.persistent, before.commit_index)
     if storage_of(after).damaged_from:
         left = left_by_damage(left, after.persistent)
     return None if left == disk.durable else left

@@ -10,12 +10,18 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk
-from raft_ref.types import Log, PersistentState
+from raft_ref.types import Index, Log, PersistentState
 from spec.extensions.disk.evidence import holds_base, last_common_index
 
 
-def left_by_reordering(disk: AsyncDisk, recovered: PersistentState) -> PersistentState:
-    """Return the mix of the states on ``disk`` that is most like ``recovered``."""
+def left_by_reordering(
+    disk: AsyncDisk, recovered: PersistentState, committed: Index = 0
+) -> PersistentState:
+    """Return the mix of the states on ``disk`` that is most like ``recovered``.
+
+    A state machine or snapshot may have become durable ahead of its entries, which are at most
+    those up to ``committed``. It then replaces the log.
+    """
     durable = disk.durable
     states = [durable, *(write.persistent for write in disk.writes)]
     votes = {(state.current_term, state.voted_for) for state in states}
@@ -25,6 +31,10 @@ def left_by_reordering(disk: AsyncDisk, recovered: PersistentState) -> Persisten
     is_mix = any(state.log.base == log.base for state in states) and any(
         _is_left_of(state.log, durable.log, log) for state in states
     )
+    if not log.entries and durable.log.last_index < log.snapshot_index <= committed:
+        is_mix |= any(
+            state.log.term_at(log.snapshot_index) == log.snapshot_term for state in states
+        )
     return PersistentState(
         *(vote if vote in votes else (durable.current_term, durable.voted_for)),
         log if is_mix else durable.log,
