@@ -1,13 +1,15 @@
-"""Times a whole ``conform --depth quick`` of a library or a Python adapter, beside another
-installation of raft-ref; or of the example with goroutines, beside the stepped Go skeleton."""
+"""Times a whole ``conform --depth quick`` of a library, a Python adapter or the Go kit's example,
+beside another installation; or of the example with goroutines, beside the stepped Go skeleton."""
 
 from __future__ import annotations
 
 import shlex
+import shutil
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import chdir, suppress
 from itertools import product
+from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import psutil
@@ -17,6 +19,8 @@ from model_check.adapters.kits import GOROUTINES
 from model_check.bench.installations import BenchFailed, python_of, timed
 from model_check.present.json.report import Duration, ReportPart
 
+GO_EXAMPLE = "go"
+"""The name of the project that ``adapter new --lang go`` writes."""
 POLL = 0.5
 """The seconds between two measurements of the memory."""
 
@@ -25,8 +29,8 @@ class QuickCheck(ReportPart, frozen=True, kw_only=True):
     """The cost of checking one library on one seed: for this installation, then for the other."""
 
     library: str
-    """A library's name, a Python adapter with its arguments, or `goroutines`, whose other check is
-    that of the stepped Go skeleton."""
+    """A library's name, a Python adapter with its arguments, `go`, or `goroutines`, whose other
+    check is that of the stepped Go skeleton."""
     seed: int
     processor_seconds: Sequence[Duration]
     """The time of all processes, without builds."""
@@ -48,6 +52,9 @@ def measure_libraries(
     """
     for library, seed in product(libraries, seeds):
         on_progress(f"{library}, seed {seed}")
+        if library == GO_EXAMPLE:
+            yield _of_examples(library, seed, [(command, ()) for command in commands])
+            continue
         options = "conform", "--depth=quick", f"--seed={seed}"
         checks = [[*command, *options, *_naming(library, command)] for command in commands]
         seconds, memory = zip(*map(_cost, checks), strict=True)
@@ -63,20 +70,23 @@ def measure_goroutines(
     Raises:
         BenchFailed: if a check ends without a verdict.
     """
-    with TemporaryDirectory(prefix="raft-ref-") as threaded, TemporaryDirectory() as stepped:
-        for project, flag in (threaded, "--threads"), (stepped, "--no-kit"):
-            with chdir(project):
-                timed([*command, "adapter", "new", "--lang=go", flag])
-        for seed in seeds:
-            on_progress(f"{GOROUTINES}, seed {seed}")
-            costs = []
-            for project in threaded, stepped:
-                with chdir(project):
-                    costs.append(_cost([*command, "conform", "--depth=quick", f"--seed={seed}"]))
-            seconds, memory = zip(*costs, strict=True)
-            yield QuickCheck(
-                library=GOROUTINES, seed=seed, processor_seconds=seconds, memory_bytes=memory
-            )
+    for seed in seeds:
+        on_progress(f"{GOROUTINES}, seed {seed}")
+        yield _of_examples(GOROUTINES, seed, [(command, ["--threads"]), (command, ["--no-kit"])])
+
+
+def _of_examples(
+    name: str, seed: int, examples: Sequence[tuple[Sequence[str], Sequence[str]]]
+) -> QuickCheck:
+    """Return the cost of new Go projects, each with an installation and ``adapter new`` flags."""
+    costs = []
+    for (program, *arguments), flags in examples:
+        command = str(Path(shutil.which(program) or program).absolute()), *arguments
+        with TemporaryDirectory(prefix="raft-ref-") as project, chdir(project):
+            timed([*command, "adapter", "new", "--lang=go", *flags])
+            costs.append(_cost([*command, "conform", "--depth=quick", f"--seed={seed}"]))
+    seconds, memory = zip(*costs, strict=True)
+    return QuickCheck(library=name, seed=seed, processor_seconds=seconds, memory_bytes=memory)
 
 
 def script_in(name: str) -> list[str]:

@@ -12,6 +12,7 @@ import click
 from model_check.adapters.kits import GOROUTINES
 from model_check.bench.conform import SLIPS, measure_oracles
 from model_check.bench.libraries import (
+    GO_EXAMPLE,
     QuickCheck,
     checks_table,
     measure_goroutines,
@@ -54,7 +55,7 @@ from raft_ref.entry.systems import require
 
 
 @click.command("conform")
-@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|goroutines]...")
+@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|go|goroutines]...")
 @against_option
 @click.option(
     "--bugs",
@@ -106,6 +107,7 @@ def conform_command(
 
     With libraries and --against, both installations run conform --depth quick in turns. They can
     also check a Python adapter, each with its own Python: name it as 'FILE.py [ARGUMENT]...'.
+    With the name go, each checks the example of its own adapter new --lang go.
 
     The name goroutines times the example of adapter new --threads beside the stepped Go skeleton.
 
@@ -124,7 +126,7 @@ def conform_command(
         if len(commands := installations(against)) > 1:
             refuse(given("seconds"), "does not apply to the whole checks of --against")
             return _compare_checks(commands, names, sorted({*seeds}), json_path)
-        if scripts := [*filter(script_in, names)]:
+        if scripts := [name for name in names if script_in(name) or name == GO_EXAMPLE]:
             raise click.UsageError(f"{scripts[0]} is timed beside another release: give --against")
         return bench_searches(names, sorted({*seeds}), seconds, json_path)
     refuse(given("seeds"), "needs a library or a commit")
@@ -147,7 +149,7 @@ def _compare_checks(
 ) -> int:
     """Time both installations on the libraries or scripts with these ``names``, and report."""
     try:
-        for name in names:
+        for name in (name for name in names if name != GO_EXAMPLE):
             if not (script := script_in(name)):
                 choose(name)
             elif not Path(script[0]).is_file():

@@ -37,9 +37,14 @@ class DiskEvent(NamedTuple):
     arms: bool = False
     listed_only: bool = False
 
+    @property
+    def effects(self) -> int:
+        """The count of consecutive numbers that name the same call."""
+        return len(_EFFECTS) if "{effect}" in self.text else 1
+
     def text_for(self, number: int) -> str:
         """Return the rest of a sentence whose subject is the server."""
-        passing, effect = divmod(number, len(_EFFECTS)) if "{effect}" in self.text else (number, 0)
+        passing, effect = divmod(number, self.effects)
         later = f", after {passing} more" if passing else ""
         return self.text.format(number=number, effect=_EFFECTS[effect], later=later)
 

@@ -153,6 +153,10 @@ class Servers(ABC, Generic[MessageT]):
     """Whether a leader with a committed entry of its term lists no dropped read as pending."""
     no_unknown_fetches = False
     """Whether messages of unknown kinds are known not to be fetches."""
+    recovers_from_errors = False
+    """Whether a server that goes on after an error of its disk needs no restart."""
+    repairs_damage = False
+    """Whether a server that goes on after damage catches up with a leader."""
     settings: tuple[SettingValue, ...] = ()
     """The settings of an adapter that `with_settings` can change."""
 

@@ -75,7 +75,10 @@ def apply_order(step: ObservedStep) -> Mismatch | None:
     last = 0 if step.is_restart else step.before.evidence.last_applied
     evidence = step.after.evidence
     snapshot = step.after.state.log.snapshot_index
-    resumed = storage_of(step.after.state).resumed_at
+    storage = storage_of(step.after.state)
+    resumed = storage.resumed_at
+    if storage.reports_restores:  # a later snapshot replaces entries only once it is restored
+        snapshot = min(snapshot, evidence.snapshot_at_start)
     for applied in step.outputs:
         if isinstance(applied, Restore):
             if mismatch := _wrong_snapshot(step, applied, last):

@@ -2,6 +2,7 @@
 
 import json
 import re
+from pathlib import Path
 
 import pytest
 
@@ -69,3 +70,20 @@ def test_each_installation_checks_a_script_with_its_own_python(tmp_path, monkeyp
     ]
     (check,) = json.loads((tmp_path / "report.json").read_text())["checks"]
     assert (check["library"], len(check["processor_seconds"])) == ("a.py x", 2)
+
+
+def test_each_installation_checks_its_own_go_example(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    calls = []
+
+    def record(words):
+        calls.append((Path.cwd(), words[0], " ".join(words[-2:])))
+        return TimedProcess(0, b"conforms", "", 1, 1)
+
+    monkeypatch.setattr(libraries, "timed", record)
+    words = ["bench", "conform", "go", "--seed=1", "--against=old/raft-ref"]
+    assert (run(words[:-1]), run(words)) == (2, 0)
+    directories, programs, endings = zip(*calls, strict=True)
+    assert endings == ("new --lang=go", "--seed=1 --budget=0.1s", "--depth=quick --seed=1") * 2
+    assert programs[3:] == (str(tmp_path / "old/raft-ref"),) * 3
+    assert len({*directories[:3]}) == len({*directories[3:]}) == len({*directories}) - 1

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from model_check.present.text.left_out import FAULTS, notes_on_left_out
@@ -9,11 +11,14 @@ from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.protocol.custom import check_declarations
-from raft_ref import Entry, Log, PersistentState
+from raft_ref import ApplyTurn, Entry, Log, PersistentState, ReadReady
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.faults import left_by_damage, left_by_reordering
+from spec.extensions.disk.evidence import ReportedState, StorageReport
+from spec.extensions.disk.faults import left_by_damage, left_by_reordering, left_by_resuming
+from spec.extensions.reads.rules import read_applied
 from spec.monitor.run import rule_violations
 from tests.support.failing_disk_adapter import COMMAND
+from tests.support.observed_steps import step
 from tests.support.schedules import played
 
 LED = "timeout 1\nsettle\n"
@@ -108,6 +113,29 @@ def test_damage_takes_entries_or_everything_but_invents_nothing():
         assert left_by_damage(before, legal) == legal
     assert left_by_damage(before, stored(2, 2, 1, 1)) == before
     assert left_by_damage(before, stored(2, None, 1)) == stored(2, 2, 1)
+
+
+def test_a_start_may_discard_only_the_entries_that_its_state_machine_holds():
+    before = stored(2, 2, 1, 1, 1)
+
+    def cut(index, term, *terms):
+        entries = stored(2, 2, *terms).log.entries
+        return PersistentState(2, 2, Log(entries, snapshot_index=index, snapshot_term=term))
+
+    for legal in (cut(2, 1, 1), cut(2, 2), cut(4, 2)):
+        assert left_by_resuming(before, legal, 4) == legal
+    for wrong in (cut(2, 1), cut(2, 2, 1), cut(5, 2)):
+        assert left_by_resuming(before, wrong, 4) == before
+
+
+@pytest.mark.parametrize(("resumed_at", "is_legal"), [(None, True), (2, True), (1, False)])
+def test_a_read_needs_its_entries_in_the_state_machine_that_has_resumed(resumed_at, is_legal):
+    storage = StorageReport(resumed_at=resumed_at)
+    state = ReportedState(stored(1, 1, 1, 1), commit_index=2, storage=storage)
+    read = step(state, ApplyTurn(), state, ReadReady(0, 2))
+    evidence = replace(read.before.evidence, highest_applied=2)
+    read = replace(read, before=replace(read.before, evidence=evidence))
+    assert (read_applied.predicate(read) is None) == is_legal
 
 
 def test_a_wrong_declaration_is_refused():

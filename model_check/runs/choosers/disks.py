@@ -14,7 +14,8 @@ A bug in storage needs three things in a row, which random runs seldom combine:
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from typing import Self, TypeAlias
+from itertools import islice
+from typing import Literal, Self, TypeAlias
 
 from model_check.raft.custom_events import as_custom
 from model_check.raft.disk_faults import DISK_RECOVERS, faults_caused_by
@@ -24,13 +25,15 @@ from model_check.runs.choosers.candidates import end_of_contact
 from model_check.runs.choosers.scenes import SceneEnvironment
 from model_check.runs.run import RunMove, SentMessage, delivery_of
 from model_check.runs.servers import MessageT
-from raft_ref import NodeId
+from raft_ref import AppendEntries, NodeId, Receive, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import PersistentState
 from spec.extensions.disk.evidence import disk_of, holds_base, last_common_index, storage_of
 
 MOST_REPEATED = 4
 """The maximum number of messages that arrive late, or again after an error."""
+Repair: TypeAlias = Literal["none", "restart", "part", "whole"]
+"""What happens to a damaged server before the next election."""
 _REORDERED = "reordered_completions"
 
 DiskScene: TypeAlias = Callable[["DiskEnvironment[MessageT]"], ChosenMoves[MessageT]]
@@ -52,12 +55,24 @@ def is_torn(stored: PersistentState, old: PersistentState, new: PersistentState)
     return not is_prefix or log.last_term > stored.current_term
 
 
+def _continues(sent: SentMessage[MessageT], last: int) -> bool:
+    """Whether a message brings the entry after the index ``last``."""
+    request = sent.arrival.message if isinstance(sent.arrival, Receive) else None
+    return isinstance(request, AppendEntries) and (
+        request.prev_log_index <= last < request.prev_log_index + len(request.entries)
+    )
+
+
 class DiskEnvironment(SceneEnvironment[MessageT]):
     """An environment for a new cluster of at least three voters. Set `target` before a scene."""
 
     target: NodeId
     """The server whose disk gets the faults."""
+    has_struck = False
+    """Whether the target has reported the error or the damage."""
     requests_time_out = False
+    _known = 0
+    """The number of messages that were delivered before the operation that has failed."""
     _operation: tuple[tuple[Do, NodeId], ...] = ()
     """The actions that make the target use its disk."""
     _outsiders: tuple[NodeId, ...] = ()
@@ -153,32 +168,53 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         if goes_on and self._happens(0.4):  # a wrong recovery may show only in the next append
             yield from self._go_on_in_quorum()
             yield from self._do(Do.RESTART, self.target)
-        elif storage_of(self.run.states[self.target - 1]).resumed_at:
-            yield from self._go_on_in_quorum()  # a durable state machine must apply an entry
+        elif storage_of(self.run.states[self.target - 1]).resumed_at is not None:
+            yield from self._go_on_in_quorum()  # the state machine must apply an entry
         if goes_on:
             yield from self._meet_outsiders()
 
-    def fail(self, error: EnvironmentEvent, restart: EnvironmentEvent) -> ChosenMoves[MessageT]:
-        """Yield the operation under the armed ``error``, its retry on a disk that works again, and
-        the target's ``restart``."""
-        run, target, known = self.run, self.target, len(self.run.delivered)
+    def fail(self, error: EnvironmentEvent) -> ChosenMoves[MessageT]:
+        """Yield the operation under the armed ``error``, and set `has_struck`."""
+        run, target, self._known = self.run, self.target, len(self.run.delivered)
         yield from run.moves_for(target, error)
         self._is_disk_failing = True
-        has_struck = False
         for move in self._with_lagging_disk():
             yield move
-            has_struck |= storage_of(run.states[target - 1]).has_error
+            self.has_struck |= storage_of(run.states[target - 1]).has_error
         self._is_disk_failing = False
-        if not has_struck:
-            return
+
+    def retry(self, restart: EnvironmentEvent) -> ChosenMoves[MessageT]:
+        """After `fail`, yield the operation's retry on a disk that works again, and the target's
+        ``restart``."""
         yield from self.exchange()
         if self._happens(0.7):
-            yield from self._deliver_to_target(run.delivered[known:])
+            yield from self._deliver_to_target(self.run.delivered[self._known :])
         if self._happens(0.6):
             yield from self._go_on_in_quorum()
         if self._happens(0.3):  # the vote in memory, or the log, may be wrong without a crash
             yield from self._meet_outsiders()
         yield from self.crash(restart, goes_on=self._happens(0.5))
+
+    def damage(self, fault: EnvironmentEvent) -> ChosenMoves[MessageT]:
+        """Yield the ``fault``, and a restart if it has damaged the target without one."""
+        self._paused_server = None
+        yield from self._hold_back_from(self.target)
+        yield from self.run.moves_for(self.target, fault)
+        self.has_struck = storage_of(self.run.states[self.target - 1]).damaged_from > 0
+        if self.has_struck and not isinstance(fault, Restart):
+            yield from self.exchange()
+            yield from self._moves_of(Do.RESTART, self.target)
+
+    def test_abstention(self, repair: Repair) -> ChosenMoves[MessageT]:
+        """After `damage`, yield that much of a ``repair``, and elections without the servers that
+        have the lost entries. A server may stop abstaining too early, or forget to at a restart."""
+        if repair == "whole":
+            yield from self._go_on_in_quorum()
+        elif repair == "part":
+            yield from self._begin_repair()
+        if repair in ("restart", "whole"):
+            yield from self._do(Do.RESTART, self.target)
+        yield from self._meet_outsiders(elections=2)
 
     # --- their parts -----------------------------------------------------------------------------
 
@@ -235,18 +271,33 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         yield from self._do(Do.SYNC, leader)
         yield from self._maybe_compact(self.target, 0.3)
 
-    def _meet_outsiders(self) -> ChosenMoves[MessageT]:
+    def _begin_repair(self) -> ChosenMoves[MessageT]:
+        """Let the target get an old request that follows its log, or else a leader's first few."""
+        run, target = self.run, self.target
+        last = run.states[target - 1].log.last_index
+        old = [it for it in run.delivered if it.link[1] == target and _continues(it, last)]
+        if old and self._happens(0.6):
+            yield delivery_of(old[0])
+            return
+        for leader in self._leaders():
+            yield from self._moves_of(Do.HEARTBEAT, leader)
+        moves = self.exchange(until=lambda: run.states[target - 1].log.last_index > last)
+        yield from islice(moves, self._chance.choice((1, 4, None)))
+
+    def _meet_outsiders(self, elections: int = 1) -> ChosenMoves[MessageT]:
         """Move the target to the servers that have missed the operation. It gets their late
-        messages, and one of that quorum campaigns and appends."""
+        messages, and up to this many of that quorum campaign, until one leads and appends."""
         run, target = self.run, self.target
         # With an even number of servers, the quorum needs one of the others too.
         side = [*dict.fromkeys((target, *self._outsiders, *run.nodes))][: len(run.nodes) // 2 + 1]
         self._split(side)
         yield from self._deliver_to_target(it for it in run.delayed if it.link[0] in side)
-        candidate = target if self._happens(0.4) else self._most_recent(self._outsiders)
-        yield from self._moves_of(Do.ELECT, candidate)
-        if candidate in self._leaders():
-            yield from self._write(candidate, 1)
+        candidates = [self._most_recent(self._outsiders), target]
+        for candidate in (candidates[::-1] if self._happens(0.4) else candidates)[:elections]:
+            yield from self._moves_of(Do.ELECT, candidate)
+            if candidate in self._leaders():
+                yield from self._write(candidate, 1)
+                return
 
     def _deliver_to_target(
         self, messages: Iterable[SentMessage[MessageT]]

@@ -6,19 +6,24 @@ continues a copy of the run: a crash at each torn state of the disk, errors, and
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator, Sequence
+from typing import TypeAlias, get_args
 
 from model_check.raft.custom_events import EventDeclaration
-from model_check.raft.disk_faults import DAMAGE, DISK_EVENTS, faults_caused_by
+from model_check.raft.disk_faults import DAMAGE, DISK_EVENTS, START, faults_caused_by
 from model_check.runs.chooser import ChosenMoves
-from model_check.runs.choosers.disks import DiskEnvironment, DiskScene
+from model_check.runs.choosers.disks import DiskEnvironment, DiskScene, Repair
 from model_check.runs.choosers.rates import draw_rates
 from model_check.runs.choosers.scripted import ServerParts
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.search import NextRun
+from model_check.runs.healing.disks import must_recover
+from model_check.runs.healing.healed import RunHealer
+from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import Restart
 from raft_ref.event_kinds import EnvironmentEvent
+from spec.extensions.disk.evidence import storage_of
 
 MOST_DRAWS = 100
 """The number of draws of settings in which the search looks for split writes."""
@@ -29,7 +34,11 @@ MOST_CRASHES = 4
 """The maximum number of moments in one operation at which the server crashes."""
 PLAIN_CRASH_SHARE = 0.25
 """The share of the crashes that are followed up although they leave no torn disk."""
-ERRORS_IN_A_SCENE = 4
+NO_EFFECT_SHARE = 0.4
+"""The share of the errors that get no effect before one is drawn. A lost write shows most bugs."""
+
+_Script: TypeAlias = tuple[DiskEnvironment[MessageT], ChosenMoves[MessageT]]
+_Scripts: TypeAlias = Iterator[_Script[MessageT]]
 
 
 class DiskSearch(ContinuingSearch[MessageT]):
@@ -55,8 +64,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
         scenes: list[DiskScene[MessageT]] = [kind.conflict, kind.catch_up] * 2
         scenes += kind.vote, kind.append
         if "snapshots" in self._servers.checks.checker.features:
-            scenes.append(kind.compaction)
-        if faults_caused_by(self._servers.custom_events):
+            scenes += kind.compaction, kind.compaction
+        if _has_faults(self._servers):
             scenes += kind.vote, kind.append, kind.restart
         while True:
             yield from self._chance.sample(scenes, len(scenes))
@@ -69,7 +78,7 @@ class DiskSearch(ContinuingSearch[MessageT]):
             servers = self._servers.drawn(self._chance)
             if servers.splits_writes:
                 return servers
-            if faults_caused_by(servers.custom_events):
+            if _has_faults(servers):
                 found = servers
                 if not prefers_split:
                     break
@@ -81,12 +90,13 @@ class DiskSearch(ContinuingSearch[MessageT]):
         environment.parts = ServerParts.in_order(run.nodes, len(run.nodes))
         # An adapter damages only the disks of the first servers, which are a minority.
         minority = run.nodes[: (len(run.nodes) - 1) // 2]
-        environment.target = chance.choice(minority if _causing(servers, *DAMAGE) else run.nodes)
+        is_damaged = _causing(servers, *DAMAGE) or _written_by_hand(servers, arms=False)
+        environment.target = chance.choice(minority if is_damaged else run.nodes)
         return environment
 
     def _scripts(
         self, prepared: DiskEnvironment[MessageT], scene: DiskScene[MessageT]
-    ) -> Iterator[tuple[DiskEnvironment[MessageT], ChosenMoves[MessageT]]]:
+    ) -> _Scripts[MessageT]:
         """Yield the scene, its operation, and then each fault, with the environment that takes it.
         Take each script before asking for the next."""
         chance, servers = self._chance, prepared.run.servers
@@ -102,13 +112,69 @@ class DiskSearch(ContinuingSearch[MessageT]):
                 is_odd = is_torn or restart != Restart()
                 goes_on, copy = is_odd or chance.random() < PLAIN_CRASH_SHARE, _resumed(point)
                 yield copy, copy.crash(restart, goes_on=goes_on)
-        for kind in _causing(servers, *DAMAGE) if done.run.violated is None else ():
-            copy = _resumed(done)
-            yield copy, copy.crash(self._event(kind), goes_on=True)
-        errors = _errors(servers)
-        for kind in chance.sample(errors, min(ERRORS_IN_A_SCENE, len(errors))):
-            copy = _resumed(prepared)
-            yield copy, copy.fail(self._event(kind), chance.choice(self._restarts(servers)))
+        if done.run.violated is None:
+            yield from self._damage(done)
+        yield from self._errors(prepared)
+
+    def _damage(self, done: DiskEnvironment[MessageT]) -> _Scripts[MessageT]:
+        """Yield each kind of damage, and what follows it. A torn record is seldom decisive."""
+        servers = done.run.servers
+        for kind in (*_causing(servers, *DAMAGE), *_written_by_hand(servers, arms=False)):
+            damaged = _resumed(done)
+            yield damaged, damaged.damage(self._event(kind))
+            repairs: Sequence[Repair] = get_args(Repair)
+            if kind in _causing(servers, "torn_records"):
+                repairs = "none", "whole"
+            for repair in repairs if _goes_on(damaged) else ():
+                copy = _resumed(damaged)
+                yield copy, copy.test_abstention(repair)
+
+    def _errors(self, prepared: DiskEnvironment[MessageT]) -> _Scripts[MessageT]:
+        """Yield an error of each call of the operation in turn, a long fault, and each fault that
+        was written by hand."""
+        chance, servers = self._chance, prepared.run.servers
+        kinds = [it for it in servers.custom_events.values() if it.arms and it.name in DISK_EVENTS]
+        long = [kind for kind in kinds if not kind.argument]
+        for kind in kinds:
+            effects = DISK_EVENTS[kind.name].effects
+            for first in range(0, kind.max + 1, effects) if kind.argument else ():
+                effect = 0 if chance.random() < NO_EFFECT_SHARE else chance.randrange(effects)
+                error = kind.event(min(first + effect, kind.max))
+                if not (yield from self._error(prepared, error)):
+                    if not first:  # the operation has no such call
+                        long = [it for it in long if not _are_alike(it, kind)]
+                    break
+        for kind in chance.sample(long, min(1, len(long))):
+            yield from self._error(prepared, kind.event())
+        for kind in _written_by_hand(servers, arms=True):
+            yield from self._error(prepared, self._event(kind), is_silent=True)
+
+    def _error(
+        self,
+        prepared: DiskEnvironment[MessageT],
+        error: EnvironmentEvent,
+        *,
+        is_silent: bool = False,
+    ) -> Generator[_Script[MessageT], None, bool]:
+        """Yield the operation under ``error`` and its retry, and return whether the error has
+        struck. A fault that ``is_silent`` may strike without a report."""
+        failed = _resumed(prepared)
+        yield failed, failed.fail(error)
+        failed.has_struck |= is_silent
+        if _goes_on(failed):
+            copy = _resumed(failed)
+            yield copy, copy.retry(self._chance.choice(self._restarts(copy.run.servers)))
+        return failed.has_struck
+
+    def _offer(self, run: Run[MessageT], healer: RunHealer[MessageT]) -> None:
+        """Heal only runs with a fault; and always a server that must recover as it is, since the
+        script's restart would cure it."""
+        if any(must_recover(run, node) for node in run.nodes):
+            healer.heal_once(run, frozenset(), "command")
+        elif any(storage_of(state).is_faulty for state in run.states) or any(
+            isinstance(move.event, Restart) for move in run.moves
+        ):
+            super()._offer(run, healer)
 
     def _restarts(self, servers: Servers[MessageT]) -> list[EnvironmentEvent]:
         """A plain restart, and those by which the adapter keeps a part of the unsynced writes."""
@@ -126,10 +192,29 @@ def _resumed(environment: DiskEnvironment[MessageT]) -> DiskEnvironment[MessageT
     return environment.with_run(environment.run.resume())
 
 
-def _errors(servers: Servers[MessageT]) -> list[EventDeclaration]:
-    """The events that arm an error. Those with a number have several effects, and count twice."""
-    kinds = [kind for name, kind in servers.custom_events.items() if name in DISK_EVENTS]
-    return [kind for kind in kinds if kind.arms for _ in range(2 if kind.argument else 1)]
+def _has_faults(servers: Servers[MessageT]) -> bool:
+    return START in servers.custom_events or bool(faults_caused_by(servers.custom_events))
+
+
+def _goes_on(environment: DiskEnvironment[MessageT]) -> bool:
+    return environment.has_struck and environment.run.violated is None
+
+
+def _are_alike(one: EventDeclaration, other: EventDeclaration) -> bool:
+    return DISK_EVENTS[one.name].fault == DISK_EVENTS[other.name].fault
+
+
+def _written_by_hand(servers: Servers[MessageT], *, arms: bool) -> list[EventDeclaration]:
+    """The adapter's own events that may be faults of the disk, if its servers can stop at one."""
+    kinds = servers.custom_events.values() if START in servers.custom_events else ()
+    return [
+        kind
+        for kind in kinds
+        if kind.arms == arms
+        and not (kind.name.startswith("raft.") or kind.listed_only or kind.roles)
+        and kind.like in (None, "restart")
+        and kind.argument != "server"
+    ]
 
 
 def _causing(servers: Servers[MessageT], *faults: str) -> list[EventDeclaration]:

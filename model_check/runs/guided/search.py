@@ -196,8 +196,12 @@ class GuidedSearch(Generic[MessageT]):
             coverage.undecided |= run.checker.rules.undecided
             coverage.extent = greatest([coverage.extent, extent_of(run, since)])
             if self._healer is not None and run.violated is None:
-                self._healer.offer(run, coverage.steps)
+                self._offer(run, self._healer)
             yield run
+
+    def _offer(self, run: Run[MessageT], healer: RunHealer[MessageT]) -> None:
+        """Let ``run``, which has just ended, get a fault-free phase."""
+        healer.offer(run, self.coverage.steps)
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
         coverage, initial = self.coverage, self._servers.initial

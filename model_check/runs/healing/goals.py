@@ -28,6 +28,7 @@ from typing import Generic, NamedTuple
 from model_check.findings.stall import HealingWorkload
 from model_check.runs.healing.changes import ChangeGoals
 from model_check.runs.healing.cluster import RunningCluster
+from model_check.runs.healing.disks import damaged_servers
 from model_check.runs.healing.reads import ReadGoals
 from model_check.runs.healing.transfers import TransferGoal
 from model_check.runs.healing.unmet import UnmetGoal
@@ -257,8 +258,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         yield from self._joint(leader)
 
     def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:
-        """Yield the goal of a transfer to another running voter."""
-        voters = self.members(leader).voters & self.up - {leader}
+        """Yield the goal of a transfer to another running voter. A damaged one may abstain."""
+        voters = self.members(leader).voters & self.up - {leader} - damaged_servers(self.run)
         return self._transfer.unmet_goals(leader, [node for node in self._order if node in voters])
 
 

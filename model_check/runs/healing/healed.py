@@ -20,6 +20,7 @@ from model_check.findings.signature import Signature, covering
 from model_check.findings.stall import HealingWorkload
 from model_check.runs.choosers.custom import CustomEventMixer
 from model_check.runs.healing.cluster import RunningCluster
+from model_check.runs.healing.disks import damaged_servers
 from model_check.runs.healing.disturbances import Disturbance
 from model_check.runs.healing.goals import workloads
 from model_check.runs.healing.healer import Healing
@@ -184,7 +185,7 @@ class RunHealer(Generic[MessageT]):
                 # No quorum needs this non-voter, so the loop below would always take it down.
                 nodes.remove(lagging)
         for node in sorted(nodes, key=lambda node: node != failed):
-            if RunningCluster(run, down | {node}).has_quorums():
+            if RunningCluster(run, down | {node} | damaged_servers(run)).has_quorums():
                 down |= {node}
         return down
 

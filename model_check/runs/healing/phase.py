@@ -25,7 +25,7 @@ from collections.abc import Callable
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload, Stall
 from model_check.runs.healing import exemptions
-from model_check.runs.healing.disks import damaged_servers
+from model_check.runs.healing.disks import left_out
 from model_check.runs.healing.goals import workloads
 from model_check.runs.healing.healer import Healing, PhaseHealer
 from model_check.runs.healing.lasting.phase import heal_despite
@@ -69,7 +69,7 @@ def heal(
 ) -> Healing[MessageT]:
     """Heal a copy of ``run``, which must be able to take steps, and afterwards needs `Run.resume`.
 
-    The servers that are ``down`` or damaged stay cut off. No property or rule is checked meanwhile.
+    The servers that are `left_out` stay cut off. No property or rule is checked meanwhile.
     Recurring states end the phase early only for a pure step function, or with
     ``trusts_fingerprints``: the digest by which an adapter reports a state may omit a timer.
     ``before_each`` is called before each move, and may raise an exception.
@@ -84,7 +84,7 @@ def heal(
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
-    down |= damaged_servers(run)
+    down = left_out(run, down)
     if fault is not None:
         return heal_despite(run, fault, before_each)
     if first == "transfer" and first not in workloads(run):

@@ -60,6 +60,12 @@ ANSWERS_EVERY_READ = "answers_every_read"
 """A leader that has committed in its term lists no dropped read as pending."""
 NO_UNKNOWN_FETCHES = "no_unknown_fetches"
 """No message of the adapter's own kinds is a follower's fetch."""
+RECOVERS_FROM_ERRORS = "recovers_from_errors"
+"""After an error of its disk, a server either stops, or works again once the disk does."""
+REPAIRS_DAMAGE = "repairs_damage"
+"""After damage, a server either stops, or catches up with a leader."""
+RESTORED = "restored"
+"""Each snapshot that a state machine loads after its start is reported as ``restored``."""
 PARTIAL_FINGERPRINTS = "partial_fingerprints"
 """Fingerprints omit some state, so two states with equal fingerprints may differ."""
 SLOW_START = "slow_start"
@@ -72,7 +78,7 @@ CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
     *(ELECTION_TIMER, STRICT_TIMER, DECODE),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
-    SLOW_START,
+    *(SLOW_START, RECOVERS_FROM_ERRORS, REPAIRS_DAMAGE, RESTORED),
 )
 
 # The names that the checker itself adds to `InitOk.provided`.

@@ -22,6 +22,7 @@ from model_check.stepped.protocol.declarations import (
     HAS_EQUAL_TIMEOUTS,
     HAS_WIDE_LIMITS,
     MEMBERS_ON_ARRIVAL,
+    RESTORED,
     SOLE_VOTER_WAITS,
     STRICT_TIMER,
 )
@@ -93,6 +94,7 @@ def _translated(
         has_stopped=part.shut_down and (part.disk_error or part.damaged_from > 0),
         damaged_from=part.damaged_from,
         resumed_at=part.resumed_at,
+        reports_restores=RESTORED in provided,
     )
     return ObservedState(
         persistent=persistent,

@@ -48,6 +48,8 @@ from model_check.stepped.protocol.declarations import (
     EVENT_TYPES,
     INITIAL_SNAPSHOT,
     NO_UNKNOWN_FETCHES,
+    RECOVERS_FROM_ERRORS,
+    REPAIRS_DAMAGE,
     RESENDS_SNAPSHOTS,
     SPLIT_WRITES,
 )
@@ -154,6 +156,8 @@ class AdapterServers(Servers[AdapterMessage]):
         self.resends_snapshots = RESENDS_SNAPSHOTS in reader.init.reports
         self.answers_every_read = ANSWERS_EVERY_READ in reader.init.reports
         self.no_unknown_fetches = NO_UNKNOWN_FETCHES in reader.init.reports
+        self.recovers_from_errors = RECOVERS_FROM_ERRORS in reader.init.reports
+        self.repairs_damage = REPAIRS_DAMAGE in reader.init.reports
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         """Set the attributes that depend on the initial states, which ``reader`` has just read."""

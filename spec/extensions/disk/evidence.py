@@ -43,6 +43,8 @@ class StorageReport:
     """The lowest index whose record has been damaged in this run; 0 without damage."""
     resumed_at: Index | None = None
     """The last index that its state machine held at the last start, if that is reported."""
+    reports_restores: bool = False
+    """Whether it reports each snapshot that its state machine loads after the start."""
 
     @property
     def is_faulty(self) -> bool:

@@ -50,6 +50,21 @@ def _is_left_of(written: Log, durable: Log, recovered: Log) -> bool:
     return least <= recovered.last_index <= last_common_index(written, recovered)
 
 
+def left_by_resuming(
+    stored: PersistentState, recovered: PersistentState, resumed_at: Index
+) -> PersistentState:
+    """Return ``stored`` without the entries that a server's start has replaced by a snapshot.
+
+    A crash may come between storing a snapshot and cutting the log. The start may finish that work,
+    if its state machine holds the snapshot. Entries that follow the snapshot must stay.
+    """
+    old, new = stored.log, recovered.log
+    if not old.snapshot_index < new.snapshot_index <= resumed_at:
+        return stored
+    is_cut = new == old.compacted(new.snapshot_index) if holds_base(old, new) else not new.entries
+    return replace(stored, log=new) if is_cut else stored
+
+
 def left_by_damage(stored: PersistentState, recovered: PersistentState) -> PersistentState:
     """Return the part of ``stored`` that a server with a damaged disk has kept.
 

@@ -207,6 +207,8 @@ def _deleted_entry(step: ObservedStep) -> Mismatch | None:
     # deleted and written again. SNAPSHOT-KEEPS judges the writes of a snapshot.
     if old is None or new is None or old.writes or not new.writes or step.advances_base:
         return None
+    if storage_of(step.after.state).has_error:  # a retry may first undo the write that has failed
+        return None
     stored, log = old.durable.log, step.after.state.log
     lost = min(write.persistent.log.last_index for write in new.writes) + 1
     if lost > stored.last_index or isinstance(step.event, ApplyTurn):

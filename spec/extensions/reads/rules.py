@@ -14,6 +14,7 @@ from raft_ref import role_name
 from raft_ref.events import ReadReady
 from raft_ref.extensions import follower_reads, reads
 from raft_ref.messages import AppendEntriesReply, ReadIndexReply
+from spec.extensions.disk.evidence import storage_of
 from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
@@ -156,6 +157,9 @@ def read_applied(step: ObservedStep) -> Mismatch | None:
     """A server answers a read only once it has applied the entries up to the read's index."""
     # Until it applies an entry after a restart, its state machine may be a durable one.
     applied = step.after.evidence.last_applied or step.applied_before
+    resumed = storage_of(step.after.state).resumed_at
+    if resumed is not None and not step.after.evidence.last_applied:
+        applied = resumed
     applied = max(applied, step.after.state.log.snapshot_index)
     for answer in step.outputs:
         if isinstance(answer, ReadReady) and answer.index > applied:

@@ -9,11 +9,27 @@ import (
 )
 
 func runOnDisk() {
-	library := kit.Library[*storing, Message, Entry]{Name: "disks", Start: startStoring,
+	if has("snapshots") {
+		runStoring(func(h *host) *snapshotting { return &snapshotting{startStoring(h)} })
+	} else {
+		runStoring(startStoring)
+	}
+}
+
+type storingNode interface {
+	kit.Node[Message]
+	self() *storing
+}
+
+func (s *storing) self() *storing { return s }
+
+func runStoring[N storingNode](start func(*host) N) {
+	library := kit.Library[N, Message, Entry]{Name: "disks", Start: start,
 		DescribeMessage: describeMessage, DescribeEntry: describeEntry}
 	library.Features = func(s kit.Settings) kit.Features {
 		f := features(s)
 		f.DurableMachine = has("durable-machine")
+		f.RecoversFromErrors, f.RepairsDamage = has("recovers"), has("repairs")
 		return f
 	}
 	for word, fault := range map[string]kit.DiskFaults{
@@ -26,13 +42,13 @@ func runOnDisk() {
 		}
 	}
 	if !has("no-log") {
-		library.Log = func(s *storing) (kit.Position, []Entry) { return kit.Position{}, s.raft.log }
+		library.Log = func(n N) (kit.Position, []Entry) { return n.self().base, n.self().raft.log[n.self().base.Index:] }
 	}
 	if has("by-hand") {
-		library.Calls = []kit.Call[*storing]{
+		library.Calls = []kit.Call[N]{
 			{Name: "fail_write", Description: "the next write of a vote fails", Arms: true,
-				Run: func(s *storing, _ uint64) { s.fails = true }},
-			{Name: "flip_bit", Description: "the last record of S1 goes bad", Run: (*storing).flipBit},
+				Run: func(n N, _ uint64) { n.self().fails = true }},
+			{Name: "flip_bit", Description: "the last record of S1 goes bad", Run: func(n N, _ uint64) { n.self().flipBit() }},
 		}
 	}
 	kit.Run(library)
@@ -54,9 +70,14 @@ func note(h *host, change func(*notes)) {
 
 type storing struct {
 	*node
+	base            kit.Position
 	fails, isSilent bool
-	applied         uint64
-	unsaved         []Ready
+	// waits is whether the retry of a failed write waits for the next message or timer.
+	waits bool
+	// damagedInTerm is for a server that does not store it.
+	damagedInTerm uint64
+	applied       uint64
+	unsaved       []Ready
 	// begun and flushed are the numbers of the last write, and of the last that was reported.
 	begun, flushed int
 }
@@ -69,9 +90,17 @@ func startStoring(h *host) *storing {
 	if has("never-restarts") && disk.Term > 0 {
 		h.Stop("no reason")
 	}
-	repair(h)
+	wasDamaged := repair(h)
+	if has("snapshots") {
+		recoverSnapshot(h)
+	}
 	config := Config{ID: h.ID, Voters: disk.Snapshot.Members.Voters, MaxEntries: maxEntries.At(h)}
-	s := &storing{node: &node{host: h, raft: NewRaft(config, disk.Term, disk.Vote, disk.Log())}}
+	log := append(placeholders(disk.Base()), disk.Log()...)
+	s := &storing{node: &node{host: h, raft: NewRaft(config, disk.Term, disk.Vote, log)}, base: disk.Base()}
+	s.raft.Commit = max(disk.Base().Index, disk.Snapshot.Index)
+	if wasDamaged && has("abstains-until-restart") {
+		s.damagedInTerm = disk.Term
+	}
 	if has("stores-commit") {
 		s.raft.commitTo(disk.Commit)
 	}
@@ -86,15 +115,15 @@ func startStoring(h *host) *storing {
 	return s
 }
 
-// repair handles a record that cannot be read.
-func repair(h *host) {
+// repair handles a record that cannot be read, and returns whether there was one.
+func repair(h *host) bool {
 	bad := notesOf(h).bad
 	if damage := h.Disk().Damage; damage != nil {
 		bad = damage.Index
 	}
 	switch {
 	case bad == 0 || has("keeps-damage"):
-		return
+		return false
 	case has("refuses-damage"):
 		h.Stop("a record is bad")
 	}
@@ -106,9 +135,10 @@ func repair(h *host) {
 	h.Sync()
 	h.Truncate(bad - 1)
 	h.Sync()
+	return true
 }
 
-func (s *storing) flipBit(uint64) {
+func (s *storing) flipBit() {
 	if last := s.host.Disk().LastIndex(); s.host.ID == 1 && last > 0 && notesOf(s.host) == (notes{}) {
 		s.host.MarkDamaged(last)
 		note(s.host, func(n *notes) { n.bad = last })
@@ -119,21 +149,24 @@ func (s *storing) flipBit(uint64) {
 // abstains reports whether the log may lack what the server has acknowledged. That ends with an
 // entry of a later term, whose leader was elected without this server.
 func (s *storing) abstains() bool {
-	term := notesOf(s.host).damagedInTerm
+	term := max(notesOf(s.host).damagedInTerm, s.damagedInTerm)
 	return term > 0 && s.raft.termAt(s.raft.lastIndex()) <= term
 }
 
 func (s *storing) Step(from uint64, m Message) {
-	if r := s.raft; m.Type == AppendReply && m.Rejected && m.Term == r.Term && r.Role == Leader && has("abstains") {
+	if r := s.raft; m.Type == AppendReply && m.Rejected && m.Term == r.Term && r.Role == Leader && has("abstains") && !has("keeps-match") {
 		r.match[from] = 0
 	}
-	if m.Type != Vote || !s.abstains() {
+	if m.Type == Append && len(m.Entries) > 0 && s.raft.termAt(m.Index) == m.LogTerm && s.abstains() && has("until-first-append") {
+		note(s.host, func(n *notes) { n.damagedInTerm = 0 })
+	}
+	if s.waits = false; m.Type != Vote || !s.abstains() || has("still-votes") {
 		s.node.Step(from, m)
 	}
 }
 
 func (s *storing) Timeout(timer kit.Timer) {
-	if !s.abstains() {
+	if s.waits = false; !s.abstains() || has("still-stands") {
 		s.node.Timeout(timer)
 	}
 }
@@ -142,7 +175,7 @@ func (s *storing) Flush() bool {
 	if ready, hasWork := s.raft.TakeReady(); hasWork && !s.isSilent {
 		s.unsaved = append(s.unsaved, ready)
 	}
-	if len(s.unsaved) == 0 {
+	if len(s.unsaved) == 0 || s.waits {
 		return false
 	}
 	ready := s.unsaved[0]
@@ -151,6 +184,9 @@ func (s *storing) Flush() bool {
 	case has("retries"):
 		return true
 	case has("retries-later"):
+		return false
+	case has("retries-at-timer"):
+		s.waits = true
 		return false
 	case has("falls-silent"):
 		s.isSilent, s.unsaved = true, nil

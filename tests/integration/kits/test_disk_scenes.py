@@ -30,7 +30,9 @@ def first_labels(command, words, steps):
     [
         ("keys", "LogTermOrder"),
         ("write-errors ignores", "DURABLE"),
-        ("bad-records", "LeaderCompleteness"),
+        ("bad-records abstains-until-restart", "LeaderCompleteness"),
+        ("by-hand abstains still-votes", "LeaderCompleteness"),
+        ("write-errors falls-silent recovers", "Progress"),
     ],
 )
 def test_a_bug_is_found(variants, words, label):

@@ -9,7 +9,14 @@ from tests.integration.kits.test_world import TORN_SPLICE
 LED = "timeout 1; settle"
 VOTES = "timeout 1; deliver RequestVote 1 -> 2"
 ERRORS = "write-errors sync-errors read-errors"
-LEGAL_REACTIONS = ("stops", "panics", "retries", "retries-later", "falls-silent")
+LEGAL_REACTIONS = (
+    "stops",
+    "panics",
+    "retries",
+    "retries-later",
+    "retries-at-timer",
+    "falls-silent",
+)
 # S2 gets two entries in one message.
 APPENDS = "request 1; request 1; deliver newest 1 -> 2"
 FAILING_CALLS = [
@@ -34,6 +41,22 @@ TORN = "timeout 2; settle; custom 1 raft.torn_record; request 2; settle; crash 1
 TWO_FLUSHES = (
     "option slow_callbacks=false; manual writes; timeout 1; timeout 1; "
     "custom 1 raft.complete_write 1; write 1"
+)
+
+SNAPSHOTS = f"snapshots {ERRORS} reordered-writes"
+GOES_ON = "request 1; settle; heartbeat 1; settle"
+# S2 has missed entries that S1 has discarded.
+BEHIND = f"{LED}; request 1; settle 1 3; lose all 1 -> 2; compact 1 2"
+INSTALLS = "heartbeat 1; deliver newest 1 -> 2"
+SLOW = "option slow_disk=true; option split_writes=true; manual writes"
+# S1 stores its snapshot and cuts its log in two writes, of which it completes one.
+HALF_COMPACTS = f"servers 1; {SLOW}; timeout 1; request 1; compact 1 2; write 1; crash 1"
+# S1 and S3 commit the first entry.
+WITHOUT_S2 = f"{SLOW}; timeout 1{'; write 1; settle 1 3; write 3; settle 1 3' * 2}"
+# S1 and S2 commit the entries 2 and 3, and S1 loses both.
+LOSES_TWO = (
+    f"option max_entries=1; {LED}; request 1; request 1; settle 1 2; lose all 1 -> 3; "
+    "custom 1 raft.bad_record 1"
 )
 
 CASES = [
@@ -74,6 +97,51 @@ CASES = [
     ("bad-records", "", "refuses-damage", BAD_RECORD, "LeaderCompleteness"),
     ("by-hand", "", "abstains", FLIPPED_BIT, "LeaderCompleteness"),
     ("torn-records", "keeps-damage", "", TORN, "ACK-DURABLE"),
+    (
+        "bad-records",
+        "abstains-until-restart",
+        "abstains",
+        f"{LOSES_TWO}; crash 1; {VOTES_ON}",
+        "LeaderCompleteness",
+    ),
+    (
+        "snapshots bad-records",
+        "",
+        "abstains repairs",
+        f"{BARE_QUORUM}; compact 1 2; custom 1 raft.bad_record 0; {VOTES_ON}",
+        "LeaderCompleteness",
+    ),
+    (
+        SNAPSHOTS,
+        "compacts-anyway",
+        "recovers",
+        f"{APPLIED}; custom 2 raft.write_error 0; compact 2 2; crash 2; {GOES_ON}",
+        "skips entry 1",
+    ),
+    *(
+        (
+            SNAPSHOTS,
+            "cuts-first",
+            start,
+            f"{HALF_COMPACTS}; timeout 1; request 1",
+            "skips entry 1",
+        )
+        for start in ("", "cuts-at-start", "restores-at-start")
+    ),
+    (
+        SNAPSHOTS,
+        "installs-anyway",
+        "",
+        f"{BEHIND}; custom 2 raft.write_error 0; {INSTALLS}; settle; crash 2; heal",
+        "Progress",
+    ),
+    (
+        SNAPSHOTS,
+        "ignores-failed-restore",
+        "",
+        f"{BEHIND}; custom 2 raft.read_error 0; {INSTALLS}; {GOES_ON}",
+        "APPLY-ORDER",
+    ),
 ]
 
 
@@ -83,7 +151,7 @@ def test_a_faulty_reaction_is_found_and_its_correction_passes(
 ):
     code, text = play(f"disks {words} {faulty}", steps)
     assert (code, finding in text) == (1, True), text
-    code, text = play(f"disks {words} {corrected}", f"{steps}; heal")
+    code, text = play(f"disks {words} {corrected}", f"{steps.removesuffix('; heal')}; heal")
     assert code == 0, text
 
 
@@ -100,6 +168,60 @@ def test_a_sole_voter_neither_leads_nor_commits_by_a_failed_write(play, reaction
     steps = f"servers 1; {before}custom 1 raft.write_error 0; timeout 1; request 1; crash 1; heal"
     code, text = play(f"disks {ERRORS} {reaction}", steps)
     assert code == 0, text
+
+
+@pytest.mark.parametrize("reaction", ["retries-later", "retries-at-timer"])
+@pytest.mark.parametrize(
+    ("servers", "steps"),
+    [
+        (1, "timeout 1; custom 1 raft.sync_error 1; request 1; heartbeat 1; request 1"),
+        (3, f"{LED}; custom 2 raft.sync_error 1; request 1; settle; heartbeat 1; settle"),
+    ],
+)
+def test_a_retry_may_first_delete_what_the_failed_write_has_left(play, reaction, servers, steps):
+    steps = f"servers {servers}; option slow_disk=true; option split_writes=true; {steps}"
+    code, text = play(f"disks {ERRORS} keys truncates-first {reaction}", f"{steps}; heal")
+    assert code == 0, text
+
+
+def test_a_start_may_cut_the_log_for_a_snapshot_of_the_leader(play):
+    steps = f"{WITHOUT_S2}; compact 1 1; write 1 x2; {INSTALLS}; write 2 x2; crash 2"
+    code, text = play(f"disks {SNAPSHOTS}", f"{steps}; expect last 2 = 1; heal workload command")
+    assert code == 0, text
+
+
+def test_entries_may_be_durable_before_their_term(play):
+    """The server has acknowledged neither, and a quorum of others has voted in that term."""
+    steps = f"{WITHOUT_S2}; deliver newest 1 -> 2; custom 2 raft.reorder_writes 0"
+    steps += "; expect term 2 = 0; expect log 2 = 1; timeout 2; heal"
+    code, text = play("disks reordered-writes unordered-term", steps)
+    assert code == 0, text
+
+
+@pytest.mark.parametrize(
+    ("stalling", "claim", "recovering", "steps"),
+    [
+        (
+            f"{ERRORS} falls-silent",
+            "recovers",
+            f"{ERRORS} retries-at-timer",
+            f"{LED}; custom 2 raft.write_error 0; request 1; settle",
+        ),
+        (
+            "bad-records abstains keeps-match",
+            "repairs",
+            "bad-records abstains",
+            "timeout 2; settle; request 2; settle; custom 1 raft.bad_record 1",
+        ),
+    ],
+)
+def test_a_server_must_recover_only_if_it_claims_to(play, stalling, claim, recovering, steps):
+    steps += "; heal workload command"
+    code, text = play(f"disks {stalling} {claim}", steps)
+    assert (code, "Progress" in text) == (1, True), text
+    for words in stalling, f"{recovering} {claim}", f"{stalling.split()[0]} refuses-damage {claim}":
+        code, text = play(f"disks {words}", steps)
+        assert code == 0, text
 
 
 @pytest.mark.parametrize(

@@ -18,11 +18,25 @@ FAULTY = [
     "durable-machine reordered-writes index-apart",
     "torn-records keeps-damage",
     "bad-records",
+    "bad-records abstains-until-restart",
+    "bad-records abstains until-first-append",
+    "bad-records abstains still-stands",
+    "bad-records abstains repairs keeps-match",
+    "write-errors falls-silent recovers",
+    "snapshots write-errors compacts-anyway",
+    "snapshots write-errors installs-anyway",
+    "snapshots read-errors ignores-failed-restore",
+    "snapshots reordered-writes cuts-first",
+    "snapshots reordered-writes unsynced-snapshot",
+    "snapshots reordered-writes durable-machine keeps-machine",
 ]
 CORRECTED = [
     "write-errors sync-errors read-errors reordered-writes retries-later stores-commit "
     "keys truncates-first durable-machine index-with-machine",
     "reordered-completions",
+    "write-errors sync-errors reordered-writes unordered-term retries-at-timer recovers",
+    "snapshots write-errors sync-errors read-errors reordered-writes cuts-at-start recovers "
+    "torn-records bad-records abstains repairs",
     "by-hand torn-records bad-records abstains",
 ]
 

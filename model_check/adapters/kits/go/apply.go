@@ -86,6 +86,9 @@ func (h *Host[M, E]) applyEntry(entry E) bool {
 	reported := described.Report(&members)
 	h.out.Applied = append(h.out.Applied, protocol.Applied{Index: described.Index, Entry: reported})
 	h.answerClient(described)
+	if described.Index == 1 && !h.features.DurableMachine && h.machine.Index == h.saved.Snapshot.Index {
+		h.resumedAt = nil // the library has not loaded the snapshot, since its log has all entries
+	}
 	next := Snapshot{Index: described.Index, Term: described.Term, Members: members}
 	h.saveMachine(next)
 	if node, isApplier := h.node.(Applier[E]); isApplier && h.features.DurableMachine {

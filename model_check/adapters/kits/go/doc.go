@@ -47,6 +47,10 @@
 //	  - With [ReorderedWrites], only a sync, [Host.Barrier] and [Host.Atomically] order the writes to
 //	    different stores. A log of keys overwrites its entries with [Host.PutEntries].
 //	  - If the library claims to survive [Damage], pass it Disk.Damage in Start.
+//	  - If a server that goes on must make progress again, set Features.RecoversFromErrors or
+//	    Features.RepairsDamage.
+//	  - Call [Host.Restore] only if the library has loaded the snapshot. Where the snapshot and the log
+//	    are separate files, save them in the two steps of [Host.SaveCompaction].
 //	  - A fault of your own, in Library.Calls, can use [Host.DiskError] and [Host.MarkDamaged].
 //
 // # Private code

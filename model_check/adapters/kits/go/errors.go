@@ -208,7 +208,7 @@ func (s *setup[M, E]) errorEvents() (events []customEvent[M, E]) {
 			continue
 		}
 		of, effects := kind.of, kind.effects
-		add(protocol.CustomEvent{Name: "raft." + kind.call + "_error", Argument: "number", Max: max(2*effects-1, 3), Arms: true,
+		add(protocol.CustomEvent{Name: "raft." + kind.call + "_error", Argument: "number", Max: max(3*effects-1, 3), Arms: true,
 			Weight: 2, Description: "a later " + kind.call + " fails"},
 			func(f *faults, n uint64) {
 				of(f).countdown, of(f).effect = uint8(min(n/effects, 254)+1), effect(n%effects)

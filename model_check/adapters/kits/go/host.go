@@ -134,7 +134,8 @@ func (h *Host[M, E]) SaveSnapshot(snapshot Snapshot) {
 
 // SaveCompaction writes a snapshot whose last entry is in the log, and discards the entries up to
 // index. It raises the stored commit index to the snapshot. If the library takes two steps, first
-// pass the index Disk().Base().Index, and then the snapshot Disk().Snapshot.
+// pass the index Disk().Base().Index, and then the snapshot Disk().Snapshot. That first step can also
+// store a leader's snapshot before SaveSnapshot cuts the log.
 func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 	if !is[Compactor](h.prototype) {
 		panic(protocol.AdapterError("the library compacts its log: give the node the method Compact, which may be empty"))
@@ -155,7 +156,7 @@ func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
 		stores |= StateStore
 	}
 	switch {
-	case len(h.writes) == 0 && !h.isAtomic && h.mayBeQuiet():
+	case len(h.writes) == 0 && !h.isAtomic && h.mayBeQuiet() && (h.diskFaults == 0 || index <= snapshot.Index):
 		h.saved, h.durable = next, next // a crash before this write equals a crash before the event
 	case !cutsLog:
 		h.save(next, stores)

@@ -201,6 +201,11 @@ type Features struct {
 	// a write, which the saves in [Applier.Applied] join, and [Disk.Applied] shows what a crash has
 	// left. The library must go on with the next entry, or call Host.Restore in Start.
 	DurableMachine bool
+	// RecoversFromErrors is whether a server that does not stop at an error of its disk works again once
+	// the disk does. Otherwise it may stay silent, and raft-ref restarts it before it demands progress.
+	RecoversFromErrors bool
+	// RepairsDamage is whether a server that starts despite [Damage] catches up with a leader.
+	RepairsDamage bool
 	// NewClustersOnly is whether a server cannot start from a term and a snapshot that the kit has
 	// made up, with numbers of up to 53 bits and no Data.
 	NewClustersOnly bool

@@ -40,6 +40,8 @@ func (h *Host[M, E]) sendAfter(writes int, messages []M) {
 		}
 		if writes == h.blocking && description.Kind.isOfLeader() {
 			h.reveal(description.Term, description.Commit)
+		} else if description.Kind.isOfLeader() {
+			h.revealedCommit = max(h.revealedCommit, description.Commit)
 		}
 		queue := &h.leaving
 		if writes > 0 {

@@ -37,7 +37,9 @@ type recovery[E any] struct {
 	shown                       memory[E]
 	stopped                     *memory[E]
 	isStopping, hasRefusedStart bool
-	// resumedAt is what a durable state machine held at the restart, until it moves on.
+	// revealedCommit is the highest commit index that the library has applied, answered or sent.
+	revealedCommit uint64
+	// resumedAt is what the state machine held at the restart, until it moves on.
 	resumedAt *uint64
 }
 
@@ -344,7 +346,7 @@ func (h *Host[M, E]) members() Members {
 
 // notCompared has the kit's fields that the State covers, or that have no influence.
 var notCompared = []string{"volatile.batcher", "volatile.unflushed", "write.messages", "Disk.used", "Disk.view",
-	"recovery.bases", "recovery.shown", "recovery.stopped", "recovery.errors"}
+	"recovery.bases", "recovery.shown", "recovery.stopped", "recovery.errors", "recovery.revealedCommit"}
 
 // Fingerprint returns an encoding of the node and the host.
 func (s server[M, E]) Fingerprint() string {

@@ -77,10 +77,11 @@ func (h *Host[M, E]) restart() {
 	}
 	h.crash()
 	h.isRestarting = true
+	base := h.durable.Base().Index // raft-ref takes it for the snapshot, unless it is told otherwise
 	h.untilStop(func() {
 		h.start(false)
 		h.noteMemory()
-		if held := h.machine.Index; h.features.DurableMachine {
+		if held := h.machine.Index; h.features.DurableMachine || h.diskFaults != 0 && held != base {
 			h.resumedAt = &held
 		}
 		h.settle()

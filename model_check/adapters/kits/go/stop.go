@@ -122,7 +122,8 @@ func (h *Host[M, E]) readMemory() (now memory[E], isReadable bool) {
 func (h *Host[M, E]) shownStatus() Status {
 	status := h.status()
 	if h.hasError && h.node != nil && h.runsAhead() {
-		if status.Commit = h.shown.status.Commit; status.Term > h.durable.Term || status.Vote != h.durable.Vote {
+		status.Commit = max(h.shown.status.Commit, min(status.Commit, h.revealedCommit, h.durable.LastIndex()))
+		if status.Term > h.durable.Term || status.Vote != h.durable.Vote {
 			status.Role = Candidate
 		}
 	}

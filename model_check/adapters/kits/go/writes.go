@@ -8,6 +8,7 @@ package kit
 
 import (
 	"reflect"
+	"slices"
 
 	"raftref/kit/protocol"
 )
@@ -176,6 +177,7 @@ func (h *Host[M, E]) reveal(term, commit uint64) {
 	if h.blocking > 0 {
 		synced = &h.writes[h.blocking-1].disk
 	}
+	h.revealedCommit = max(h.revealedCommit, commit)
 	h.hasRevealedTerm = h.hasRevealedTerm || term > synced.Term
 	h.hasRevealedCommit = h.hasRevealedCommit || commit > synced.LastIndex()
 }
@@ -186,11 +188,24 @@ func (h *Host[M, E]) reveal(term, commit uint64) {
 func (h *Host[M, E]) runsAhead() bool {
 	status := h.status()
 	isElected := status.Term <= h.durable.Term && status.Vote == h.durable.Vote
-	canBeShown := h.hasRevealedCommit || status.Commit <= h.durable.LastIndex() && (isElected || h.hasRevealedTerm)
+	canBeShown := h.hasRevealedCommit || h.isStored(status.Commit) && (isElected || h.hasRevealedTerm)
 	if status.Role != Leader || canBeShown {
 		return false
 	}
 	return h.blocking > 0 || h.isSoleVoter() || h.lastMembers().IsSoleVoter(h.ID)
+}
+
+// isStored reports whether the disk holds the entries up to a commit index for good. A failed write
+// may have left entries that its retry deletes first, so these count only once they are revealed.
+func (h *Host[M, E]) isStored(commit uint64) bool {
+	if commit > h.durable.LastIndex() {
+		return false
+	}
+	if !h.hasError || commit <= h.shown.status.Commit {
+		return true
+	}
+	deletes := func(w *write[M, E]) bool { return w.disk.LastIndex() < commit }
+	return commit <= h.revealedCommit && !slices.ContainsFunc(h.writes, deletes)
 }
 
 // isSoleVoter reports whether the server is alone in the applied or the last saved configuration.
