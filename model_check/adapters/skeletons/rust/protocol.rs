@@ -36,6 +36,14 @@ pub trait Server {
     /// Handles an event completely. A panic is reported as a failure of the server.
     fn handle(&mut self, event: Event) -> Effects;
     fn state(&self) -> State;
+    /// The fields of the state that concern faults of the disk.
+    fn disk_health(&self) -> DiskHealth {
+        DiskHealth::default()
+    }
+    /// Remarks on the last event, which reports show.
+    fn event_notes(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// Everything besides `state` that influences later steps; no addresses, times or statistics.
     fn fingerprint(&self) -> String;
     /// Returns the message in a payload as JSON data, if `About::reports` lists `decode`. raft-ref
@@ -557,6 +565,19 @@ pub struct State {
     pub open_calls: Vec<OpenCall>,
 }
 
+/// End a literal with `..DiskHealth::default()`.
+#[derive(Debug, Default)]
+pub struct DiskHealth {
+    /// Whether a call of the storage has failed since the start.
+    pub disk_error: bool,
+    /// Whether a later call will fail once.
+    pub fault_armed: bool,
+    /// The lowest entry whose record was ever damaged.
+    pub damaged_from: Option<u64>,
+    /// The last entry in a durable state machine at the last start.
+    pub resumed_at: Option<u64>,
+}
+
 #[derive(Debug, Default)]
 pub struct Disk {
     pub durable: Stored,
@@ -678,10 +699,20 @@ impl Line {
         self.field_if(!it.open_calls.is_empty(), "open_calls", &it.open_calls);
     }
 
+    fn disk_health(&mut self, it: &DiskHealth) {
+        self.field_if(it.disk_error, "disk_error", &true);
+        self.field_if(it.fault_armed, "fault_armed", &true);
+        self.field_if(it.damaged_from.is_some(), "damaged_from", &it.damaged_from);
+        self.field_if(it.resumed_at.is_some(), "resumed_at", &it.resumed_at);
+    }
+
     fn server(&mut self, server: &impl Server) {
         let start = self.text.len();
         self.hasher = DefaultHasher::new();
-        self.object("state", |line| line.state(&server.state()));
+        self.object("state", |line| {
+            line.state(&server.state());
+            line.disk_health(&server.disk_health());
+        });
         (&self.text[start..], server.fingerprint()).hash(&mut self.hasher);
         self.field("fingerprint", &self.hasher.finish().to_string());
     }
@@ -773,7 +804,11 @@ impl<S: Server> Cluster<S> {
             "crash" => return Ok(()), // nothing happens to a server until its restart
             "reset" => *server = S::new(id, &self.settings, request.snapshot),
             "repeat" => request.events.into_iter().for_each(|event| drop(server.handle(event))),
-            _ => effects = server.handle(serde_json::from_str(text).map_err(malformed)?),
+            _ => {
+                effects = server.handle(serde_json::from_str(text).map_err(malformed)?);
+                let notes = server.event_notes();
+                line.field_if(!notes.is_empty(), "notes", &notes);
+            }
         }
         line.effects(&request.r#type, &effects);
         line.server(server);
@@ -796,6 +831,19 @@ pub fn panics(work: impl FnOnce()) -> bool {
     match panic::catch_unwind(AssertUnwindSafe(work)) {
         Err(cause) if cause.is::<AdapterError>() => panic::resume_unwind(cause),
         outcome => PANIC.lock().unwrap().take().is_some() || outcome.is_err(),
+    }
+}
+
+/// Returns the text of a panic in `work`, if it is expected. Any other panic fails the request.
+pub fn expected_panic(work: impl FnOnce(), is_expected: impl Fn(&str) -> bool) -> Option<String> {
+    let outcome = panic::catch_unwind(AssertUnwindSafe(work));
+    let text = PANIC.lock().unwrap().clone().or(outcome.is_err().then(String::new))?;
+    match outcome {
+        Err(cause) if cause.is::<AdapterError>() || !is_expected(&text) => {
+            panic::resume_unwind(cause)
+        }
+        Ok(()) if !is_expected(&text) => None,
+        _ => PANIC.lock().unwrap().take().or(Some(text)),
     }
 }
 
