@@ -116,16 +116,19 @@ def test_damage_takes_entries_or_everything_but_invents_nothing():
 
 
 def test_a_start_may_discard_only_the_entries_that_its_state_machine_holds():
-    before = stored(2, 2, 1, 1, 1)
+    before, storage = stored(2, 2, 1, 1, 1), StorageReport(resumed_at=4)
 
     def cut(index, term, *terms):
         entries = stored(2, 2, *terms).log.entries
         return PersistentState(2, 2, Log(entries, snapshot_index=index, snapshot_term=term))
 
     for legal in (cut(2, 1, 1), cut(2, 2), cut(4, 2)):
-        assert left_by_resuming(before, legal, 4) == legal
+        assert left_by_resuming(before, legal, storage) == legal
     for wrong in (cut(2, 1), cut(2, 2, 1), cut(5, 2)):
-        assert left_by_resuming(before, wrong, 4) == before
+        assert left_by_resuming(before, wrong, storage) == before
+    damaged = replace(storage, damaged_from=3)
+    assert left_by_resuming(before, cut(2, 1), damaged) == cut(2, 1)
+    assert left_by_resuming(before, cut(2, 1, 2), damaged) == before
 
 
 @pytest.mark.parametrize(("resumed_at", "is_legal"), [(None, True), (2, True), (1, False)])

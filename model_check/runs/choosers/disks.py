@@ -144,6 +144,16 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         yield from self._maybe_compact(self.target, 0.4)
         self._operation = ((Do.RESTART, self.target),)
 
+    def lookup(self) -> ChosenMoves[MessageT]:
+        """The target has entries that only a bare quorum has. It compares them with old requests,
+        or with the log of a candidate that lacks them."""
+        yield from self._commit_on_quorum(self._others(self.target)[0])
+        if self._happens(0.5):
+            self._operation = ((Do.REDELIVER, self.target),)
+        else:
+            self._split([self.target, *self._outsiders])
+            self._operation = ((Do.ELECT, self._outsiders[0]),)
+
     # --- faults ----------------------------------------------------------------------------------
 
     def operate(self, points: list[tuple[bool, Self]]) -> ChosenMoves[MessageT]:

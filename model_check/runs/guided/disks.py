@@ -67,6 +67,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
             scenes += kind.compaction, kind.compaction
         if _has_faults(self._servers):
             scenes += kind.vote, kind.append, kind.restart
+        if _causing(self._servers, "read_errors"):
+            scenes.append(kind.lookup)
         while True:
             yield from self._chance.sample(scenes, len(scenes))
 

@@ -276,8 +276,7 @@ def _left_by_fault(before: NodeState, restart: Restart, after: NodeState) -> Per
     left, custom = disk.durable, as_custom(restart)
     if custom and custom.name == REORDER_WRITES:
         left = left_by_reordering(disk, after.persistent, before.commit_index)
-    if resumed_at := storage_of(after).resumed_at:
-        left = left_by_resuming(left, after.persistent, resumed_at)
+    left = left_by_resuming(left, after.persistent, storage_of(after))
     if storage_of(after).damaged_from:
         left = left_by_damage(left, after.persistent)
     return None if left == disk.durable else left

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Index, Log, PersistentState
-from spec.extensions.disk.evidence import holds_base, last_common_index
+from spec.extensions.disk.evidence import StorageReport, holds_base, last_common_index
 
 
 def left_by_reordering(
@@ -51,16 +51,18 @@ def _is_left_of(written: Log, durable: Log, recovered: Log) -> bool:
 
 
 def left_by_resuming(
-    stored: PersistentState, recovered: PersistentState, resumed_at: Index
+    stored: PersistentState, recovered: PersistentState, storage: StorageReport
 ) -> PersistentState:
     """Return ``stored`` without the entries that a server's start has replaced by a snapshot.
 
     A crash may come between storing a snapshot and cutting the log. The start may finish that work,
-    if its state machine holds the snapshot. Entries that follow the snapshot must stay.
+    if its state machine holds the snapshot. Only damage may take the entries after it.
     """
     old, new = stored.log, recovered.log
-    if not old.snapshot_index < new.snapshot_index <= resumed_at:
+    if not old.snapshot_index < new.snapshot_index <= (storage.resumed_at or 0):
         return stored
+    if storage.damaged_from:
+        old = old.truncate_from(new.last_index + 1)
     is_cut = new == old.compacted(new.snapshot_index) if holds_base(old, new) else not new.entries
     return replace(stored, log=new) if is_cut else stored
 

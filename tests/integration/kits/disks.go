@@ -153,7 +153,24 @@ func (s *storing) abstains() bool {
 	return term > 0 && s.raft.termAt(s.raft.lastIndex()) <= term
 }
 
+// lookUp reads the log to compare it with a request, as a server without a copy in memory does.
+func (s *storing) lookUp(m *Message) {
+	_, err := s.host.TryRead()
+	switch r := s.raft; {
+	case err == nil:
+	case has("votes-as-if-empty") && m.Type == Vote:
+		m.LogTerm = m.Term
+	case has("takes-for-conflict") && m.Term == r.Term && len(m.Entries) > 0 && m.Index < r.lastIndex():
+		r.log = r.log[:m.Index]
+	default:
+		panic(err)
+	}
+}
+
 func (s *storing) Step(from uint64, m Message) {
+	if has("looks-up") && (m.Type == Vote || m.Type == Append) {
+		s.lookUp(&m)
+	}
 	if r := s.raft; m.Type == AppendReply && m.Rejected && m.Term == r.Term && r.Role == Leader && has("abstains") && !has("keeps-match") {
 		r.match[from] = 0
 	}

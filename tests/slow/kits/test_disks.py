@@ -9,6 +9,8 @@ FAULTY = [
     "write-errors ignores",
     "sync-errors syncs-again",
     "read-errors takes-for-empty",
+    "read-errors looks-up votes-as-if-empty",
+    "read-errors looks-up takes-for-conflict",
     "by-hand ignores",
     "keys",
     "reordered-writes syncs-only-log",
@@ -34,7 +36,8 @@ CORRECTED = [
     "write-errors sync-errors read-errors reordered-writes retries-later stores-commit "
     "keys truncates-first durable-machine index-with-machine",
     "reordered-completions",
-    "write-errors sync-errors reordered-writes unordered-term retries-at-timer recovers",
+    "write-errors sync-errors read-errors looks-up reordered-writes unordered-term "
+    "retries-at-timer recovers",
     "snapshots write-errors sync-errors read-errors reordered-writes cuts-at-start recovers "
     "torn-records bad-records abstains repairs",
     "by-hand torn-records bad-records abstains",
