@@ -15,6 +15,7 @@ from typing import Literal, NamedTuple
 DISK_RECOVERS = "raft.disk_recovers"
 START = "raft.start"
 REORDER_WRITES = "raft.reorder_writes"
+CRASH_IN_WRITE = "raft.crash_in_write"
 
 DAMAGE = "torn_records", "bad_records"
 DISK_FAULTS = (
@@ -72,6 +73,7 @@ DISK_EVENTS = {
     "raft.writes_fail": _for_long("write"),
     "raft.syncs_fail": _for_long("sync"),
     "raft.reads_fail": _for_long("read"),
+    CRASH_IN_WRITE: DiskEvent(None, "will crash at a write or sync{later}", "number", arms=True),
     DISK_RECOVERS: DiskEvent(None, "has a working disk again", listed_only=True),
     START: DiskEvent(None, "is started again", like="restart", listed_only=True),
     REORDER_WRITES: DiskEvent(

@@ -22,6 +22,7 @@ from raft_ref.node import restart
 from raft_ref.types import Candidate, Leader, NodeState
 from spec.describe import DISCARDED
 from spec.extensions.disk.evidence import Released, holds_base, storage_of
+from spec.extensions.disk.losable import has_unreported_disk
 from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
 from spec.extensions.pulling.messages import PullRequest
 from spec.extensions.snapshots.compaction import before_compaction
@@ -160,6 +161,8 @@ def _is_exempt(rule: Rule, step: ObservedStep) -> bool:
     """Whether a step is exempt from ``rule``, since its server has shut down or its disk has
     failed."""
     before, after = step.before.state, step.after.state
+    if rule.group == "commit" and _may_recover_commit(step):
+        return True
     if not storage_of(after).is_faulty:
         return rule.serves_liveness and isinstance(after.role, ShutDown)
     if rule.serves_liveness:
@@ -172,6 +175,14 @@ def _is_exempt(rule: Rule, step: ObservedStep) -> bool:
     is_shown = any(isinstance(it, Send | Apply | Restore | ReadReady) for it in step.outputs)
     is_lost = storage_of(after).has_stopped and not is_shown
     return is_lost and rule.group not in ("disk", "restart")
+
+
+def _may_recover_commit(step: ObservedStep) -> bool:
+    """Whether a restart may find a commit index that the memory never showed, since a write has
+    failed with effect. The properties still check the committed entries."""
+    before, after = step.before.state, step.after.state
+    is_unseen = step.is_restart and storage_of(before).has_error and has_unreported_disk(before)
+    return is_unseen and after.commit_index <= after.log.last_index
 
 
 def _sends_outdated(step: ObservedStep) -> bool:

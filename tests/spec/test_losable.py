@@ -19,6 +19,7 @@ from raft_ref import (
     RequestVoteReply,
     Restart,
 )
+from spec.extensions.disk.evidence import ReportedState, StorageReport
 from spec.extensions.disk.losable import acknowledged_at, losable_after
 from spec.extensions.pulling.messages import Fetch
 from spec.observation.events import HarmlessMessage, TermlessHeartbeat, UnknownMessage
@@ -154,3 +155,37 @@ def test_a_leader_keeps_an_entry_for_which_it_has_counted_itself(entry, arrivals
 def test_a_server_that_alternates_between_two_states_has_few_values():
     cycle = [step(state(1, 2, A)), step(state(1, 3, B))]
     assert followed(cycle * 2) == followed(cycle * 3)
+
+
+def failed(memory, **report):
+    storage = StorageReport(has_error=True, **report)
+    return ReportedState(memory.persistent, commit_index=memory.commit_index, storage=storage)
+
+
+@pytest.mark.parametrize(
+    ("memory", "recovered", "is_legal"),
+    [
+        (state(1), state(1, 2), True),
+        (state(1, 2), state(2, 3, C), True),
+        (state(1, 2), state(1, 3), False),
+        (state(1, 2), state(0), False),
+        (state(1, None, A), state(1, None, A, B), True),
+        (state(1, None, A), state(1, None, A, B, base=2), True),
+        (state(1, None, A), state(1), False),
+        (state(2, None, A), state(2, None, C), True),
+        (state(2, None, A, commit=1), state(2, None, C), False),
+    ],
+)
+def test_a_failed_write_may_leave_more_than_the_memory_has_shown(memory, recovered, is_legal):
+    kept = left([step(failed(memory), UnknownMessage(1, "Own"))], recovered)
+    assert kept == (recovered if is_legal else memory).persistent
+    assert left([step(memory, UnknownMessage(1, "Own"))], recovered) == memory.persistent
+
+
+def test_a_failed_start_promises_nothing():
+    stopped = step(failed(state(1, 2), has_stopped=True), event=Restart())
+    assert left([step(state(1, 2)), stopped], state(0)) == state(0).persistent
+
+
+def test_a_failed_write_leaves_no_entry_without_its_term():
+    assert left([step(failed(state(1)))], state(1, None, C)) == state(2, None, C).persistent

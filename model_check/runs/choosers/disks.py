@@ -29,6 +29,7 @@ from raft_ref import AppendEntries, NodeId, Receive, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import PersistentState
 from spec.extensions.disk.evidence import disk_of, holds_base, last_common_index, storage_of
+from spec.observation.key_value import KEY_VALUE
 
 MOST_REPEATED = 4
 """The maximum number of messages that arrive late, or again after an error."""
@@ -178,7 +179,9 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         if goes_on and self._happens(0.4):  # a wrong recovery may show only in the next append
             yield from self._go_on_in_quorum()
             yield from self._do(Do.RESTART, self.target)
-        elif storage_of(self.run.states[self.target - 1]).resumed_at is not None:
+        elif storage_of(self.run.states[self.target - 1]).resumed_at is not None or (
+            goes_on and KEY_VALUE in self.run.servers.checks.checker.features
+        ):
             yield from self._go_on_in_quorum()  # the state machine must apply an entry
         if goes_on:
             yield from self._meet_outsiders()
@@ -192,6 +195,16 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
             yield move
             self.has_struck |= storage_of(run.states[target - 1]).has_error
         self._is_disk_failing = False
+
+    def interrupt(self, crash: EnvironmentEvent) -> ChosenMoves[MessageT]:
+        """Yield the operation until the armed ``crash`` stops the target, and set `has_struck`."""
+        run, target = self.run, self.target
+        yield from run.moves_for(target, crash)
+        for move in self._with_lagging_disk():
+            yield move
+            if storage_of(run.states[target - 1]).has_stopped:
+                self.has_struck = True
+                return
 
     def retry(self, restart: EnvironmentEvent) -> ChosenMoves[MessageT]:
         """After `fail`, yield the operation's retry on a disk that works again, and the target's

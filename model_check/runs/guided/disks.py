@@ -10,7 +10,13 @@ from collections.abc import Generator, Iterator, Sequence
 from typing import TypeAlias, get_args
 
 from model_check.raft.custom_events import EventDeclaration
-from model_check.raft.disk_faults import DAMAGE, DISK_EVENTS, START, faults_caused_by
+from model_check.raft.disk_faults import (
+    CRASH_IN_WRITE,
+    DAMAGE,
+    DISK_EVENTS,
+    START,
+    faults_caused_by,
+)
 from model_check.runs.chooser import ChosenMoves
 from model_check.runs.choosers.disks import DiskEnvironment, DiskScene, Repair
 from model_check.runs.choosers.rates import draw_rates
@@ -34,6 +40,8 @@ MOST_CRASHES = 4
 """The maximum number of moments in one operation at which the server crashes."""
 PLAIN_CRASH_SHARE = 0.25
 """The share of the crashes that are followed up although they leave no torn disk."""
+MOST_CALLS_IN_TURN = 9
+"""If an adapter can count more calls, as of files, each scene lets only some of them fail."""
 NO_EFFECT_SHARE = 0.4
 """The share of the errors that get no effect before one is drawn. A lost write shows most bugs."""
 
@@ -117,6 +125,25 @@ class DiskSearch(ContinuingSearch[MessageT]):
         if done.run.violated is None:
             yield from self._damage(done)
         yield from self._errors(prepared)
+        if kind := servers.custom_events.get(CRASH_IN_WRITE):
+            yield from self._crashes_in_writes(prepared, kind)
+
+    def _crashes_in_writes(
+        self, prepared: DiskEnvironment[MessageT], kind: EventDeclaration
+    ) -> _Scripts[MessageT]:
+        """Yield a crash at some calls of the operation, and each kind of restart. That is for an
+        adapter which shows no outstanding writes."""
+        chance = self._chance
+        for number in range(chance.randrange(2), kind.max + 1, 2):
+            crashed = _resumed(prepared)
+            yield crashed, crashed.interrupt(kind.event(number))
+            if not _goes_on(crashed):
+                return
+            reordering = _causing(crashed.run.servers, "reordered_writes")
+            for restart in dict.fromkeys([Restart(), *map(self._event, reordering * 2)]):
+                copy = _resumed(crashed)
+                goes_on = restart == Restart() and chance.random() < PLAIN_CRASH_SHARE
+                yield copy, copy.crash(restart, goes_on=goes_on)
 
     def _damage(self, done: DiskEnvironment[MessageT]) -> _Scripts[MessageT]:
         """Yield each kind of damage, and what follows it. A torn record is seldom decisive."""
@@ -137,9 +164,11 @@ class DiskSearch(ContinuingSearch[MessageT]):
         chance, servers = self._chance, prepared.run.servers
         kinds = [it for it in servers.custom_events.values() if it.arms and it.name in DISK_EVENTS]
         long = [kind for kind in kinds if not kind.argument]
-        for kind in kinds:
+        for kind in (it for it in kinds if it.argument and it.name != CRASH_IN_WRITE):
             effects = DISK_EVENTS[kind.name].effects
-            for first in range(0, kind.max + 1, effects) if kind.argument else ():
+            stride = 1 + kind.max // effects // MOST_CALLS_IN_TURN
+            start = chance.randrange(stride) if stride > 1 else 0
+            for first in range(start * effects, kind.max + 1, stride * effects):
                 effect = 0 if chance.random() < NO_EFFECT_SHARE else chance.randrange(effects)
                 error = kind.event(min(first + effect, kind.max))
                 if not (yield from self._error(prepared, error)):

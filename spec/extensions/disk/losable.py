@@ -83,7 +83,9 @@ def losable_after(
     as the log names no members.
     """
     before, after = step.before.persistent, step.after.persistent
-    if isinstance(step.event, Restart) or (known is None and (before is after or before == after)):
+    if isinstance(step.event, Restart):  # a start that fails shows the memory before the crash
+        return known if storage_of(step.after).has_stopped and before == after else None
+    if known is None and (before is after or before == after):
         return None
     losable = _with_arrival(_with_changes(known or _nothing_losable(before), after), step.event)
     is_raised = step.after.commit_index > step.before.commit_index
@@ -108,9 +110,34 @@ def acknowledged_at(
         return None
     recovered = step.after.persistent
     nearest = step.before.persistent if known is None else _nearest_state(known, recovered)
+    if storage_of(step.before).has_error and has_unreported_disk(step.before):
+        losable = known or _nothing_losable(step.before.persistent)
+        nearest = _after_failed_write(losable, step.before, nearest, recovered)
     if storage_of(step.after).damaged_from:
         nearest = left_by_damage(nearest, recovered)
     return None if nearest == step.before.persistent else Acknowledged(nearest)
+
+
+def _after_failed_write(
+    known: Losable, crashed: NodeState, nearest: PersistentState, recovered: PersistentState
+) -> PersistentState:
+    """Return ``nearest`` with the parts of ``recovered`` that keep all acknowledged state. A write
+    that has failed may have taken effect, although the memory never showed it."""
+    term, vote = known.votes[0]
+    is_later = recovered.current_term > term or (recovered.current_term == term and vote is None)
+    stored = recovered if is_later else nearest
+    newest = max(crashed.current_term, recovered.current_term)
+
+    def is_kept(held: HeldLog) -> bool:
+        kept = max(last_common_index(held.log, recovered.log), recovered.log.snapshot_index)
+        # A later leader may have had the entries replaced, unless they are committed.
+        may_be_replaced = (held.log.term_at(held.least) or 0) < newest
+        return kept >= (min(held.least, crashed.commit_index) if may_be_replaced else held.least)
+
+    log = recovered.log if any(map(is_kept, known.logs)) else nearest.log
+    if stored.current_term < log.last_term and log.entries:  # they must include their term
+        return PersistentState(log.last_term, None, log)
+    return PersistentState(stored.current_term, stored.voted_for, log)
 
 
 def _nearest_state(known: Losable, recovered: PersistentState) -> PersistentState:
