@@ -10,17 +10,19 @@ Importing this package patches nothing. From the top down:
 - `threads` runs its threads, one at a time, with their locks and blocking sockets.
 - `network` carries its messages. `messages`, `states` and `values` translate them and its state.
 - `sandbox` replaces clocks, randomness and files, and walls off the real ones.
+- `disk_faults` lets their calls fail, and `unsynced` and `damage` say what a crash leaves.
 - `loop` is the event loop, and `server` the class that the user writes.
 """
 
 from raft_ref.aio.errors import CallFailed, WriteRefused
-from raft_ref.aio.server import AsyncioServer, State
+from raft_ref.aio.server import AsyncioServer, Damage, State
 from raft_ref.aio.serving import install, serve
 from raft_ref.aio.threads.server import ThreadedServer
 
 __all__ = [
     "AsyncioServer",
     "CallFailed",
+    "Damage",
     "State",
     "ThreadedServer",
     "WriteRefused",

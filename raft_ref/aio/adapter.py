@@ -1,6 +1,7 @@
 """An `AsyncioServer` behind the adapter protocol.
 
-A crash interrupts a write only if the server has already sent a message that depends on this write.
+A crash interrupts a write only if the server has already sent a message that depends on this write,
+or by the fault ``reordered_writes``.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from hashlib import blake2b
 from typing import Any
 
 from raft_ref.adapter import Json, event, sent
-from raft_ref.aio import client_events, election_timer, timers
+from raft_ref.aio import client_events, damage, disk_faults, election_timer, timers
 from raft_ref.aio.client_reports import ClientReports
 from raft_ref.aio.declarations import (
     CALL_TIMEOUT,
@@ -26,9 +27,10 @@ from raft_ref.aio.declarations import (
 )
 from raft_ref.aio.leases import Lease
 from raft_ref.aio.loop import Preempted
-from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
+from raft_ref.aio.machine import Machine, Setup, complete_write, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
+from raft_ref.aio.server import Damage
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import Step
 
@@ -102,18 +104,23 @@ class AsyncioAdapter(Declarations):
             self._was_reset = election_timer.is_reset(*given)
         return messages
 
-    def restart(self, *, loses_power: bool = False) -> list[Json]:
-        notes = self._machine.restart(loses_power=loses_power)
-        self._record("restart", loses_power)
+    def restart(self, *, kept: int | None = None, damaged: Damage | None = None) -> list[Json]:
+        notes = self._machine.restart(kept=kept, damage=damaged)
+        self._record("restart", kept == 0, *filter(None, (kept, damaged)))
         self._history = None
         self._begin()
+        if self._process.has_stopped:  # all of its failed start is one step
+            notes += (note for step in self._process.steps.finished for note in step.notes)
+            self._process.steps.finished.clear()
+        elif faults := self._machine.faults:
+            notes += faults.take_notes()
         self._step.notes = notes
         self._report_clients()
         return []
 
     def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
-        if name == POWER_LOSS["name"]:
-            return self.restart(loses_power=True)
+        if name == POWER_LOSS["name"] or name.startswith("raft."):
+            return self._disk_event(name, argument)
         if name == CALL_TIMEOUT["name"]:
             return self._timeout(timers.call_timeout, argument)
         if name in (PREEMPT["name"], PREEMPT_APPLY["name"]):
@@ -125,11 +132,7 @@ class AsyncioAdapter(Declarations):
             self._history = None
             return self._show(is_next=False)
         if name in (EXECUTOR_DONE["name"], THREAD_RESUMES["name"]):
-            self._stored = self._promised = None
-            jobs = [] if self._process.steps.finished else self._process.loop.jobs[argument:][:1]
-            messages = self._run(finish_job, argument)
-            self._step.notes = [*(f"{name}: {job}" for job in jobs), *self._step.notes]
-            return messages
+            return self._finish_job(finish_job, name, argument)
         if name == SHORT_WAIT["name"]:
             if not self._may_wait():
                 return self._show(is_next=False)
@@ -142,6 +145,33 @@ class AsyncioAdapter(Declarations):
             return self._run(client_events.late_read, like["read"])
         self._record(name)
         return self._show(is_next=True)
+
+    def _disk_event(self, name: str, number: int) -> list[Json]:
+        self._history, state = None, self._process.state
+        if name == POWER_LOSS["name"]:
+            return self.restart(kept=0)
+        if (faults := self._machine.faults) and faults.takes(name, number):
+            self._record(name, number)
+            return self._show(is_next=False)
+        match name:
+            case disk_faults.COMPLETE_WRITE:
+                return self._finish_job(complete_write, name, number)
+            case disk_faults.REORDER_WRITES:
+                return self.restart(kept=number)
+            case disk_faults.TORN_RECORD:
+                return self.restart(damaged=damage.torn_record(state))
+            case disk_faults.BAD_RECORD:
+                return self.restart(damaged=damage.bad_record(state, number))
+            case _:
+                return self.restart()
+
+    def _finish_job(self, event: Callable[..., None], name: str, position: int) -> list[Json]:
+        self._stored = self._promised = None
+        is_next = not (self._process.steps.finished or self._process.has_stopped)
+        jobs = self._process.loop.jobs[position:][:1] if is_next else []
+        messages = self._run(event, position)
+        self._step.notes = [*(f"{name}: {job}" for job in jobs), *self._step.notes]
+        return messages
 
     @event
     def repeat(self, events: list[Json]) -> list[Json]:
@@ -176,6 +206,8 @@ class AsyncioAdapter(Declarations):
 
     def _run(self, event: Callable[..., None], *args: Any) -> list[Json]:
         process = self._process
+        if process.has_stopped:
+            return self._show(is_next=False)
         is_next, callbacks = not process.steps.finished, process.loop.callbacks
         if not process.loop.jobs:
             self._stored, self._promised = process.state, None
@@ -208,7 +240,8 @@ class AsyncioAdapter(Declarations):
     def _report_clients(self) -> None:
         if self._shows_clients:
             self._answers = self._clients.take_answers()
-            self._report = self._clients.take_report(is_idle=not self._due())
+            is_idle = not (self._due() or self._process.has_stopped)
+            self._report = self._clients.take_report(is_idle=is_idle)
 
     def _next_step(self, event: object, *, is_next: bool) -> list[Json]:
         steps, state = self._process.steps.finished, self._step.after
@@ -264,11 +297,11 @@ class AsyncioAdapter(Declarations):
         peers = {peer for peer, _ in self._process.network.open_calls()}
         if peers and self._setup.traits.awaits_replies:
             state["offered"] = [_listed(CALL_TIMEOUT, peer) for peer in sorted(peers)]
-        return state
+        return self._process.stopping.view(state) if self._process.stopping else state
 
     def _may_wait(self) -> bool:
         process = self._process
-        is_busy = process.steps.finished or process.loop.is_working()
+        is_busy = process.steps.finished or process.loop.is_working() or process.has_stopped
         return not is_busy and self._clients.awaits_time()
 
     def _due(self) -> list[Json]:
@@ -278,6 +311,7 @@ class AsyncioAdapter(Declarations):
         return [
             _listed(THREAD_RESUMES if type(loop.jobs[each]) is Preempted else EXECUTOR_DONE, each)
             for each in loop.started_jobs()
+            if not self._process.has_stopped
         ]
 
     def fingerprint(self) -> str:

@@ -9,15 +9,17 @@ from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
 from raft_ref.aio.client_trial import try_clients
 from raft_ref.aio.clients import shows_clients
+from raft_ref.aio.disk_faults import check_faults
 from raft_ref.aio.errors import is_mistake, is_ours, place, source_line
 from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Machine, Setup, spare_machine
 from raft_ref.aio.messages import APPEND, REQUESTS, VOTE
 from raft_ref.aio.old_data import hide_old_data
-from raft_ref.aio.process import NotStarted, Process
+from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.sleeps import Site
 from raft_ref.aio.states import Snapshot
+from raft_ref.aio.stopping import NotStarted
 from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.trial import (
@@ -40,6 +42,7 @@ def calibrate(setup: Setup) -> None:
     Raises:
         Unsupported: if the kit cannot run the Raft, or cannot read its messages.
     """
+    check_faults(setup.server_type)
     isolated, traced = -1, set[object]([_try_clients])  # `_commit` has shown a write
     while isolated < _isolated():  # again if a server may have seen data that is not its own
         isolated, old = _isolated(), setup.traits
@@ -60,6 +63,12 @@ def calibrate(setup: Setup) -> None:
         except Exception as error:  # the check meets the Raft's again, and reports it with a run
             if isolated == _isolated():
                 _refuse_own_mistake(setup, error)
+    server = setup.server_type
+    if server.disk_faults and not (setup.traits.stores or server.restarts):
+        raise Unsupported(
+            f"{server.__name__} has disk_faults, but its Raft stores nothing in the trial: let it "
+            "write files or self.disk, or set restarts = True"
+        )
     setup.traits.has_busy_loops = busy_loops.count() > 0
     setup.traits.is_learning, setup.traits.sleeps.begun, setup.is_traced = False, None, False
 
@@ -228,3 +237,4 @@ def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:
     for machine in cluster.values():
         traits.stores |= machine.files.has_stored or bool(machine.process.server.disk)
         traits.writes_files |= bool(machine.files.durability.synced)
+        traits.storage.appends |= bool(machine.faults and machine.faults.records)

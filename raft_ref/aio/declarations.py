@@ -6,7 +6,8 @@ from raft_ref.adapter import AdapterServer, Json
 from raft_ref.aio import election_timer
 from raft_ref.aio.client_reports import left_out_of_clients
 from raft_ref.aio.clients import shows_clients
-from raft_ref.aio.machine import Setup
+from raft_ref.aio.disk_faults import left_out_of_disk
+from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.messages import OTHER
 from raft_ref.aio.server import defines
 from raft_ref.aio.threads.preemption import LAST_NUMBER
@@ -75,6 +76,8 @@ _FOR_COMPACTIONS = ["last_included", "take_snapshot"]
 class Declarations(AdapterServer):
     """The part of the adapter that no event changes."""
 
+    _machine: Machine
+
     def __init__(self, setup: Setup, node: int) -> None:
         self._setup, self._node = setup, node
         self._shows_clients = shows_clients(setup.server_type, setup.traits.clients)
@@ -105,11 +108,13 @@ class Declarations(AdapterServer):
         reads = [LATE_READ] if clients.has_lease else []
         switches = [PREEMPT, THREAD_RESUMES] if self._setup.traits.uses_threads else []
         switches += [PREEMPT_APPLY] if switches and self._shows_clients else []
-        return [*timeouts, EXECUTOR_DONE, NEXT_TASK, *crashes, *waits, *reads, *switches]
+        faults = self._machine.faults.events() if self._machine.faults else []
+        return [*timeouts, EXECUTOR_DONE, NEXT_TASK, *crashes, *waits, *reads, *switches, *faults]
 
     def _loses_power(self) -> bool:
         is_wanted = self._setup.server_type.power_loss and self.provides("restart")
-        return is_wanted and self._setup.traits.writes_files
+        traits = self._setup.traits
+        return is_wanted and (traits.writes_files or traits.storage.syncs_keys)
 
     def features(self) -> list[str]:
         has_feature = {
@@ -121,7 +126,10 @@ class Declarations(AdapterServer):
         return [name for name in has_feature if has_feature[name]]
 
     def progress_capabilities(self) -> list[str]:
-        return ["partial_fingerprints", "no_unknown_fetches", "slow_start"]
+        server = self._setup.server_type
+        claims = ("recovers_from_errors", "repairs_damage") if server.disk_faults else ()
+        claimed = (name for name in claims if getattr(server, name))
+        return ["partial_fingerprints", "no_unknown_fetches", "slow_start", *claimed]
 
     def harmless_kinds(self) -> list[str]:
         return [OTHER]
@@ -132,9 +140,10 @@ class Declarations(AdapterServer):
     def left_out(self) -> list[str]:
         setup, restarts = self._setup, self.provides("restart")
         has_whole_frames = setup.traits.uses_streams and not setup.server_type.split_frames
+        crashes_in_writes = "reordered_writes" in setup.server_type.disk_faults
         faults = {
             "the terms in entries, as none is found (add entry)": setup.traits.lacks_terms,
-            "crashes during a write": restarts,
+            "crashes during a write": restarts and not crashes_in_writes,
             "a missing fsync": restarts and not self._loses_power(),
             "frames that arrive in pieces": has_whole_frames,
             "a switch of threads between two plain lines": setup.traits.uses_threads,
@@ -142,6 +151,7 @@ class Declarations(AdapterServer):
         return [
             *left_out_of_clients(setup.server_type, setup.traits.clients),
             *(fault for fault in faults if faults[fault]),
+            *left_out_of_disk(setup.server_type, setup.traits),
         ]
 
 
@@ -150,4 +160,4 @@ def _quick_share(setup: Setup) -> float:
         return share
     server, traits = setup.server_type, setup.traits
     has_more = shows_clients(server, traits.clients) or defines(server, "last_included")
-    return 0.4 if has_more or traits.uses_threads else 0.125
+    return 0.4 if has_more or traits.uses_threads or server.disk_faults else 0.125

@@ -44,6 +44,10 @@ class Refused(SystemExit):
     """Unwinds code that the kit cannot run. Tasks and ``except Exception`` let it through."""
 
 
+class Stopped(Refused):
+    """Unwinds a server that has stopped after a fault of its disk. That is no refusal."""
+
+
 def refuse(text: str) -> NoReturn:
     """Stop the Raft, and make the step fail with ``text`` even if the Raft catches everything."""
     _refusals.append(text)
@@ -165,6 +169,14 @@ def calling_place() -> str:
             return place(frame)
         frame = frame.f_back
     return "a library"
+
+
+def raising_place(error: BaseException) -> str:
+    """The `place` of the innermost line of the user's project that ``error`` has passed."""
+    lines = [*traceback.walk_tb(error.__traceback__)][::-1]
+    own = (each for each in lines if not is_ours(each[0].f_code.co_filename))
+    found = min(own, key=lambda each: is_installed(each[0].f_code.co_filename), default=None)
+    return place(*found) if found else "a library"
 
 
 def raise_refusal() -> None:

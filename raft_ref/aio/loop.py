@@ -131,6 +131,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def __init__(self, now: float, sleeps: Sleeps) -> None:
         self.now, self._sleeps = now, sleeps
         self.network: Any = None
+        self.faults: Any = None
+        """The server's `DiskFaults`, if it has any."""
         self.modules: dict[str, ModuleType] = {}
         """The modules of which this server has its own copy."""
         self.numbers = count()
@@ -214,6 +216,10 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def is_working(self) -> bool:
         """Whether a job is unfinished that is no preempted thread, which may stay for long."""
         return any(type(each) is not Preempted for each in self.jobs)
+
+    def first_call_of_executor(self) -> int | None:
+        """The position of the oldest such call among the `jobs`."""
+        return next((at for at, job in enumerate(self.jobs) if type(job) is _Job), None)
 
     def started_jobs(self) -> list[int]:
         """The positions of the `jobs` that have a worker, and so can finish next."""
@@ -358,6 +364,10 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def _refuse_process(self, *_: object, **__: object) -> NoReturn:
         refuse_here("starts a process", "Replace that part of the Raft in start()")
 
+    def stop(self) -> NoReturn:
+        stop_if_faulty("stops its event loop")
+        self._refuse_running()
+
     def _refuse_running(self, *_: object) -> NoReturn:
         refuse_here("runs or stops the event loop", "Await the Raft's coroutine in start() instead")
 
@@ -367,7 +377,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     sock_accept = sock_recv = sock_recv_into = sock_recvfrom = _refuse_socket
     sock_sendall = sock_sendto = create_unix_connection = _refuse_socket
     subprocess_exec = subprocess_shell = _refuse_process
-    run_forever = run_until_complete = stop = close = _refuse_running
+    run_forever = run_until_complete = close = _refuse_running
     create_connection = _of_network("create_connection")
     create_datagram_endpoint = _of_network("create_datagram_endpoint")
     create_server = _of_network("create_server")
@@ -383,6 +393,13 @@ class _Current:
 
 # Not an attribute of `VirtualLoop`: each assignment to a class drops CPython's caches for it.
 current = _Current()
+
+
+def stop_if_faulty(reason: str, origin: str | None = None) -> None:
+    """Stop the running server for good if its disk has failed, since that is then no crash.
+    ``reason`` says what the user's line, or ``origin``, does."""
+    if current.loop and (faults := current.loop.faults) and faults.is_faulty:
+        faults.stop(f"{origin or calling_place()}: the server {reason}")
 
 
 def running() -> VirtualLoop:

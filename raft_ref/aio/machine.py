@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-import copy
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
-from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
+from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
 from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.randomness import reseed
-from raft_ref.aio.server import Server
+from raft_ref.aio.server import Damage, Server
 from raft_ref.aio.states import INITIAL, Snapshot
+from raft_ref.aio.stopping import copy_of_disk
 from raft_ref.aio.traits import Traits
 
 _Result = TypeVar("_Result")
@@ -47,23 +47,33 @@ class Machine:
         self.setup, self.node, self._seed = setup, node, seed
         self.files, self._tokens = Files(), Counter[str]()
         self._starts = 0
+        if names := frozenset(setup.server_type.disk_faults):
+            given = names, self.files.root, setup.traits.storage
+            self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
+        self.faults = self.files.faults
         # The clocks differ, since a Raft may seed its generator with the time.
         self._start({}, _UPTIME + 1.37 * node + 17.1 * seed, INITIAL)
 
-    def _start(self, disk: dict[Any, Any], now: float, before: Snapshot) -> None:
+    def _start(
+        self, disk: dict[Any, Any], now: float, before: Snapshot, damage: Damage | None = None
+    ) -> None:
         setup, server = self.setup, self.setup.server_type()
         server._join(self.node, setup.nodes)
         server.options, server.disk = setup.options, disk
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
+        if damage and self.faults:
+            with self.process.entered():
+                self.faults.damage_record(server, before, damage)
         self.run(Process.start, before)
 
     def run(self, event: Callable[..., _Result], *args: Any) -> _Result:
-        """Call ``event`` with the process and ``args``."""
+        """Call ``event`` with the process and ``args``. If the server stops, return None."""
         process = self.process
         process.sent, process.outbox.messages.arriving = [], None
         reseed(f"{self._seed} {self.node} {self._starts} {process.loop.callbacks}")
-        with process.entered():
+        result: Any = None
+        with process.entered(), process.stopping or nullcontext():
             process.server.activate()
             before = process.state if self._waits_for_storage(event) else None
             result = event(process, *args)
@@ -75,7 +85,7 @@ class Machine:
                 process.asked.add((message.fields["term"], message.peer))
         if process.traits.is_learning:
             process.traits.awaits_replies |= timers.awaits_replies(process)
-        return result
+        return cast("_Result", result)
 
     def _waits_for_storage(self, event: object) -> bool:
         traits = self.process.traits
@@ -83,17 +93,21 @@ class Machine:
             return True
         return traits.answers_late and event is not Process.start
 
-    def restart(self, *, loses_power: bool = False) -> list[str]:
-        """Crash and start again. Return notes on the writes that are lost."""
-        try:
-            disk = copy.deepcopy(self.process.server.disk)
-        except TypeError as error:
-            raise Unsupported(f"self.disk cannot be copied ({error}): keep only data") from None
-        notes = [f"{job.caller}: {_UNFINISHED}" for job in self.process.loop.jobs]
-        self.process.crash()
-        if loses_power:
+    def restart(self, *, kept: int | None = None, damage: Damage | None = None) -> list[str]:
+        """Crash and start again. Return notes on the writes that are lost.
+
+        ``kept`` is 0 for a power loss, and otherwise as for `DiskFaults.crash`.
+        """
+        process = self.process
+        disk = process.stopping.disk if process.stopping else None
+        disk = copy_of_disk(process.server) if disk is None else disk
+        notes = [f"{job.caller}: {_UNFINISHED}" for job in process.loop.jobs]
+        process.crash()
+        if self.faults:
+            notes += self.faults.crash(disk, kept)
+        elif kept == 0:
             notes += [f"{writer}: {_UNSYNCED}" for writer in self.files.lose_power()]
-        self._start(disk, self.process.loop.now + 1, self.process.state)
+        self._start(disk, process.loop.now + 1, process.state, damage)
         return [*dict.fromkeys(notes)]
 
     def close(self) -> None:
@@ -130,3 +144,13 @@ def finish_job(process: Process, position: int) -> None:
     if position in process.loop.started_jobs():
         process.loop.finish_job(position)
         process.settle()
+
+
+def complete_write(process: Process, position: int) -> None:
+    """As `finish_job`. If the server then relies on its disk while an older job is unfinished, it
+    crashes, which shows whether it had to wait for that job."""
+    older, commit = process.loop.jobs[:position], process.state.commit_index
+    finish_job(process, position)
+    relies = any(each.agrees for each in process.sent) or process.state.commit_index > commit
+    if process.stopping and relies and any(each in process.loop.jobs for each in older):
+        process.stopping.stop("the server crashes before an older write has ended")

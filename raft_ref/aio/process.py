@@ -15,34 +15,39 @@ from typing import Any
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.clients import Clients
-from raft_ref.aio.errors import is_mistake, note_denial, place, raise_refusal, refuse, source_line
+from raft_ref.aio.errors import (
+    Stopped,
+    is_mistake,
+    note_denial,
+    place,
+    raise_refusal,
+    refuse,
+    source_line,
+)
 from raft_ref.aio.files import Files
-from raft_ref.aio.loop import VirtualLoop, current
+from raft_ref.aio.loop import VirtualLoop, current, stop_if_faulty
 from raft_ref.aio.messages import REQUESTS, Message
 from raft_ref.aio.network.interface import Network
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.races import race_note
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.server import Server
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.states import INITIAL, Snapshot
 from raft_ref.aio.steps import StepRecorder, is_whole
+from raft_ref.aio.stopping import NotStarted, Stopping
 from raft_ref.aio.threads.runtime import Threads
 from raft_ref.aio.threads.scheduler import Thread
 from raft_ref.aio.threads.server import ThreadedServer
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.uncaught import Uncaught
 
-_MOST_STARTUP_TURNS, _MOST_JOBS = 5000, 10_000
+_MOST_STARTUP_TURNS, _MOST_JOBS, _MOST_JOBS_AT_ONCE = 5000, 10_000, 100
 _CRASHES_PER_COLLECTION = 32
 _CONSTRUCTOR = (
     ". If a constructor never returns, write self.node = Node.__new__(Node), and then "
     "self.node.__init__(...)"
 )
 _crashes = count(1)
-
-
-class NotStarted(Unsupported):
-    """A server has no state after its start, or does not listen."""
 
 
 class Process:
@@ -77,6 +82,13 @@ class Process:
         """The commands of a sole leader that its log has not shown yet."""
         self._unobserved: list[Message] = []
         self._has_started = self._is_on_timer = False
+        self._before = INITIAL
+        """The state before the crash."""
+        self.faults = self.loop.faults = files.faults
+        self.stopping = files.faults and Stopping(self, files.faults)
+        self.has_stopped = self.has_failed_to_start = False
+        self._is_writing_at_once = False
+        """Whether the jobs of a handler run without a pause; see `Stopping.hides_write`."""
 
     @contextmanager
     def entered(self) -> Iterator[None]:
@@ -109,6 +121,7 @@ class Process:
     def start(self, before: Snapshot) -> None:
         """Run until the server has a state, and listens if it ever does. ``before`` is its state
         before the crash."""
+        self._before = before
         if self.traits.lacks_vote and before.voted_for:
             self.outbox.states.cast_vote = before.current_term, before.voted_for
         main = self._uncaught.main = self.loop.create_task(self._call(self.server.start))
@@ -142,7 +155,12 @@ class Process:
 
     def _warms_up(self) -> bool:
         timer = self.loop.next_timer()
-        return bool(timer and timer.when < self.began + self.traits.warm_up and not self.sent)
+        duration = self.traits.warm_up
+        is_behind = self.state.current_term < self._before.current_term
+        is_behind |= self.state.last_index < self._before.last_index
+        if is_behind and self.faults and self.faults.has_error:  # it may try to read again
+            duration = max(duration, 0.9 * self.traits.election_timeout)
+        return bool(timer and timer.when < self.began + duration and not self.sent)
 
     def _begin_steps(self, before: Snapshot) -> None:
         """An election that begins at once, as a sole voter's may, is a step after the start. So is
@@ -243,15 +261,28 @@ class Process:
         if streams.written:
             streams.flush()
         notes = self._uncaught.check() + self.threads.preemption.take_notes()
+        if self.faults and self._has_started:
+            notes = self.faults.take_notes() + notes
         if notes and self._has_started:
             self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
 
     def _run_ready(self) -> Snapshot | None:
         self.loop.run_ready(self._run)
+        if self._is_writing_at_once:
+            self._write_at_once()
         while following := self.network.streams.following:
             self.loop.call_soon(following.pop(0))
             self.loop.run_ready(self._run)
         return self.state if self._has_started else None
+
+    def _write_at_once(self) -> None:
+        for _ in range(_MOST_JOBS_AT_ONCE):
+            if (position := self.loop.first_call_of_executor()) is None:
+                break
+            self.loop.finish_job(position)
+            self.loop.run_ready(self._run)
+        self._is_writing_at_once = False
+        self._observe(self._read())
 
     def finish_jobs(self) -> None:
         """Let the executors finish all their work."""
@@ -271,10 +302,32 @@ class Process:
         try:
             state = self.outbox.states.read(thoroughly=True)
         except Exception as error:
+            stop_if_faulty("has no state any more", "state()")
             refuse(f"{type(self.server).__name__}.state() fails with {error!r}")
         self._halfway, self._is_hidden = None, False
         self._observe(state)
         self.steps.end_event(is_writing=bool(self.loop.jobs))
+
+    def halt(self, notes: list[str]) -> None:
+        """Finish the steps of a server that stops, perhaps amid a handler.
+
+        The memory of such a handler is lost, and may be inconsistent. So it is shown only if a
+        message or a commit depends on it.
+        """
+        self.has_stopped = True
+        if self._has_started:
+            with suppress(Stopped):
+                state = self._read()
+                if self._unobserved or state.commit_index > self.state.commit_index:
+                    self._observe(state)
+        elif not hasattr(self, "steps"):
+            self.has_failed_to_start = True
+            self.first_state = self.state = self._before._replace(role="follower")
+            self.steps = StepRecorder(self.member.id, self.state, self.outbox.messages)
+        self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
+        self.steps.end_event(is_writing=False)
+        self.clients.reading.clear()
+        self.files.is_down, self._has_started = True, False
 
     def crash(self) -> None:
         """Stop for good. Python runs the ``finally`` blocks of every coroutine and thread that
@@ -293,6 +346,8 @@ class Process:
         self.files.is_down = False
 
     def _on_send(self, message: Message) -> None:
+        if self.has_stopped:
+            return
         if message.peer == self.member.id:
             self.loop.call_soon(self.network.deliver, message)
             return
@@ -304,18 +359,25 @@ class Process:
             self._observe(self._read())  # this thread may go on to the next reply
 
     def _run(self, handle: asyncio.Handle) -> None:
+        if self.has_stopped:  # the Raft has caught the exception that unwinds it
+            raise Stopped
         if not self._has_started:
             handle._run()
             return
+        had_jobs = bool(self.loop.jobs)
         task, before = self.loop.task, self.state
         note = race_note(task, before) if task else None
         sent = len(self.sent)
         handle._run()
+        if self.stopping:
+            if self.has_stopped:
+                raise Stopped
+            self._is_writing_at_once |= not had_jobs and self.stopping.hides_write()
         if isinstance(task, Thread) and self._halfway in (None, task):
             is_amid = (task.sections or task.blocker) and not self.is_whole()
             self._halfway = task if is_amid else None
             self._is_hidden = bool(is_amid and (task.sections or (task.blocker and task.blocker())))
-        if not self._is_hidden or self._unobserved:
+        if not (self._is_hidden or self._is_writing_at_once) or self._unobserved:
             self._observe(self._read())
         if task:
             task.last_seen = self.state
@@ -356,7 +418,14 @@ class Process:
         for entry in state.between(old.last_index, state.last_index):
             self.forget_command(entry["command"])
 
+    def _crash_if_undone(self, stopping: Stopping, state: Snapshot) -> None:
+        if stopping.takes_back(self.state, state):
+            self._unobserved, self._has_started = [], False
+            stopping.stop("the server crashes as it takes back a change that it could not store")
+
     def _observe(self, state: Snapshot) -> None:
+        if self.stopping and state is not self.state and not self.has_stopped:
+            self._crash_if_undone(self.stopping, state)
         if state is not self.state and not self.member.peers and self.outbox.states.has_snapshots:
             self._observe_new_entries(state)
         if state is not self.state or self._unobserved:

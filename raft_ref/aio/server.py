@@ -6,13 +6,14 @@ import importlib
 import inspect
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
 from functools import partial
 from types import ModuleType
-from typing import Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple, NoReturn
 
 from raft_ref.aio.errors import CallFailed, is_installed, is_ours, refuse
-from raft_ref.aio.loop import running
+from raft_ref.aio.loop import running, stop_if_faulty
 
 
 class State(NamedTuple):
@@ -28,6 +29,17 @@ class State(NamedTuple):
     None if the Raft only elects leaders."""
     commit_index: int | None
     """None if the Raft has none, or none yet."""
+
+
+@dataclass(frozen=True)
+class Damage:
+    """A record that `Server.damage_record` is to make unreadable."""
+
+    index: int
+    """That of its entry, counted from 1; 1 if `is_snapshot`."""
+    is_torn: bool = False
+    """Whether it is a further record after the log, which the crash has left incomplete."""
+    is_snapshot: bool = False
 
 
 class Member(NamedTuple):
@@ -62,13 +74,21 @@ class Server(ABC):
     """The size of the cluster, if the Raft supports only one."""
     quick_share: ClassVar[float | None] = None
     """The share of the usual random steps that ``--depth quick`` takes; 1 for all. By default it is
-    0.125, or 0.4 with clients, snapshots or threads, whose bugs show later."""
+    0.125, or 0.4 with clients, snapshots, threads or disk faults, whose bugs show later."""
     field_names: ClassVar[Mapping[str, str]] = {}
     """Unusual fields of messages and entries, such as ``{"epoch": "term"}``."""
     restarts: ClassVar[bool | None] = None
     """Whether servers crash and restart. By default they do if the Raft stores anything."""
     power_loss: ClassVar[bool] = True
     """Whether some crashes lose what was written to files without ``fsync``."""
+    disk_faults: ClassVar[Collection[str]] = ()
+    """The faults of its storage: some of ``write_errors``, ``sync_errors``, ``read_errors``,
+    ``reordered_writes``, ``reordered_completions``, ``torn_records`` and ``bad_records``. The last
+    two are only for a Raft that claims to survive damage."""
+    recovers_from_errors: ClassVar[bool] = False
+    """Whether a server that has not stopped at an error must make progress without a restart."""
+    repairs_damage: ClassVar[bool] = False
+    """Whether a server that has not stopped at damage must catch up."""
     split_frames: ClassVar[bool] = False
     """Whether each frame of a connection arrives in two pieces, as a long one may in TCP."""
 
@@ -94,6 +114,9 @@ class Server(ABC):
     `state` has the later entries. It may have earlier ones, too, if each has its index."""
     take_snapshot: Callable[..., Any]
     """``()``: compact the log now. Needed unless the Raft does so after every few entries."""
+    damage_record: Callable[..., Any]
+    """``(damage)``: apply a `Damage` to `disk` or to a database, before `start`. Without this
+    method, the kit damages the files."""
     _note_applied: Callable[[object], None]
     _member: Member
 
@@ -137,6 +160,48 @@ class Server(ABC):
         """Call this with each command or entry that the Raft applies. Unlike a dict in
         `applied_state`, it shows a write that is applied twice in a row."""
         self._note_applied(command)
+
+    def try_write(
+        self, effect: Callable[[], Any] | None = None, part: Callable[[], object] | None = None
+    ) -> Any:
+        """Return the result of ``effect``, which writes to a store other than plain files.
+
+        Raises:
+            OSError: with `disk_faults`, after none of the effect, all of it, or only ``part``.
+        """
+        loop, effect = running(), effect or type(None)
+        if not loop.faults:
+            return effect()
+        loop.threads.preemption.before_write()
+        return loop.faults.write_keys(self.disk, effect, part)
+
+    def try_sync(self, *keys: Any) -> None:
+        """Make durable what `try_write` has changed under these ``keys`` of `disk`; by default,
+        under all. If a Raft never calls this, its writes are durable at once.
+
+        Raises:
+            OSError: with `disk_faults`. The changes may then be dropped, until the next write.
+        """
+        if (loop := running()).faults:
+            loop.faults.traits.syncs_keys |= loop.threads.traits.is_learning
+            loop.threads.preemption.before_write()
+            loop.faults.sync_keys(keys)
+
+    def try_read(self, effect: Callable[[], Any] | None = None) -> Any:
+        """Return the result of ``effect``, which reads from a store other than plain files.
+
+        Raises:
+            OSError: with `disk_faults`.
+        """
+        faults, effect = running().faults, effect or type(None)
+        return faults.attempt("read", "read", effect, bool) if faults else effect()
+
+    def stop(self, reason: object = "its disk has failed") -> NoReturn:
+        """End the process after an error or damage of the disk. It is started again later. Without
+        such a fault, this is a crash."""
+        stop_if_faulty(f"stops: {reason}")
+        running().errors.append(RuntimeError(f"the server exits with {str(reason)!r}"))
+        raise SystemExit(str(reason))  # in a thread, this alone would end only that thread
 
     def send(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> None:
         """As `call`, without a reply."""

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple, TypeAlias
 from raft_ref.adapter import Json
 from raft_ref.aio.entry_terms import EntryTerms
 from raft_ref.aio.errors import refuse
+from raft_ref.aio.loop import stop_if_faulty
 from raft_ref.aio.server import Server, defines
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.values import (
@@ -329,4 +330,5 @@ def _role(role: Any) -> str:
         for stem, known in _ROLES.items():
             if isinstance(name, str) and (stem in name.lower() or name.lower() == stem[0]):
                 return known
+    stop_if_faulty(f"has the role {role!r}", "state()")
     return refuse(f"the role {role!r} is unknown: state() must say follower, candidate or leader")

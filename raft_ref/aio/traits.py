@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
@@ -26,6 +27,19 @@ class ClientTraits:
     has_lease: bool = False
     takeover: float = 0.0
     """If a new leader waits for the old lease: the time from the last heartbeat to its commit."""
+
+
+@dataclass
+class StorageTraits:
+    """How a Raft with `Server.disk_faults` has used its storage in the trial."""
+
+    most_calls: Counter[str] = field(default_factory=Counter)
+    """For ``write``, ``sync`` and ``read``: the most calls in one event."""
+    appends: bool = False
+    syncs_keys: bool = False
+    """Whether it calls `Server.try_sync`, so that its writes to `Server.disk` need that."""
+    unmodelled: set[str] = field(default_factory=set)
+    """The kinds of stores that it uses, and that get no faults."""
 
 
 @dataclass
@@ -85,6 +99,7 @@ class Traits:
     has_sentinel: bool = False
     """Whether its log begins with a placeholder, which later stands for the snapshot."""
     clients: ClientTraits = field(default_factory=ClientTraits)
+    storage: StorageTraits = field(default_factory=StorageTraits)
 
     @property
     def longest_lease(self) -> float:

@@ -13,7 +13,14 @@ from functools import cache
 from types import CodeType
 from typing import Any
 
-from raft_ref.aio.errors import is_mistake, is_network_error, is_ours, note_denial, place
+from raft_ref.aio.errors import (
+    is_mistake,
+    is_network_error,
+    is_ours,
+    note_denial,
+    place,
+    raising_place,
+)
 from raft_ref.aio.loop import Task, VirtualLoop
 
 
@@ -29,27 +36,42 @@ class Uncaught:
         """The tasks that ran when the server had started. Nobody waits for their results."""
 
     def check(self) -> list[str]:
-        """Raise the first uncaught exception, or return notes on loops that others have ended."""
+        """Raise the first uncaught exception, or return notes on loops that others have ended.
+
+        After a fault of the disk, an exception ends only its task or thread, as in the real
+        program. The server goes on, and is judged by what it then does.
+        """
         errors, failed = self._loop.take_errors()
         if not (errors or failed or self._unread or self._loop.threads.failures):
             return []
         of_threads = [*self._loop.threads.failures]
         self._loop.threads.failures.clear()
         unread, self._unread = [*self._unread, *failed], []
+        uncaught = []
         for future in unread:
             error = future._exception  # `exception()` would count as reading it
             if future is self.main:
                 raise _single(error)
             if future._log_traceback and not is_network_error(error):
                 if future in self.background or not self._may_be_read(future, error):
-                    raise _single(error)
-                self._unread.append(future)
+                    uncaught.append(self._note_or_raise(error))
+                else:
+                    self._unread.append(future)
         for error in *errors, *of_threads:
             note_denial(error)
             if not is_network_error(error):
-                raise _single(error)
+                uncaught.append(self._note_or_raise(error))
         notes = [_ended_loop(each._exception, "task") for each in failed]
-        return [*filter(None, notes + [_ended_loop(each, "thread") for each in of_threads])]
+        notes += (_ended_loop(each, "thread") for each in of_threads)
+        return uncaught or [*filter(None, notes)]
+
+    def _note_or_raise(self, error: BaseException) -> str:
+        error, faults = _single(error), self._loop.faults
+        if not (faults and faults.is_faulty):
+            raise error
+        note_denial(error)
+        ended = f"an uncaught {type(error).__name__} ends only this task or thread"
+        return f"{raising_place(error)}: {ended}; the server goes on"
 
     def _may_be_read(self, future: Any, error: BaseException) -> bool:
         """Whether a task waits for the future's group, or holds a deliberate exception."""

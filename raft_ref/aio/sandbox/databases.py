@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.files import Files, absolute, temporary_directory
+from raft_ref.aio.sandbox.file_faults import note_unmodelled
 
 # The actions that SQLite asks an authorizer about; see sqlite3_set_authorizer().
 _ATTACH, _PRAGMA = 24, 19
@@ -26,6 +27,7 @@ def connect(files: Files, real: Any, database: Any, *args: Any, **named: Any) ->
         path, mark, query = name.removeprefix(scheme).removeprefix("//").partition("?")
         name = scheme + files.locate(path, writes=True) + mark + query
         files.has_stored = True
+        note_unmodelled(files, "SQLite")
     files.databases.append(connection := real(name, *args, **named))
     connection.execute("pragma temp_store = memory")  # it may have chosen /var/tmp before the wall
     connection.set_authorizer(_refuse_other_files)

@@ -19,12 +19,11 @@ from typing import Any
 from raft_ref.aio.durability import regular_files
 from raft_ref.aio.errors import calling_place, is_installed, is_ours
 from raft_ref.aio.files import WRITING, Files, absolute, using
-from raft_ref.aio.sandbox import databases
+from raft_ref.aio.sandbox import databases, file_faults
+from raft_ref.aio.sandbox.file_faults import NOT_STORAGE, OWN_DURABILITY
 from raft_ref.aio.sandbox.file_status import Listing, note_change, with_virtual_times
 from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
 
-_NOT_STORAGE = "logging", "loguru"
-_OWN_DURABILITY = "dbm"
 _importer: FrameType | None = None
 _given: list[str | bytes] = []
 """The paths of the running call, as its caller has written them."""
@@ -40,7 +39,7 @@ def install() -> None:
     """Replace the functions."""
     for name in "access", "listxattr", "getxattr", "statvfs", "pathconf":
         _redirect(os, name, partial(_on_path, False, True))
-    for name in "truncate", "chmod", "chown", "setxattr", "removexattr", "chflags":
+    for name in "chmod", "chown", "setxattr", "removexattr", "chflags":
         _redirect(os, name, partial(_on_path, True, True))
     for name in "mkdir", "mkfifo", "mknod", "lchown":
         _redirect(os, name, partial(_on_path, True, False))
@@ -63,6 +62,10 @@ def install() -> None:
         (("sync",), _sync_all),
         (("open",), _open_descriptor),
         (("close",), _close_descriptor),
+        (("truncate", "ftruncate"), _truncate),
+        (("read", "pread"), file_faults.read),
+        (("write", "pwrite"), file_faults.write),
+        (("writev", "pwritev"), file_faults.write_all),
     ):
         for name in names:
             _redirect(os, name, function)
@@ -114,6 +117,11 @@ def _on_path(
     return real(_locate(files, path, writes, named.get("dir_fd"), follows), *args, **named)
 
 
+def _truncate(files: Files, real: Any, path: Any, length: int) -> None:
+    private = _locate(files, path, True)
+    file_faults.truncate(files, private, partial(real, private, length))
+
+
 def _status(follows: bool, files: Files, real: Any, path: Any, **named: Any) -> os.stat_result:
     return with_virtual_times(files, _on_path(False, follows, files, real, path, **named))
 
@@ -133,7 +141,7 @@ def _remove(files: Files, real: Any, path: Any, *, dir_fd: int | None = None) ->
     private = _locate(files, path, True, dir_fd, follows=False)
     if os.path.lexists(private) or not was_visible:  # otherwise the real file is now hidden
         status = os.lstat(private)
-        real(private, dir_fd=dir_fd)
+        file_faults.move(files, private, None, partial(real, private, dir_fd=dir_fd))
         files.durability.removed(status)
 
 
@@ -145,6 +153,10 @@ def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: A
     finally:
         for status in (below[name] for name in below if not os.path.lexists(name)):
             files.durability.removed(status)
+            if files.faults:
+                files.faults.files.forget(status)
+        if files.faults:
+            files.faults.files.sync_names()
     files.note_removal(private)
 
 
@@ -157,7 +169,7 @@ def _rename(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
     source, target = _both_paths(files, src, dst, named)
     replaced = files.durability.content(target)
     status = os.lstat(target) if os.path.lexists(target) else None
-    real(source, target, **named)
+    file_faults.move(files, source, target, partial(real, source, target, **named))
     if not os.path.lexists(source):  # it stays if both are names of one file
         if status:
             files.durability.removed(status)
@@ -218,6 +230,7 @@ def _sync(files: Files, _: Any, fd: Any) -> None:
         if not os.path.lexists(path):  # it was opened by a name that is gone, but may have another
             others = (name for name, inode in regular_files(files.root) if inode == status.st_ino)
             path = next(others, "")
+        file_faults.sync(files, path)
         files.durability.sync(path)
         if status.st_ino in files.changed:
             note_change(files, status.st_ino)
@@ -226,15 +239,20 @@ def _sync(files: Files, _: Any, fd: Any) -> None:
 def _sync_all(files: Files, _: Any) -> None:
     for path, _ in () if files.is_down else regular_files(files.root):
         files.durability.sync(path)
+        if files.faults:
+            files.faults.files.sync(path)
+            files.faults.files.sync_names()
 
 
 def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **named: Any) -> Any:
     callers = _calling_packages()
     if isinstance(file, int):
         if file not in files.descriptors or not named.get("closefd", True):
-            return real(file, mode, *args, **named)
-        files.descriptors.remove(file)
-        files.handles.add(handle := real(file, mode, *args, **named))
+            handle = real(file, mode, *args, **named)
+        else:
+            files.descriptors.remove(file)
+            files.handles.add(handle := real(file, mode, *args, **named))
+        file_faults.watch(files, handle)
         return handle
     if opener := named.pop("opener", None):  # it calls os.open, which redirects
         private = using(files)(lambda _, flags: opener(os.fspath(file), flags))
@@ -243,15 +261,17 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
     else:
         writes = not set(mode).isdisjoint("wax+")
         path = _locate(files, file, writes, follows="x" not in mode)
-        stores = writes and callers.isdisjoint(_NOT_STORAGE) and path.startswith(files.root)
+        stores = writes and callers.isdisjoint(NOT_STORAGE) and path.startswith(files.root)
         before = files.durability.content(path) if stores else None
-        handle = real(path, mode, *args, **named)
+        opening = partial(real, path, mode, *args, **named)
+        handle = file_faults.open_path(files, path, opening, writes=writes)
         if stores:
-            _stores(files, handle.fileno(), before, needs_sync=_OWN_DURABILITY not in callers)
+            _stores(files, handle.fileno(), before, needs_sync=OWN_DURABILITY not in callers)
     buffer = getattr(handle, "buffer", handle)
     getattr(buffer, "raw", buffer).name = os.fspath(file)
     if path.startswith(files.root):
         files.handles.add(handle)
+        file_faults.watch(files, handle)
     return handle
 
 
@@ -281,10 +301,13 @@ def _open_descriptor(
         private = _locate(files, private, True)
     stores = flags & WRITING and private.startswith(files.root)
     before = files.durability.content(private) if stores else None
-    descriptor: int = real(private, flags, mode, dir_fd=dir_fd)
+    opening, syncs = partial(real, private, flags, mode, dir_fd=dir_fd), os.O_SYNC | os.O_DSYNC
+    descriptor: int = file_faults.open_path(
+        files, private, opening, writes=bool(stores), syncs=bool(flags & syncs)
+    )
     files.descriptors.add(descriptor)
     if stores:
-        _stores(files, descriptor, before, needs_sync=not flags & (os.O_SYNC | os.O_DSYNC))
+        _stores(files, descriptor, before, needs_sync=not flags & syncs)
     return descriptor
 
 
@@ -307,3 +330,4 @@ def _on_mapping(_: str, arguments: tuple[Any, ...]) -> None:
 
         if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_RDWR:
             Files.current.durability.keep_always(os.fstat(descriptor).st_ino)
+            file_faults.mapped(Files.current, descriptor)

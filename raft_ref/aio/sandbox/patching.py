@@ -94,7 +94,9 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
 def rebind() -> None:
     """Update earlier references to replaced functions: ``from time import monotonic``, default
     arguments, attributes of classes and default factories."""
-    new = {id(each.__self__): each for each in _replaced}
+    new: dict[int, MethodType] = {}
+    for each in reversed(_replaced):  # a function may be wrapped twice
+        new.setdefault(id(each.__self__), new.get(id(each), each))
     holders = gc.get_referrers(*(each.__self__ for each in _replaced))
     for holder in holders:
         _rebind_in(holder, new)

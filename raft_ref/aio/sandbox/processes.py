@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import os
 import re
+import signal
 import sys
 import traceback
 from importlib import import_module
 from typing import Any
 
 from raft_ref.aio.errors import is_import_of_library, refuse_here
-from raft_ref.aio.loop import current
+from raft_ref.aio.loop import current, stop_if_faulty
 from raft_ref.aio.sandbox.patching import on_audit, wrap
 from raft_ref.files import landlock
 
@@ -34,6 +35,8 @@ def install() -> None:
     on_audit(_COMMANDS, lambda event, arguments: _check_start(arguments[_COMMANDS[event]]))
     on_audit(["os.fork", "os.forkpty", "os.exec"], lambda *_: _refuse())
     on_audit(["os.kill", "os.killpg"], _check_signal)
+    wrap(os, "abort", _end_process)
+    wrap(signal, "raise_signal", _end_process)
     wrap(import_module("_posixsubprocess"), "fork_exec", _fork_exec)
 
 
@@ -59,3 +62,10 @@ def _check_signal(event: str, arguments: tuple[Any, ...]) -> None:
     process, number = arguments
     if number and (event, process) != ("os.kill", os.getpid()):
         refuse_here("sends a signal to another process", _ADVICE)
+    if number:
+        stop_if_faulty("kills itself")
+
+
+def _end_process(real: Any, /, *args: Any) -> Any:
+    stop_if_faulty("kills itself")
+    return real(*args)

@@ -115,6 +115,21 @@ class Preemption:
             self._hold(thread, frame, f"a thread is preempted before `{source_line(frame)}`")
             thread.suspend()
 
+    def before_write(self) -> None:
+        """With the fault ``reordered_completions``, let a thread's storage call take its time. It
+        waits once for each piece of work, and only if no lock fixes the order."""
+        thread, faults = self._loop.thread, self._loop.faults
+        if not thread or "reordered_completions" not in faults.faults:
+            return
+        is_worker = not (thread.is_job or thread.is_call or thread.face is threading.main_thread())
+        if not is_worker or thread.sections or thread.last_write == thread.slices:
+            return
+        frames = [*filter(_is_of_raft, thread.frames())]
+        if frames and self._state.is_whole() and not self._state.has_changed():
+            self._hold(thread, frames[-1], f"a thread waits in `{source_line(frames[-1])}`")
+            thread.suspend()
+        thread.last_write = thread.slices
+
     def delays(self, thread: Thread) -> bool:
         """Perhaps keep a new thread from running, and return whether that is so."""
         if not self.is_armed:

@@ -11,8 +11,8 @@ from functools import partial
 from itertools import count
 from typing import Any
 
-from raft_ref.aio.errors import is_ours
-from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.errors import is_ours, raising_place
+from raft_ref.aio.loop import VirtualLoop, stop_if_faulty
 from raft_ref.aio.server import Server
 from raft_ref.aio.threads.busy_loops import BusyLoops
 from raft_ref.aio.threads.preemption import Observed, Preemption
@@ -87,6 +87,7 @@ class Threads(Scheduler):
             except SystemExit as error:
                 if type(error) is not SystemExit:
                     raise
+                stop_if_faulty("exits", raising_place(error))
                 exits = RuntimeError(f"the server exits with {error.code!r}")
                 report = partial(future.set_exception, exits.with_traceback(error.__traceback__))
             if not future.done():

@@ -55,6 +55,8 @@ class Thread(Activity):
         """The number of critical sections that it is in."""
         self.last_section = 0
         """The slice in which it has last entered a critical section."""
+        self.last_write = 0
+        """The slice in which it has last used its disk."""
         self.joiners: list[Thread] = []
         self.is_ready: Callable[[], object] = bool
         """The condition that it waits for."""

@@ -11,8 +11,8 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
-from raft_ref.aio.errors import Refused, refuse
-from raft_ref.aio.loop import running
+from raft_ref.aio.errors import Refused, raising_place, refuse
+from raft_ref.aio.loop import running, stop_if_faulty
 from raft_ref.aio.server import Server, Stub
 from raft_ref.aio.threads.scheduler import scheduler
 
@@ -60,7 +60,12 @@ class ThreadedServer(Server):
 def _run(script: CodeType, module: ModuleType) -> None:
     try:
         exec(script, vars(module))  # noqa: S102 - the Raft under test
+    except Exception as error:
+        stop_if_faulty(f"ends with {error!r}", raising_place(error))
+        raise
     except SystemExit as error:
+        if not isinstance(error, Refused):
+            stop_if_faulty("exits", raising_place(error))
         if error.code and not isinstance(error, Refused):
             raise RuntimeError(f"`{' '.join(sys.argv)}` exits with {error.code!r}") from error
 

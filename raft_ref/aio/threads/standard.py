@@ -22,7 +22,7 @@ from functools import partial
 from typing import Any, NoReturn
 
 from raft_ref.aio.errors import calling_place, is_installed, is_mistake, is_ours, refuse
-from raft_ref.aio.loop import current, running
+from raft_ref.aio.loop import current, running, stop_if_faulty
 from raft_ref.aio.sandbox.patching import replace_in_servers, replace_methods, set_attributes, wrap
 from raft_ref.aio.threads import local_data, locks
 from raft_ref.aio.threads.scheduler import Crash, Thread, notify, report, scheduler, wait_for_ever
@@ -155,6 +155,7 @@ def _enumerate() -> list[threading.Thread]:
 
 def _exit(status: int) -> NoReturn:
     """End only the caller. The end of the server is a finding, unless it has crashed already."""
+    stop_if_faulty("exits")
     report(RuntimeError(f"{calling_place()}: the server exits with {status!r}"))
     raise Crash
 

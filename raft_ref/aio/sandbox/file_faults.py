@@ -1,0 +1,276 @@
+"""Passes the calls of a server's files through its `DiskFaults`.
+
+Creating, writing, truncating, renaming and removing are writes. Opening for reading is a read.
+Without `Server.disk_faults`, each function here only makes the call. All paths are private ones.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import sys
+import weakref
+from collections.abc import Callable
+from functools import cache, partial
+from pathlib import Path
+from types import FrameType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from raft_ref.aio.errors import Stopped, calling_place
+from raft_ref.aio.files import Files, absolute, using
+from raft_ref.aio.loop import current
+from raft_ref.aio.unsynced import File, first_line
+
+if TYPE_CHECKING:
+    from raft_ref.aio.disk_faults import DiskFaults
+
+_Result = TypeVar("_Result")
+NOT_STORAGE = "logging", "loguru"
+OWN_DURABILITY = "dbm"
+_EXEMPT = frozenset([*NOT_STORAGE, OWN_DURABILITY])
+
+
+def note_unmodelled(files: Files, store: str) -> None:
+    """Note that the server uses a kind of ``store`` that gets no faults."""
+    if files.faults and current.loop and current.loop.threads.traits.is_learning:
+        files.faults.traits.unmodelled.add(store)
+
+
+@cache
+def _package(module: str | None) -> str:
+    return (module or "").partition(".")[0]
+
+
+def _faults(files: Files) -> DiskFaults | None:
+    """Return the faults for the running call; None if it only logs, or shows the kit the state."""
+    if not files.faults or not current.loop:
+        return None
+    observers = {*map(id, current.loop.threads.observers)}  # a code object is slow to hash
+    frame: FrameType | None = sys._getframe(1)
+    while frame:
+        package = _package(frame.f_globals.get("__name__"))
+        if package == OWN_DURABILITY:
+            note_unmodelled(files, "dbm and shelve")
+        if package in _EXEMPT or id(frame.f_code) in observers:
+            return None
+        frame = frame.f_back
+    if files.is_down:
+        raise Stopped
+    return files.faults
+
+
+def _before_write(files: Files) -> None:
+    if current.loop:
+        with using(files):
+            current.loop.threads.preemption.before_write()
+
+
+def _atomic(faults: DiskFaults, name: str, call: Callable[[], _Result]) -> _Result:
+    return faults.attempt("write", name, call, lambda outcome: outcome == 1 and call())
+
+
+def open_path(
+    files: Files, path: str, call: Callable[[], _Result], *, writes: bool, syncs: bool = False
+) -> _Result:
+    """Let ``call`` open a file. If it ``syncs``, each write is durable."""
+    if not (faults := _faults(files)) or not path.startswith(files.root):
+        return call()
+    unsynced = faults.files
+    if not unsynced.at(path) and (not writes or os.path.lexists(path)):
+        return call()
+    if not writes:
+        return faults.attempt("read", "open", call, bool)
+    _before_write(files)
+
+    def open_file() -> _Result:
+        is_new, writer = not os.path.lexists(path), calling_place()
+        unsynced.before_change(path)
+        opened = call()
+        if is_new:
+            unsynced.created(path, writer)
+        faults.stores.add(path)
+        if file := unsynced.at(path):
+            file.note_change(writer, os.path.getsize(path))
+            if syncs:
+                unsynced.keep_always(file, path)
+        return opened
+
+    def instead(outcome: int) -> None:
+        if outcome == 1:
+            opened: Any = open_file()
+            (partial(os.close, opened) if isinstance(opened, int) else opened.close)()
+
+    return faults.attempt("write", "open", open_file, instead)
+
+
+def move(files: Files, source: str, target: str | None, call: Callable[[], None]) -> None:
+    """Let ``call`` rename a file, or remove it if there is no ``target``."""
+    if not (faults := _faults(files)) or not os.path.lexists(source):
+        call()
+        return
+    _before_write(files)
+    if target and source in faults.stores:
+        faults.stores.add(target)
+    change = partial(faults.files.move, source, target, call, calling_place())
+    _atomic(faults, "rename" if target else "removal", change)
+
+
+def sync(files: Files, path: str) -> None:
+    """Sync a file or a directory."""
+    if not (faults := _faults(files)):
+        return
+    _before_write(files)
+
+    def instead(outcome: int) -> None:
+        if outcome == 1:
+            faults.files.sync(path)
+        elif file := faults.files.at(path):
+            file.drop(Path(path).read_bytes(), keeps_some=outcome == 2)
+
+    faults.attempt("sync", "fsync", partial(faults.files.sync, path), instead)
+
+
+def mapped(files: Files, descriptor: int) -> None:
+    """Note a mapping that can change a file, whose writes cannot be seen."""
+    note_unmodelled(files, "mapped files")
+    with using(None):
+        if files.faults and (file := files.faults.files.known(descriptor)):
+            files.faults.files.keep_always(file, absolute(descriptor))
+
+
+# --- descriptors ---------------------------------------------------------------------------------
+
+
+def _known(files: Files, descriptor: int) -> tuple[DiskFaults, File] | None:
+    file = files.faults.files.known(descriptor) if files.faults else None
+    return (faults, file) if file and (faults := _faults(files)) else None
+
+
+def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _Result:
+    """Let ``call`` change the size of a file."""
+    if not (faults := _faults(files)):
+        return call()
+    if isinstance(target, str):
+        faults.files.before_change(target)
+    file = faults.files.at(target) if isinstance(target, str) else faults.files.known(target)
+
+    def change() -> _Result:
+        result = call()
+        if file:
+            file.note_change(calling_place(), os.stat(target).st_size)
+        return result
+
+    return _atomic(faults, "truncation", change) if file else call()
+
+
+def read(files: Files, real: Any, descriptor: int, /, *args: Any) -> Any:
+    """Replace `os.read` and its like. A read at the end of a file needs no disk."""
+    known = _known(files, descriptor)
+    is_at_end = known and len(args) < 2 and _position(descriptor) >= os.fstat(descriptor).st_size
+    call = partial(real, descriptor, *args)
+    return known[0].attempt("read", "read", call, bool) if known and not is_at_end else call()
+
+
+def write(files: Files, real: Any, descriptor: int, data: Any, /, *offset: int) -> Any:
+    """Replace `os.write` and `os.pwrite`."""
+    if _known(files, descriptor):
+        _before_write(files)
+    return _write(files, descriptor, data, lambda part: real(descriptor, part, *offset), *offset)
+
+
+def write_all(files: Files, real: Any, descriptor: int, buffers: Any, /, *others: int) -> Any:
+    """Replace `os.writev` and `os.pwritev`."""
+    if not _known(files, descriptor):
+        return real(descriptor, buffers, *others)
+    data = b"".join(buffers)
+    return _write(files, descriptor, data, lambda it: real(descriptor, [it], *others), *others[:1])
+
+
+def _position(descriptor: int) -> int:
+    return os.lseek(descriptor, 0, os.SEEK_CUR)
+
+
+def _write(
+    files: Files, descriptor: int, data: Any, put: Callable[[Any], int], offset: int | None = None
+) -> int:
+    """Let ``put`` write ``data``. If that fails, a part is torn only where damage is allowed."""
+    import fcntl
+
+    if not (known := _known(files, descriptor)) or not (data := bytes(data)):
+        return put(data)
+    (faults, file), size = known, os.fstat(descriptor).st_size
+    has_append_flag = bool(fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_APPEND)
+    start = size if has_append_flag else _position(descriptor) if offset is None else offset
+    follows_sync = file.synced is None or start == file.shortest
+    is_append = start == size and (has_append_flag or (start > 0 and not file.is_new))
+    if is_append and (follows_sync or absolute(descriptor) not in faults.records):
+        faults.records.pop(path := absolute(descriptor), None)
+        faults.records[path] = data
+
+    def put_part(part: bytes) -> int:
+        count = put(part)
+        file.note_change(calling_place(), max(size, start + count), range(start, start + count))
+        return count
+
+    def instead(outcome: int) -> None:
+        part = (b"", data, first_line(data) if start == size else b"")[outcome]
+        if outcome == 2 and is_append and "torn_records" in faults.faults and faults.is_in_minority:
+            part = data[: len(data) * 2 // 3]
+            faults.mark_damaged(1)
+        if part:
+            put_part(part)
+        if part and part != data:
+            faults.notes.append(f"only {len(part)} of {len(data)} bytes are written")
+
+    return faults.attempt("write", "write", partial(put_part, data), instead)
+
+
+# --- file objects --------------------------------------------------------------------------------
+
+
+def watch(files: Files, handle: Any) -> None:
+    """Replace the methods by which a file object reaches its descriptor."""
+    buffer = getattr(handle, "buffer", handle)
+    raw = getattr(buffer, "raw", buffer)
+    if files.faults and type(raw) is io.FileIO and files.faults.files.known(raw.fileno()):
+        watched = _Watched(files, raw, is_buffered=raw is not buffer)
+        vars(raw).update(write=watched.write, truncate=watched.truncate)
+        vars(raw).update({it: partial(watched.read, it) for it in ("read", "readall", "readinto")})
+
+
+class _Watched:
+    """The methods of a `io.FileIO`. It is held weakly, since its destructor closes it."""
+
+    def __init__(self, files: Files, raw: io.FileIO, *, is_buffered: bool) -> None:
+        self._files, self._is_buffered = files, is_buffered
+        self._raw: Callable[[], Any] = weakref.ref(raw)
+        self._written = b""
+        """The effect of a failed write. A buffer retries all of its bytes, and must skip these."""
+
+    def write(self, data: Any) -> int:
+        raw, written, self._written = self._raw(), self._written, b""
+        if self._files.is_down:
+            return len(data)
+        if Files.current is not self._files or raw.closed:
+            return io.FileIO.write(raw, data)
+        if written and bytes(data).startswith(written):
+            return len(written)
+
+        def put(part: bytes) -> int:
+            self._written = part if self._is_buffered else b""
+            return io.FileIO.write(raw, part)
+
+        with using(None):
+            count = _write(self._files, raw.fileno(), data, put)
+        self._written = b""
+        return count
+
+    def truncate(self, *size: int | None) -> int:
+        call = partial(io.FileIO.truncate, raw := self._raw(), *size)
+        with using(None):
+            return truncate(self._files, raw.fileno(), call)
+
+    def read(self, method: str, *args: Any) -> Any:
+        call = partial(getattr(io.FileIO, method), raw := self._raw(), *args)
+        with using(None):
+            return read(self._files, lambda _: call(), raw.fileno())
