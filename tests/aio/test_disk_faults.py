@@ -181,7 +181,7 @@ def test_an_exit_after_an_error_is_a_stop(server, end):
     "end", ["self.stop()", "threading.Thread(target=self.stop).start()", "[][0]"]
 )
 def test_the_same_on_a_healthy_disk_is_a_crash(server, end):
-    with pytest.raises(AdapterError, match="^13"):
+    with pytest.raises(AdapterError, match=r"^13"):
         server.run(("raft.write_error", 0), "fails(put, 'a', '')", "restart", end)
 
 

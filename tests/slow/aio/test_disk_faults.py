@@ -47,9 +47,9 @@ CORRECTIONS = [
 
 
 def check(directory, settings, program=ONLY_DISKS):
-    flags = "conform --depth quick --stop-at-first --workers 1 --step-timeout 120 --".split()
+    flags = ["conform", "--depth=quick", "--stop-at-first", "--workers=1", "--step-timeout=120"]
     adapter = sys.executable, PEERS / "failing_disk/check.py", *settings.split()
-    command = [sys.executable, "-c", program, *flags, *adapter]
+    command = [sys.executable, "-c", program, *flags, "--", *adapter]
     return subprocess.run(command, cwd=directory, capture_output=True, text=True)  # noqa: S603
 
 
