@@ -15,7 +15,16 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.catalogue import choose
 from raft_ref import ElectionTimeout
 from raft_ref.disk import WriteCompleted
-from tests.support.libraries import LIBRARIES, adapter_command, project, report_on, run_on
+from raft_ref.types import role_name
+from spec.extensions.disk.evidence import storage_of
+from tests.support.libraries import (
+    LIBRARIES,
+    adapter_command,
+    played_on,
+    project,
+    report_on,
+    run_on,
+)
 
 NEW, OLD = "etcd-raft@3.7.0", "etcd-raft@3.6.0"
 FILES = LIBRARIES / "etcd_raft"
@@ -85,6 +94,15 @@ def test_an_odd_but_correct_run_passes(name: str) -> None:
     assert report_on(NEW, "conform", "replay", FILES / f"{name}.txt")["verdict"] == "played"
 
 
+@pytest.mark.parametrize("node", ["false", "true"])
+def test_a_panic_at_a_read_error_is_a_stop(node: str) -> None:
+    replay = played_on(NEW, FILES / "read-errors.txt", node=node).replay
+    states = [moment.outcome.state for moment in replay.run.moments if moment.outcome]
+    stops = [role_name(it.role.stopped_as) for it in states if storage_of(it).has_stopped]
+    assert not replay.findings
+    assert (stops[0], stops[-1]) == ("leader", "follower")
+
+
 def test_a_panic_inside_a_node_keeps_its_place() -> None:
     report = report_on(NEW, "conform", "replay", "zero-message-size", "--option=node=true")
     assert "panic at log.go:236" in report["finding"]["explanation"]
@@ -132,6 +150,7 @@ def test_a_wrong_option_is_named(options: dict[str, str]) -> None:
         (NEW, "lease-read", "LinearizableReads", "LEASE-GRANT"),
         (NEW, "entries-without-commit", "LeaderCompleteness", "MEMBERS-KNOWN-COMMITTED"),
         (NEW, "hard-state-over-old-entries", "StateMachineSafety", "COMMIT-CONFIRMED"),
+        (NEW, "unavailable-term", "LeaderCompleteness", "FOLLOWER-SPLICE-CONFLICT"),
         (OLD, "repeated-read", "LinearizableReads", "READ-CONFIRMED"),
     ],
 )
@@ -176,7 +195,7 @@ def test_the_bugs_show_without_raft_ref(library: str, api: int, fixed: list[str]
     with project(library, tests, api) as tools:
         tools.run("go", "mod", "edit", f"-require={choice.library.package}@v{choice.version}")
         printed = tools.run("go", "test", "-v", f"-skip={'|'.join(fixed)}", "api.go", *tests)
-    assert printed.count("--- PASS") == 20 - len(fixed)
+    assert printed.count("--- PASS") == 21 - len(fixed)
 
 
 def test_the_name_that_a_finding_prints_leads_to_its_option():

@@ -220,6 +220,44 @@ func TestAcknowledgesIndex0(t *testing.T) {
 	n.runUntil(sent(pb.MsgSnap, 2), s1, s2)
 }
 
+// flakyTerms cannot read the term of one entry, once.
+type flakyTerms struct {
+	*raft.MemoryStorage
+	index uint64
+}
+
+func (f *flakyTerms) Term(index uint64) (uint64, error) {
+	if index == f.index {
+		f.index = 0
+		return 0, raft.ErrUnavailable
+	}
+	return f.MemoryStorage.Term(index)
+}
+
+func TestUnavailableTerm(t *testing.T) {
+	n := newNetwork(3, raft.Config{})
+	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
+	flaky := &flakyTerms{MemoryStorage: s2.disk}
+	s2.config.Storage = flaky
+	s2.restart()
+	n.elect(s1, s2, s3)
+	ok(s1.Propose([]byte("first")))
+	n.run(s1)
+	ok(s1.Propose([]byte("second")))
+	n.run(s1)
+	first, second := n.take(sent(pb.MsgApp, 2)), n.take(sent(pb.MsgApp, 2))
+	ok(s2.Step(first))
+	ok(s2.Step(second))
+	n.runUntil(sent(pb.MsgApp, 2), s1, s2)
+	wantCommands(t, s1, "first", "second")
+
+	n.inFlight, flaky.index = nil, get(first.Entries[0].Index)
+	ok(s2.Step(first)) // a duplicate
+	n.elect(s2, s3)
+	n.propose("third", s2, s3)
+	wantCommands(t, s2, "first", "third")
+}
+
 func TestReadInAJointOfOne(t *testing.T) {
 	n := newNetwork(2, raft.Config{})
 	s1 := n.peers[0]

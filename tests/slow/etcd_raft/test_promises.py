@@ -31,6 +31,7 @@ BROKEN_IN_THE_RELEASE = {
     "empty-acknowledgement",
     "joint-of-one",
     "leaves-joint",
+    "term-errors",
 }
 EVERY_CALL = LIBRARIES / "etcd_raft/every-call.txt"
 LATE_READY = LIBRARIES / "etcd_raft/late-ready.txt"

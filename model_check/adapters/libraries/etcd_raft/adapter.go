@@ -63,6 +63,7 @@ type server struct {
 	durable diskImage
 	// readsBegun counts the reads. It survives a crash, so that the context of each read is unique.
 	readsBegun uint64
+	health     diskHealth
 	volatile
 }
 
@@ -88,7 +89,11 @@ type volatile struct {
 	machine   stateMachine
 	reads     reads
 	faults    faults
+	failure   failure
 	monitor   monitor
+	// resumedAt is the index that the state machine held at the start, if that was beyond the log's
+	// base. It is reported until the machine has gone on.
+	resumedAt *uint64
 	// wasRemoved is whether this node has applied its own removal.
 	wasRemoved bool
 	// awaitsNewLeader is whether a Node has had the same leader since then, and so takes no proposal.
@@ -105,8 +110,17 @@ type volatile struct {
 // Handle processes one event, and returns the messages, applied entries and answers that result.
 func (s *server) Handle(event Event) (out Outputs) {
 	collectGarbage()
-	s.dispatch(event)
-	s.settle()
+	if s.resumedAt != nil && *s.resumedAt != s.machine.applied {
+		s.resumedAt = nil
+	}
+	s.untilStop(func() {
+		if s.failure.isStopped {
+			s.handleStopped(event)
+		} else {
+			s.dispatch(event)
+			s.settle()
+		}
+	})
 	s.out.ReadReady = s.reads.Answer(s.machine.applied)
 	out, s.out = s.out, Outputs{}
 	return out
@@ -115,7 +129,7 @@ func (s *server) Handle(event Event) (out Outputs) {
 func (s *server) dispatch(event Event) {
 	switch event.Type {
 	case "custom":
-		s.dispatchCustom(event)
+		customEventNamed(event.Name).run(s, event)
 	case "restart":
 		s.restart()
 	case "deliver":

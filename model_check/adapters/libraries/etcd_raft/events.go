@@ -16,10 +16,12 @@ import (
 // A customEvent is a declaration with its implementation.
 type customEvent struct {
 	CustomEvent
-	// needs is an optional standard event, without which this one is not declared.
+	// needs is an optional standard event or fault, without which this one is not declared.
 	needs string
 	run   func(*server, Event)
 }
+
+const needsErrors = "read_errors"
 
 var atLeader = []string{"leader"}
 
@@ -87,10 +89,21 @@ var eventTable = []customEvent{
 	{CustomEvent{Name: "Stop", Like: "restart", Description: "a Node gets every call after Stop, and the server restarts"},
 		"", func(s *server, _ Event) {
 			if n, isNode := s.node.(threadedNode); isNode {
-				n.stop()
+				s.withoutErrors(n.stop)
 			}
 			s.restart()
 		}},
+
+	{CustomEvent{Name: "raft.read_error", Argument: "number", Max: 8, Arms: true, Weight: 2, Description: "a later call of the Storage fails"},
+		needsErrors, func(s *server, e Event) { s.health.untilError = e.Argument + 1 }},
+	{CustomEvent{Name: "raft.reads_fail", Arms: true, Weight: 0.5, Description: "every call of the Storage fails"},
+		needsErrors, func(s *server, _ Event) { s.health.failsAlways = true }},
+	{CustomEvent{Name: unavailableTerm, Argument: "number", Max: 3, Arms: true, Weight: 2, Description: "Term returns ErrUnavailable, after this number of further calls"},
+		needsErrors, func(s *server, e Event) { s.health.untilUnavailable = e.Argument + 1 }},
+	{CustomEvent{Name: diskRecovers, ListedOnly: true, Description: "the Storage works again"},
+		needsErrors, func(s *server, _ Event) { s.health = diskHealth{} }},
+	{CustomEvent{Name: startAgain, Like: "restart", ListedOnly: true, Description: "the stopped server is started again"},
+		needsErrors, func(s *server, _ Event) { s.restart() }},
 
 	{CustomEvent{Name: "Status", Description: "the application asks for the status"},
 		"", func(s *server, _ Event) { s.checkStatus() }},
@@ -98,6 +111,8 @@ var eventTable = []customEvent{
 		"", func(s *server, _ Event) { s.stepInvalid() }},
 	{CustomEvent{Name: "NewRawNode", Weight: 0.5, Description: "separate nodes get invalid settings, storage errors, Bootstrap and single ticks"},
 		"", untilPassed(func(s *server, _ Event) { s.checkSeparateNodes() })},
+	{CustomEvent{Name: "ErrUnavailable", Weight: 0.25, Description: "a separate follower gets ErrUnavailable from Term"},
+		"", untilPassed(func(s *server, _ Event) { s.checkUnavailableTerm() })},
 	{CustomEvent{Name: "UnknownFields", Argument: "number", Max: uint64(len(laterData) - 1), Weight: 0.25, Description: "a separate node gets this kind of data from a later version"},
 		"", untilPassed(useLaterData)},
 	{CustomEvent{Name: "MemoryStorage", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate storage gets random calls from this seed"},
@@ -130,14 +145,13 @@ func untilPassed(run func(*server, Event)) func(*server, Event) {
 	}
 }
 
-func (s *server) dispatchCustom(event Event) {
-	for _, custom := range customEvents {
-		if custom.Name == event.Name {
-			custom.run(s, event)
-			return
+func customEventNamed(name string) *customEvent {
+	for i := range customEvents {
+		if customEvents[i].Name == name {
+			return &customEvents[i]
 		}
 	}
-	panic(AdapterError("this adapter has no event " + event.Name))
+	panic(AdapterError("this adapter has no event " + name))
 }
 
 // offered returns the custom events that matter in the server's state.

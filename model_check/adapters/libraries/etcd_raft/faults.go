@@ -1,6 +1,6 @@
-// This file injects the errors and races of a Storage that etcd's Raft library must survive. It is
-// part of the adapter, the program through which the checker raft-ref drives that library one event
-// at a time.
+// This file injects the errors and races of a Storage that etcd's Raft library must survive, and
+// those of read_errors.go. It is part of the adapter, the program through which the checker raft-ref
+// drives that library one event at a time.
 
 package main
 
@@ -19,18 +19,41 @@ type faultyStorage struct {
 	server *server
 }
 
+func (f faultyStorage) InitialState() (hard pbHardState, conf pbConfState, err error) {
+	if err = f.server.readError("InitialState"); err != nil {
+		return hard, conf, err
+	}
+	return f.storage.InitialState()
+}
+
+func (f faultyStorage) LastIndex() (uint64, error) {
+	if err := f.server.readError("LastIndex"); err != nil {
+		return 0, err
+	}
+	return f.storage.LastIndex()
+}
+
 func (f faultyStorage) FirstIndex() (uint64, error) {
+	if err := f.server.readError("FirstIndex"); err != nil {
+		return 0, err
+	}
 	first, err := f.storage.FirstIndex()
 	f.race("FirstIndex", first) // so the result is out of date
 	return first, err
 }
 
 func (f faultyStorage) Term(index uint64) (uint64, error) {
+	if err := f.server.readError("Term"); err != nil {
+		return 0, err
+	}
 	f.race("Term", index+1)
 	return f.storage.Term(index)
 }
 
 func (f faultyStorage) Entries(low, high, maxSize uint64) ([]pbEntry, error) {
+	if err := f.server.readError("Entries"); err != nil {
+		return nil, err
+	}
 	f.race("Entries", low)
 	if f.server.hasShortReads {
 		maxSize /= 2
@@ -39,6 +62,9 @@ func (f faultyStorage) Entries(low, high, maxSize uint64) ([]pbEntry, error) {
 }
 
 func (f faultyStorage) Snapshot() (snapshot pbSnapshot, err error) {
+	if err = f.server.readError("Snapshot"); err != nil {
+		return snapshot, err
+	}
 	if f.server.faults.delaysSnapshot {
 		f.server.faults.delaysSnapshot = false
 		return snapshot, raft.ErrSnapshotTemporarilyUnavailable

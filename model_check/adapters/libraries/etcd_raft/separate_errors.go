@@ -5,15 +5,23 @@
 package main
 
 import (
-	"errors"
-
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"raftref/kit"
 )
 
-var storageErrors = promise("storage-errors", "storage.go, Storage",
-	"A node does not go on after an unexpected error of its Storage, or without the entries that it must apply.")
+var (
+	storageErrors = promise("storage-errors", "storage.go, Storage",
+		"A node does not go on after an unexpected error of its Storage, or without the entries that it must apply.")
+	termErrors = promise("term-errors", "storage.go, Storage and ErrUnavailable",
+		"A node does not go on after Term has returned ErrUnavailable for an entry of its log.")
+)
+
+// requireStop checks that a node has stopped after a method has returned an error.
+func (s *server) requireStop(hasStopped bool, method string, err error) {
+	broken := choose(method == "Term" && err == raft.ErrUnavailable, termErrors, storageErrors)
+	s.require(broken, hasStopped, "the node goes on after %s has returned %q", method, err)
+}
 
 // A failingStorage returns err from one call.
 type failingStorage struct {
@@ -66,12 +74,21 @@ func (f *failingStorage) Snapshot() (pbSnapshot, error) {
 	return snapshot, f.result("Snapshot", err)
 }
 
-func (s *server) checkStorageErrors() {
-	used := initialImage([]uint64{1, 2}, Position{Index: 1, Term: 1}).with(update{
-		hard:    pass(&pb.HardState{Term: set[uint64](1), Commit: set[uint64](2)}),
+// usedImage returns the disk of one of two voters, whose log ends at index 2.
+func usedImage(commit uint64) diskImage {
+	return initialImage([]uint64{1, 2}, Position{Index: 1, Term: 1}).with(update{
+		hard:    pass(&pb.HardState{Term: set[uint64](1), Commit: set(commit)}),
 		entries: []pbEntry{pass(&pb.Entry{Term: set[uint64](1), Index: set[uint64](2)})},
 	})
-	errDisk := errors.New("the disk has failed")
+}
+
+// checkUnavailableTerm sends a follower an entry that it has already.
+func (s *server) checkUnavailableTerm() {
+	s.failEachCall(usedImage(1), "Term", raft.ErrUnavailable, func(n separateNode) { n.receiveEntry(&pb.Message{}, &pb.Entry{}) })
+}
+
+func (s *server) checkStorageErrors() {
+	used := usedImage(2)
 	s.failEachCall(initialImage(nil, Position{}), "", errDisk, func(n separateNode) { kit.Check(n.Bootstrap([]raft.Peer{{ID: 1}})) })
 	s.failEachCall(used, "", errDisk, func(n separateNode) {
 		n.elect()
@@ -94,6 +111,6 @@ func (s *server) failEachCall(disk diskImage, method string, err error, run func
 		if failing.failed == "" {
 			return
 		}
-		s.require(storageErrors, hasStopped, "the node goes on after %s has returned %q", failing.failed, err)
+		s.requireStop(hasStopped, failing.failed, err)
 	}
 }

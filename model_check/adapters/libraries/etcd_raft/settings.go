@@ -35,6 +35,7 @@ type settings struct {
 	sendsEarly, advancesEarly, defersChanges, skipsSyncs            bool
 	hasShortReads, snapshotOvertakes, snapshotsLate, splitsSnapshot bool
 	splitsWrites, splitsAppends, storesSnapshotLast                 bool
+	hasReadErrors, hasUnavailableTerms                              bool
 	hasUnorderedThreads, losesUnsynced                              bool
 	// hasWorkarounds is whether the application does more than the library's documentation asks for;
 	// see routeAsync and applyChange.
@@ -122,7 +123,8 @@ func (s *settings) readChoices(o *options) {
 	s.advancesEarly = o.isOn(setting{option: "early_advance", about: "Advance before commands are applied", draw: seldom, etcd: "true"})
 	s.hasShortReads = o.isOn(setting{option: "short_reads", about: "the Storage counts entries at twice their size", draw: seldom})
 	s.snapshotsLate = o.isOn(setting{option: "late_snapshots", about: "the stored snapshot names new members only after a failed attempt", draw: seldom})
-	// The findings of these two would end most runs, so they are not drawn.
+	// The findings of these three would end most runs, so they are not drawn.
+	s.hasUnavailableTerms = o.isOn(setting{option: "unavailable_terms", about: "with slow_disk, read_errors and ErrUnavailable from Term", isShared: true})
 	s.defersChanges = o.isOn(setting{option: "advance_before_changes", about: "Advance even before changes are applied"})
 	s.losesUnsynced = o.isOn(setting{option: "unsynced_hard_state", about: "a HardState without responses never becomes durable", isMissing: isBefore36})
 
@@ -142,6 +144,9 @@ func (s *settings) readChoices(o *options) {
 		draw: half, isMissing: isBefore36})
 	s.snapshotOvertakes = o.isOn(setting{option: "snapshot_overtakes", about: "the apply thread skips entries that a snapshot has overtaken",
 		draw: half, isMissing: isBefore36})
+	// Only with a slow disk does raft-ref know what a stop halfway through a Ready has stored.
+	hasErrors := o.isOn(setting{option: "read_errors", about: "with slow_disk, calls of the Storage fail", draw: seldom, isShared: true})
+	s.hasReadErrors = (hasErrors || s.hasUnavailableTerms) && s.hasSlowDisk
 }
 
 // validate refuses the options with which a server would panic before its first event.
@@ -175,6 +180,8 @@ func (s *settings) declarations(hasPreVote bool) Adapter {
 	declare(s.hasSlowDisk, "", "disk apply_turn")
 	declare(s.hasSlowDisk && !isBefore36, "", "sole_voter_waits")
 	declare(s.splitsWrites, "", "split_writes")
+	declare(s.hasReadErrors, "", needsErrors)
+	declare(s.hasSlowDisk && s.hasUnorderedThreads || s.splitsWrites && s.storesSnapshotLast, "", "reordered_writes")
 	declare(hasPreVote, "pre_vote", "")
 	declare(s.config.CheckQuorum, "sticky check_quorum", "contact_lost quorum_check in_contact")
 	declare(s.hasTransfer, "transfer", "transfer transfer_timeout transferee")
@@ -188,7 +195,8 @@ func (s *settings) declarations(hasPreVote bool) Adapter {
 		a.Requires = []string{"unique_ids"} // as the library's documentation does
 	}
 	for _, event := range customEvents {
-		if (event.needs == "" || slices.Contains(a.Reports, event.needs)) && (hasForgetLeader || event.Name != "ForgetLeader") {
+		isOff := event.Name == "ForgetLeader" && !hasForgetLeader || event.Name == unavailableTerm && !s.hasUnavailableTerms
+		if !isOff && (event.needs == "" || slices.Contains(a.Reports, event.needs)) {
 			a.Events = append(a.Events, event.CustomEvent)
 		}
 	}

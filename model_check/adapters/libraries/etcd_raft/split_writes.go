@@ -63,6 +63,9 @@ func (s *server) persist() {
 	if w := &s.writes[0]; w.done < len(w.parts) {
 		w.done++
 		s.sync()
+	} else if s.failure.isStopped {
+		s.written, s.writes = s.written.with(w.update), s.writes[1:]
+		s.sync()
 	} else {
 		s.completeWrite()
 	}

@@ -58,7 +58,10 @@ func (s *server) start(peers []raft.Peer) {
 		monitor: newMonitor(s.durable), out: Outputs{Broken: s.out.Broken}}
 	config := s.config
 	config.Storage = faultyStorage{s.storage, s}
-	if !s.usesNode || s.machine.applied > s.durable.Base().Index { // otherwise it is optional
+	if s.machine.applied > s.durable.Base().Index {
+		s.resumedAt = new(s.machine.applied)
+	}
+	if !s.usesNode || s.resumedAt != nil { // otherwise it is optional
 		config.Applied = s.machine.applied
 	}
 	switch {
@@ -68,7 +71,7 @@ func (s *server) start(peers []raft.Peer) {
 		// The Node makes its first Ready on its own goroutine, where a panic would end the process.
 		trial := config
 		rawNode{kit.Must(raft.NewRawNode(&trial))}.nextReady()
-		s.adopt(raft.RestartNode(&config))
+		s.withoutErrors(func() { s.adopt(raft.RestartNode(&config)) })
 	default:
 		s.raw = kit.Must(raft.NewRawNode(&config))
 		s.node = rawNode{s.raw}

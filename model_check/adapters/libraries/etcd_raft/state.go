@@ -32,6 +32,7 @@ func (s *server) State() State {
 		SkipsPreVote: !s.config.PreVote,
 		Transferee:   reportedIf(s.hasTransfer, OptionalID(status.transferee)),
 		Offered:      s.offered(),
+		ResumedAt:    s.resumedAt,
 		Members:      reportedIf(s.hasMembership, protocol.Members(s.members())),
 	}
 	if s.hasReads {
@@ -40,6 +41,7 @@ func (s *server) State() State {
 	if s.hasSlowDisk {
 		state.Disk = s.describeDisk(state.Stored)
 	}
+	s.describeFailure(&state)
 	return state
 }
 
@@ -64,7 +66,7 @@ func (s *server) describeDisk(inMemory Stored) *Disk {
 		log = w.logAfter(log)
 		add(log, w.hard, w.messages)
 	}
-	if s.isBusy() { // all that the node does until then becomes one more write
+	if s.isBusy() && !s.failure.isStopped { // all that the node does until then becomes one more write
 		messages := s.nextMessages()
 		if len(messages) > 0 || !reflect.DeepEqual(inMemory, disk.Writes[len(disk.Writes)-1].Durable) {
 			disk.Writes = append(disk.Writes, Write{Durable: inMemory, Messages: messages})
