@@ -65,6 +65,8 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     the event that it needs, since it can show as almost any violation."""
     limits: str = ""
     """The parts of the library that the harness leaves out, as a passing verdict names them."""
+    disk_faults: tuple[str, ...] = ()
+    """The names of the disk faults that the harness causes. A pass names the others."""
     protocol_code: ProtocolCode = ProtocolCode()
     folder: str | None = None
     """The user's folder from which the manifest was read, if the adapter is a copy."""

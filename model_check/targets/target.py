@@ -51,6 +51,8 @@ class Target(ABC):
     """The rare events that its harness notes, by which known races are recognized."""
     limits: str = ""
     """The parts of it that its harness leaves out."""
+    disk_faults: tuple[str, ...] = ()
+    """The names of the disk faults that a library's own harness causes."""
     quick_share: float | None = None
     """The share of the usual random steps that ``--depth quick`` takes; see
     `model_check.plan.shares`. None leaves that to its adapter."""

@@ -94,6 +94,11 @@ def test_correct_runs_conform_and_leave_no_file(answer):
     assert not [*Path("found").iterdir()]
 
 
+def test_a_pass_names_the_disk_faults_that_the_harness_leaves_out(answer):
+    names = "reordered_writes, reordered_completions, torn_records, bad_records"
+    assert f"disk faults (no {names})" in " ".join(answer(0, CONFORM).split())
+
+
 def test_the_check_needs_no_command_line(harness, tmp_path):
     harness(given(finding("TERM-ADOPT"), after=[RACE]), given(finding("COMMIT-STABLE")))
     target = load_library(choose("hashicorp-raft"))

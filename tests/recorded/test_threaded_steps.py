@@ -123,3 +123,11 @@ def test_a_heartbeat_may_store_its_term_one_step_before_it_names_the_leader():
     assert broken(removed, stores, gains, refuses) == []
     assert "VOTE-STRANGER" in dict(broken(removed, stores, refuses))
     assert "VOTE-STRANGER" in dict(broken(removed, stores, gains, loses, gains, refuses))
+
+
+def test_a_server_may_rely_on_the_entries_of_a_failed_write():
+    gains = {"state": state(), "log": [0, 0, None, 2, [COMMAND]]}
+    acknowledges = {"received": append((3, 2)), "sent": ack(3)}
+    assert broken({"event": "failed_write", **gains}, acknowledges) == []
+    assert broken(gains, acknowledges) != []
+    assert broken(acknowledges) != []

@@ -62,6 +62,9 @@ REDUCING_RUNS_IF_KNOWN = 2
 DIRECTED = 1 << 62
 """The seeds above this one give *directed* runs, each of which aims at one kind of fault."""
 _DIRECTED_ONE_IN = 3
+DISK_FAULTS = DIRECTED + (1 << 61)
+"""In a library's harness, the seeds from this one on give runs with harsher errors of the disk."""
+_DISK_FAULTS_ONE_IN = 8
 _QUEUED_PER_WORKER = 4
 """The number of runs that are submitted ahead for each worker, so that no worker is idle."""
 
@@ -142,6 +145,18 @@ def seeds_from(seed: int) -> Iterator[int]:
         seed = int.from_bytes(hashlib.sha256(str(seed % DIRECTED).encode()).digest()[:5], "big")
         if seed % _DIRECTED_ONE_IN == 0:
             seed += DIRECTED
+
+
+def with_disk_faults(seeds: Iterable[int]) -> Iterator[int]:
+    """Yield ``seeds``, with a seed of `DISK_FAULTS` added as every eighth.
+
+    >>> [seed - DISK_FAULTS for seed in with_disk_faults(range(20)) if seed >= 20]
+    [6, 13]
+    """
+    for number, seed in enumerate(seeds, start=1):
+        yield seed
+        if number % (_DISK_FAULTS_ONE_IN - 1) == 0:
+            yield seed | DISK_FAULTS
 
 
 def search_runs(
@@ -406,8 +421,12 @@ class _Runner:
 
     def planned(self) -> Iterator[HarnessRun]:
         """Yield the checked runs of the search, in the order of their seeds."""
-        seeds = islice(seeds_from(self.search.seed), self.search.runs)
         harness, twice = self.search.harness, frozenset[int]()
+        chain_of_seeds = seeds_from(self.search.seed)
+        seeds = islice(
+            chain_of_seeds if harness.is_world else with_disk_faults(chain_of_seeds),
+            self.search.runs,
+        )
         if harness.is_world:
             step = 1 if self.search.is_calm else _REPEATED_ONE_IN
             twice = frozenset(islice(seeds_from(self.search.seed), 0, self.search.runs, step))

@@ -82,7 +82,8 @@ class _NotedServerStep(msgspec.Struct):
 
     line: int
     server: int
-    event: Literal["start", "timeout", "send", "other"] = "other"
+    event: Literal["start", "timeout", "send", "failed_write", "other"] = "other"
+    """With ``failed_write``, the log shows the effect of a write that has returned an error."""
     received: tuple[str, msgspec.Raw] | None = None
     sent: tuple[str, msgspec.Raw] | None = None
     state: _NotedState | None = None
@@ -118,6 +119,9 @@ class _ObservedLife:
 
     def take(self, noted: _NotedServerStep) -> list[tuple[str, Mismatch]]:
         """Follow a step, and return the rules that it breaks."""
+        if noted.event == "failed_write":
+            self._now = replace(self._now, state=_state_after(self._now.state, noted))
+            return []
         # HeartbeatTimeout stands in for any step without a message or an election timeout.
         event: Event = ElectionTimeout() if noted.event == "timeout" else HeartbeatTimeout()
         if noted.received:

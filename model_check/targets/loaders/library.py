@@ -59,6 +59,7 @@ def load_library(choice: LibraryChoice) -> Target:
         has_threads=library.has_threads,
         unusual_conditions=frozenset(library.unusual_conditions),
         limits=library.limits,
+        disk_faults=library.disk_faults,
         quick_share=library.quick_share,
         implied_profile=library.profile,
         profile_is_complete=True,

@@ -11,7 +11,7 @@ import pytest
 from model_check.findings.settings import changed_settings
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import RefusedSettings, run_and_check, varied
-from model_check.recorded.threaded.search import DIRECTED
+from model_check.recorded.threaded.search import DIRECTED, DISK_FAULTS
 from model_check.targets.build import adapter_variants, built
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror, read_files
@@ -70,6 +70,13 @@ def test_each_broken_part_is_reported_under_its_key(tmp_path):
         Harness.of(harness), DIRECTED + 15, tmp_path, frozenset()
     )  # see scenarios.go
     assert {*BROKEN_PARTS} - {finding.signature.key for finding in run.findings} == set()
+
+
+def test_a_panic_at_an_error_is_a_stop_from_which_the_cluster_recovers(run_with):
+    runs = [run_with(DISK_FAULTS + seed) for seed in range(20)]
+    stopped = [run for run in runs if "runs with stop" in run.reached]
+    assert any(run.reached["recoveries"] for run in stopped)
+    assert not [it for run in runs for it in run.findings if "input/output" in it.signature.key]
 
 
 def test_options_pin_settings_and_leave_the_others(run_with):

@@ -181,7 +181,10 @@ func (node *life) failure(method string, isPart bool) error {
 func (node *life) fail(method string) error {
 	noteCondition("store error")
 	node.remember("failure", "gets an error from its call for %s", method)
-	node.failures++
+	if node.failures++; node.failures == 1 {
+		node.failed = append(node.failed, node)
+	}
+	node.failedAt = time.Now()
 	node.disturb(0)
 	return errDisk
 }

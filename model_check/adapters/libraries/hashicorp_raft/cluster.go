@@ -30,9 +30,11 @@ type cluster struct {
 	race        *shutdownRace
 	favourite   favourite
 	isFaultFree bool // whether the faults have ended
+	isAiming    bool // whether aimErrors has prepared work for the stores
 	isRewritten bool // whether Restore or RecoverCluster has put the rules of Raft out of force
 	visits      map[callSite]int
 	away        map[int]bool // the servers that stay cut off
+	failed      []*life      // the lives that have got an error
 	removedAt   []uint64     // by server: the index of the last configuration that made it shut down
 }
 
@@ -57,7 +59,8 @@ type life struct {
 	// delayed counts the server's goroutines that are paused in a call to the harness. At 0, the
 	// server is idle.
 	delayed  int
-	failures int // the number of errors that were injected
+	failures int       // the number of errors that were injected
+	failedAt time.Time // the time of the last
 	// role and term are those of its last observation.
 	role        raft.RaftState
 	term        uint64
@@ -68,6 +71,7 @@ type life struct {
 	traffic
 	inbox
 	lastWrites
+	failedWrites
 	snapshotUse
 	callers
 	claims
@@ -256,6 +260,7 @@ func (node *life) crash(downtime time.Duration) {
 	for _, stored := range node.disk.snapshots {
 		node.disk.use(stored, true)
 	}
+	node.keepFailedWrites()
 	record("down", `"server":%d`, node.server)
 	close(node.gone)
 	time.AfterFunc(downtime, node.startAgain)

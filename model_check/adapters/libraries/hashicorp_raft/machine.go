@@ -9,6 +9,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"maps"
 	"strings"
@@ -180,9 +181,22 @@ func (m *machine) Snapshot() (taken raft.FSMSnapshot, err error) {
 	return taken, err
 }
 
+// discard empties a machine that could not read its snapshot. The documentation of Restore tells it to
+// discard its state first. In most runs, it reads first, which avoids a known bug.
+func (m *machine) discard() {
+	if node := m.node; node.exposes == halfRestored && node.raft != nil {
+		noteCondition("half restored")
+		node.remember("restore", "has discarded the state of its state machine, and cannot read the snapshot")
+		m.state, m.membersIndex = state{Values: map[string]string{}}, 0
+	}
+}
+
 func (m *machine) Restore(data io.ReadCloser) (err error) {
 	var restored state
 	if err := json.NewDecoder(data).Decode(&restored); err != nil {
+		if errors.Is(err, errDisk) {
+			locked(m.discard)
+		}
 		return err
 	}
 	node := m.node

@@ -9,10 +9,11 @@
 // README.md lists what is exercised and checked.
 //
 //	main.go       the faults and phases of a run; settings.go has its settings
-//	scenarios.go  directed runs: shutdowns.go, lasting.go, splits.go and parts.go
+//	scenarios.go  directed runs: shutdowns.go, lasting.go, splits.go, parts.go and errors.go
 //	cluster.go    the servers and their lives; calls.go has the faults at their calls, with loops.go
 //	transport.go  sends requests, and requests.go receives them; pipeline.go is the AppendPipeline
 //	disk.go       what survives a crash; stores.go and snapshots.go are the stores on it
+//	leftovers.go  the effects of writes that fail; stops.go has the panics at an error
 //	machine.go    the FSM
 //	clients.go    writes and reads; operator.go has the other calls, futures.go awaits them all
 //	messages.go   writes the wire, and steps.go the steps that the specification checks
@@ -41,6 +42,8 @@ type features struct {
 	// avoidsKnownBugs: the run leaves out the faults that only the known races need. After such a race,
 	// nothing else in a run can be told from its consequences.
 	avoidsKnownBugs bool
+	// exposes is the only known bug that a run of diskFaults does not avoid, if any.
+	exposes diskBug
 	// voters is the size of the initial configuration. spares counts the servers that may join
 	// later.
 	voters, spares int
@@ -134,6 +137,7 @@ func main() {
 
 // runCluster makes a run of the cluster. It returns with mu held, so that nothing more is recorded.
 func (c *cluster) runCluster() {
+	beforeFatalPanic = c.stopAtPanic
 	c.bootstrap()
 	go c.monitor()
 	for phase := 0; phase < c.phases && !isClosed(); phase++ {

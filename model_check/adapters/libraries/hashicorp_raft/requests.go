@@ -181,6 +181,12 @@ func (node *life) noteLeader(request *delivery) {
 func (node *life) finish(request *delivery) {
 	response := <-request.responses
 	answer := reply{call: request.call, RPCResponse: response, sent: response}
+	if term, isAccepted := outcomeOf(response); isAccepted && !request.isVote {
+		node.adoptLeftovers(request.last.index)
+	} else if !isAccepted && term < request.term && node.failedTerm >= request.term {
+		// It could not store the request's term, so the checks take its refusal for an error.
+		response.Error, answer.Error = errDisk, errDisk
+	}
 	if request.method == requestPreVote && node.isOld() && !request.isUnsupported {
 		// The library counts this error as a grant, so that a cluster of mixed releases works.
 		answer.RPCResponse = raft.RPCResponse{Response: &raft.RequestPreVoteResponse{Term: request.term, Granted: true}}
@@ -230,7 +236,7 @@ func (node *life) handleConcurrently(request *delivery, rpc raft.RPC) {
 		}
 		node.termRaisers += raises
 	})
-	node.onHeartbeat(rpc)
+	node.labelled(func() { node.onHeartbeat(rpc) })
 	locked(func() {
 		node.termRaisers -= raises
 		if node.observe(); len(request.responses) > 0 && !node.isDown {

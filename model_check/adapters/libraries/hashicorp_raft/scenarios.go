@@ -3,9 +3,10 @@
 
 package main
 
-// Seeds above lastUndirectedSeed give directed runs. The others are stored with findings, so their
-// runs must not change: only a directed run may make further random draws.
-const lastUndirectedSeed = 1 << 62
+// Seeds above lastUndirectedSeed give directed runs, and those from firstDiskSeed on give diskFaults.
+// Seeds are stored with findings, so their runs must not change: further random draws need a range of
+// their own.
+const lastUndirectedSeed, firstDiskSeed = 1 << 62, 1<<62 + 1<<61
 
 // A scenario is the aim of a run.
 type scenario int
@@ -16,6 +17,7 @@ const (
 	lastingFaults          // see lasting.go
 	splitWrites            // see splits.go
 	partsAlone             // see parts.go
+	diskFaults             // see errors.go
 )
 
 var scenarios = [16]scenario{
@@ -31,6 +33,9 @@ func (f *features) direct() {
 		return
 	}
 	f.scenario, f.avoidsKnownBugs = scenarios[seed%int64(len(scenarios))], chance(0.8)
+	if seed >= firstDiskSeed {
+		f.scenario, f.avoidsKnownBugs, f.exposes = diskFaults, true, diskBugs[random.Intn(len(diskBugs))]
+	}
 	if f.avoidsKnownBugs {
 		f.hasTornWrites, f.hasDeposedSenders = false, false
 	}
@@ -42,6 +47,10 @@ func (f *features) direct() {
 		f.hasChanges, f.hasReloads = false, false
 	case splitWrites:
 		f.phases, f.hasRestarts = min(f.phases, 5), true
+	case diskFaults:
+		f.phases, f.hasStoreErrors, f.hasRestarts = min(f.phases, 3), true, true
+		f.hasSnapshots = f.hasSnapshots || f.exposes == halfRestored || chance(0.3)
+		f.hasSlowDisks = f.hasSlowDisks || f.exposes == shownLeftovers // the leader then writes batches
 	case partsAlone:
 		f.preset = "default"
 	}
@@ -52,6 +61,8 @@ func (c *cluster) finishScenario() bool {
 	switch c.scenario {
 	case shutdownRaces:
 		return c.raceShutdowns() && c.settle()
+	case diskFaults:
+		return c.aimErrors() && c.recover()
 	case lastingFaults:
 		return c.settle() && c.surviveLastingFault() && c.settle()
 	}

@@ -63,6 +63,9 @@ var snapshotOptions = []string{"trailing_logs", "snapshot_interval", "snapshot_t
 
 // leavesOut reports whether the features keep an option at its default.
 func (f features) leavesOut(o option) bool {
+	if f.exposes == shownLeftovers && (o.option == "monotonic_log_store" || o.field == "MaxAppendEntries") {
+		return true
+	}
 	return !f.hasSnapshots && slices.Contains(snapshotOptions, o.option) || f.avoidsKnownBugs && o.field == "RestoreCommittedLogs"
 }
 

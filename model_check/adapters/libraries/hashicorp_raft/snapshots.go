@@ -34,8 +34,8 @@ type snapshot struct {
 	data     []byte
 	isClosed bool
 	isLocal  bool // taken from the server's own state machine, and not received from a leader
-	// isUsed is false while the state machine has not been restored from it. It is then stored, but
-	// the server goes on without it until its next start.
+	// isUsed is false while the state machine has not been restored from it, or if Close has failed.
+	// It is then stored, but the server goes on without it until its next start.
 	isUsed bool
 }
 
@@ -85,7 +85,7 @@ func (s snapshotStore) Open(id string) (meta *raft.SnapshotMeta, data io.ReadClo
 				node.opened = stored
 				if err = node.loadFailure("Open"); err == nil {
 					node.openReaders++
-					meta, data = stored.metadata(), &snapshotReader{Reader: bytes.NewReader(stored.data), node: node}
+					meta, data = stored.metadata(), &snapshotReader{data: bytes.NewReader(stored.data), node: node}
 				}
 			}
 		}
@@ -102,7 +102,10 @@ func (node *life) loadFailure(method string) error {
 	if request := node.handling; !node.isStarting {
 		installs := request != nil && request.stored == node.opened
 		err := node.failure(method, installs)
-		if err != nil && installs && chance(0.5) { // another leader finds the installation half done
+		if err == nil && installs && method == "Read" && node.strikes() {
+			err = node.fail(method)
+		}
+		if err != nil && installs && (chance(0.5) || node.exposes == halfRestored) { // another leader finds the installation half done
 			node.isolate(request.from)
 		}
 		return err
@@ -120,9 +123,23 @@ func (node *life) loadFailure(method string) error {
 }
 
 type snapshotReader struct {
-	io.Reader
+	data     *bytes.Reader
 	node     *life
 	isClosed bool
+}
+
+// Read may fail after half of the snapshot.
+func (r *snapshotReader) Read(buffer []byte) (count int, err error) {
+	switch node, toMiddle := r.node, r.data.Len()-int(r.data.Size()/2); {
+	case node.scenario != diskFaults:
+	case toMiddle > 0:
+		buffer = buffer[:min(toMiddle, len(buffer))]
+	case toMiddle == 0:
+		if node.enter("Read", 0, func() { err = node.loadFailure("Read") }); err != nil {
+			return 0, err
+		}
+	}
+	return r.data.Read(buffer)
 }
 
 func (r *snapshotReader) Close() error {
@@ -144,11 +161,18 @@ func (s *snapshot) metadata() *raft.SnapshotMeta {
 
 func (s *snapshot) ID() string { return s.meta.ID }
 
-func (s *snapshot) Write(data []byte) (int, error) {
-	if err := s.node.read("Write", func() { s.data = append(s.data, data...) }); err != nil {
-		return 0, err
-	}
-	return len(data), nil
+// Write may fail after a part of the data.
+func (s *snapshot) Write(data []byte) (count int, err error) {
+	node := s.node
+	node.enter("Write", 0, func() {
+		if err = node.failure("Write", false); err == nil {
+			count = len(data)
+		} else if node.scenario == diskFaults {
+			count = random.Intn(len(data) + 1)
+		}
+		s.data = append(s.data, data[:count]...)
+	})
+	return count, err
 }
 
 func (s *snapshot) Cancel() error {
@@ -159,7 +183,8 @@ func (s *snapshot) Cancel() error {
 	return nil
 }
 
-// Close checks the snapshot and makes it durable, unless an injected error strikes.
+// Close checks the snapshot and makes it durable. After an error, the server's own snapshot may be
+// stored all the same, as when FileSnapshotStore fails to sync its directory.
 func (s *snapshot) Close() (err error) {
 	if s.isClosed {
 		return nil
@@ -169,9 +194,10 @@ func (s *snapshot) Close() (err error) {
 	node.write("Close", func() {
 		node.checkRunning("SnapshotSink.Close")
 		node.openSinks--
-		if err = node.failure("Close", false); err != nil {
+		if err = node.failure("Close", false); err != nil && !(node.scenario == diskFaults && s.isLocal && node.raft != nil && chance(0.5)) {
 			return
 		}
+		node.dropHiddenLeftovers()
 		noteCondition("snapshot")
 		node.remember("snapshot", "stores a snapshot up to %v", s.position())
 		node.checkSnapshot(s)
@@ -186,7 +212,7 @@ func (s *snapshot) Close() (err error) {
 			if node.handling.stored = s; !slices.Contains(node.retainedSnapshots(), s) {
 				node.remember(displaced, "loses that snapshot at once, since its store retains only later ones")
 			}
-		} else if d.use(s, true); node.raft != nil {
+		} else if d.use(s, err == nil); node.raft != nil {
 			node.recordChange()
 		}
 	})

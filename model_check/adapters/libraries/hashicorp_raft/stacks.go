@@ -25,26 +25,36 @@ type frame struct {
 }
 
 // labelled runs do with a profiler label of the life, which the goroutines that it starts inherit.
+// Unlike pprof.Do, it keeps the label during a panic.
 func (node *life) labelled(do func()) {
-	pprof.Do(context.Background(), pprof.Labels("life", fmt.Sprint(node.number)), func(context.Context) { do() })
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("life", fmt.Sprint(node.number))))
+	do()
+	pprof.SetGoroutineLabels(context.Background())
+}
+
+// routines returns the stacks of the goroutines that have the life's label, as a profile prints them.
+func (node *life) routines() (found []string) {
+	var profile strings.Builder
+	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {
+		giveUp(err)
+	}
+	for _, routine := range strings.Split(profile.String(), "\n\n") {
+		if strings.Contains(routine, fmt.Sprintf(`"life":"%d"`, node.number)) {
+			found = append(found, strings.TrimSpace(routine))
+		}
+	}
+	return found
 }
 
 // blockedIn returns the innermost function of the life's deepest routine, and keeps that stack for
 // the next finding. Only a routine within the function named within counts, or if that is empty, any
 // that the library has started.
 func (node *life) blockedIn(within string) string {
-	var profile strings.Builder
-	if err := pprof.Lookup("goroutine").WriteTo(&profile, 1); err != nil {
-		giveUp(err)
-	}
 	node.stack = nil
-	for _, routine := range strings.Split(profile.String(), "\n\n") {
-		if !strings.Contains(routine, fmt.Sprintf(`"life":"%d"`, node.number)) {
-			continue
-		}
+	for _, routine := range node.routines() {
 		var stack []frame
 		isLibrary := false
-		for _, line := range strings.Split(strings.TrimSpace(routine), "\n") {
+		for _, line := range strings.Split(routine, "\n") {
 			words := strings.Fields(line) // #, address, function+offset, file:line
 			if isLibrary = len(words) >= 4 && strings.HasPrefix(words[2], libraryPath+"."); isLibrary {
 				name, _, _ := strings.Cut(words[2], "+")

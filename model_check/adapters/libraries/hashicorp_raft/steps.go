@@ -49,6 +49,9 @@ func (node *life) observe() {
 	before := node.role
 	node.role, node.term = node.raft.State(), node.raft.CurrentTerm()
 	node.isStopping = node.isStopping || node.role == raft.Shutdown
+	if len(node.leftovers) > 0 { // it may have looked for them
+		node.adoptLeftovers(node.raft.LastIndex())
+	}
 	node.followRequests()
 	if node.checkCommit(node.raft.CommitIndex()); node.role != before {
 		node.noteRole(before)

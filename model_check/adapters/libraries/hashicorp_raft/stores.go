@@ -8,6 +8,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -51,14 +52,14 @@ func newLogStore(node *life) raft.LogStore {
 func (s logStore) IsMonotonic() bool { return s.node.isMonotonic }
 
 func (s logStore) FirstIndex() (index uint64, err error) {
-	err = s.node.read("FirstIndex", func() { index = s.node.disk.first })
+	err = s.node.read("FirstIndex", func() { index, _ = s.node.shownRange() })
 	return index, err
 }
 
 func (s logStore) LastIndex() (index uint64, err error) {
 	node := s.node
 	err = node.read("LastIndex", func() {
-		index = node.disk.last
+		_, index = node.shownRange()
 		node.hadShortLog = node.hadShortLog || index < node.disk.base().index
 	})
 	return index, err
@@ -68,14 +69,17 @@ func (s logStore) GetLog(index uint64, log *raft.Log) (err error) {
 	node := s.node
 	node.enter("GetLog", 0, func() {
 		// The library panics on purpose if it cannot read an entry at its start, or one to apply.
-		if node.raft != nil && (index <= node.raft.AppliedIndex() || index > node.commitIndex) && chance(0.2) {
-			err = node.failure("GetLog", false)
+		isSurvived := node.raft != nil && (index <= node.raft.AppliedIndex() || index > node.commitIndex)
+		if (isSurvived || node.scenario == diskFaults && !node.isRecovering) && chance(0.2) {
+			if err = node.failure("GetLog", false); err != nil {
+				return
+			}
 		}
-		if found := node.disk.log[index]; err == nil && found == nil {
+		if found := cmp.Or(node.disk.log[index], node.readLeftover(index)); found == nil {
 			if err = raft.ErrLogNotFound; node.role == raft.Leader { // it leaves its pipeline for a snapshot
 				node.disturb(0)
 			}
-		} else if err == nil {
+		} else {
 			*log = *found
 		}
 	})
@@ -93,9 +97,13 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 		replaces := node.deletedAt.Equal(began)
 		_, isChange := membersIn(logs[0])
 		isChange = isChange && !node.received[positionOf(logs[0])] && logs[0].Index > 1
-		if err = node.failure("StoreLogs", replaces || isChange); err != nil {
-			if replaces {
-				noteCondition("store error after truncation")
+		err = node.failure("StoreLogs", replaces || isChange)
+		if err == nil && !replaces && !isChange && len(logs) > 1 && node.strikes() {
+			err = node.fail("StoreLogs")
+		}
+		if err != nil {
+			if node.leaveEntries(logs); replaces {
+				noteCondition(afterTruncation)
 			} else if isChange {
 				noteCondition("store error in a change")
 			}
@@ -105,7 +113,7 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 			err = fmt.Errorf("index %d does not follow index %d", logs[0].Index, d.last)
 			return
 		}
-		if node.splitsAppend(logs) {
+		if node.overwriteLeftovers(logs); node.splitsAppend(logs) {
 			return
 		}
 		node.remember("StoreLogs", "stores the entries from index %d up to %v", logs[0].Index, positionOf(logs[len(logs)-1]))
@@ -130,9 +138,18 @@ func (s logStore) DeleteRange(first, last uint64) (err error) {
 		if node.checkRunning("DeleteRange"); first > last {
 			node.breaks(validRanges, "", "calls DeleteRange(%d, %d)", first, last)
 		}
-		// A compaction that fails may have taken effect.
-		if err = node.failure("DeleteRange", false); err != nil && (last >= d.last || chance(0.5)) {
-			return
+		err = node.failure("DeleteRange", false)
+		if err == nil && node.handling != nil && node.strikes() {
+			err = node.fail("DeleteRange")
+		}
+		if err != nil {
+			var hasEffect bool
+			if first, last, hasEffect = node.failedDeletion(first, last); !hasEffect {
+				return
+			}
+		}
+		if node.deleteLeftovers(first, last); first > d.last && node.failures > 0 {
+			return // it only undoes a failed write
 		}
 		node.remember("DeleteRange", "deletes the entries from index %d to %d", first, last)
 		for index := max(first, d.first); index <= min(last, d.last); index++ {
@@ -144,7 +161,11 @@ func (s logStore) DeleteRange(first, last uint64) (err error) {
 		if last > d.base().index {
 			node.deletedAt = time.Now()
 		}
-		d.delete(first, last)
+		if err != nil && node.exposes == failedTruncation && last >= d.last {
+			node.recordFailedWrite(func() { d.delete(first, last) })
+		} else {
+			d.delete(first, last)
+		}
 		node.observe()
 	})
 	return err
@@ -220,8 +241,14 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 		}
 	})
 	node.write(key, func() {
-		// The library panics on purpose if it cannot store a term. If the second write of a vote
-		// fails, it mostly takes effect, since it otherwise tears the vote as a crash does.
+		if key == termKey && node.scenario == diskFaults { // the library panics on purpose
+			if err = node.failure(key, false); err != nil {
+				node.failedTerm, node.isBetweenWrites = max(node.failedTerm, value.(uint64)), false
+				return
+			}
+		}
+		// If the second write of a vote fails, it mostly takes effect, since it otherwise tears the
+		// vote as a crash does.
 		if key != termKey {
 			mayTear := node.hasTornWrites && node.scenario != undirected
 			if err = node.failure(key, false); err != nil && (!node.isBetweenWrites || mayTear) {

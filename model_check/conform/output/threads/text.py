@@ -38,6 +38,7 @@ from model_check.present.text.availability import availability_caveat, availabil
 from model_check.present.text.baseline import baseline_rows, nothing_unaccepted
 from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.layout import MOST_FURTHER
+from model_check.present.text.left_out import FAULTS, notes_on_left_out
 from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of
@@ -218,6 +219,9 @@ def _caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
     yield from (("limits", why) for why in outcome.result.inconclusive_reasons if why != told)
     if not (outcome.causes or outcome.replay):
         yield "limits", ", ".join(filter(None, ["random runs", outcome.target.limits]))
+        if not outcome.result.scope:
+            notes = notes_on_left_out({*FAULTS, *outcome.target.disk_faults}, ())
+            yield from (note.caveat for note in notes if note.caveat)
     elif outcome.causes and outcome.result.search.stop_at_first:
         yield FIRST_ONLY
     elif (

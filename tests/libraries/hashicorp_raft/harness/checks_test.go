@@ -109,6 +109,14 @@ var clauses = []struct {
 	{"APPEND-TRUTHFUL", "sends-from-other-log", func(s scene) {
 		s.a.sends(&raft.InstallSnapshotRequest{Term: 2, LastLogIndex: 2, LastLogTerm: or[uint64](s, 1, 2), Configuration: raft.EncodeConfiguration(three)})
 	}},
+	{"LogMatching", "spliced-log", func(s scene) {
+		s.a.creates(command(3, 2))
+		s.a.creates(command(4, 2))
+		s.c.creates(command(3, 3))
+		s.b.received[position{4, 2}], s.b.leftovers = true, map[uint64]leftover{4: {*command(4, 2), position{3, 2}}}
+		s.b.copies(command(3, or[uint64](s, 3, 2)))
+		s.b.storeLeftovers(4)
+	}},
 	{"APPEND-COMMIT", "sends-later-commit", func(s scene) {
 		s.a.term = or[uint64](s, 3, 2)
 		s.a.checkCommit(2)

@@ -4,6 +4,7 @@ package native
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -119,6 +120,21 @@ type store struct {
 	*raft.InmemStore
 	owner  *server
 	commit uint64
+	// failsAfterWrite makes the next write of the log take effect and return an error, as if its sync failed.
+	failsAfterWrite bool
+}
+
+var errDisk = errors.New("input/output error")
+
+func (s *store) synced(err error) error {
+	if s.failsAfterWrite {
+		s.failsAfterWrite, err = false, errDisk
+	}
+	return err
+}
+
+func (s *store) DeleteRange(first, last uint64) error {
+	return s.synced(s.InmemStore.DeleteRange(first, last))
 }
 
 func (s *store) StageCommitIndex(index uint64) error { s.commit = index; return nil }
@@ -127,7 +143,7 @@ func (s *store) StoreLog(log *raft.Log) error        { return s.StoreLogs([]*raf
 
 func (s *store) StoreLogs(logs []*raft.Log) error {
 	s.owner.reach("StoreLogs")
-	return s.InmemStore.StoreLogs(logs)
+	return s.synced(s.InmemStore.StoreLogs(logs))
 }
 
 func (s *store) FirstIndex() (uint64, error) {
@@ -163,6 +179,7 @@ func (m machine) Apply(log *raft.Log) any {
 
 func (m machine) Snapshot() (raft.FSMSnapshot, error) { return snapshot(m.owner.applied()), nil }
 func (m machine) Restore(data io.ReadCloser) error {
+	m.owner.indexes = nil // as the documentation demands
 	return json.NewDecoder(data).Decode(&m.owner.indexes)
 }
 

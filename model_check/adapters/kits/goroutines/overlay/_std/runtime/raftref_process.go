@@ -18,6 +18,11 @@ var (
 	RaftrefMemoryLimit uint64
 )
 
+// RaftrefPanic is called by a goroutine whose panic is about to end the process. It may block for ever.
+//
+//go:linkname RaftrefPanic
+var RaftrefPanic func()
+
 // RaftrefIsKit returns whether a package is the kit's, and imports only the kit and Go's library.
 func RaftrefIsKit(path string) bool {
 	return stringslite.HasPrefix(path+"/", "raftref/goroutines/") && stringslite.Index(path, "/grpc") < 0
