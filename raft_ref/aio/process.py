@@ -426,6 +426,8 @@ class Process:
     def _observe(self, state: Snapshot) -> None:
         if self.stopping and state is not self.state and not self.has_stopped:
             self._crash_if_undone(self.stopping, state)
+            if self.stopping.acts_and_resigns(self.state, state):
+                self._observe(state._replace(role="leader"))
         if state is not self.state and not self.member.peers and self.outbox.states.has_snapshots:
             self._observe_new_entries(state)
         if state is not self.state or self._unobserved:

@@ -10,6 +10,7 @@ from raft_ref.adapter import Json, Unsupported
 from raft_ref.aio.disk_faults import COMPLETE_WRITE, START, DiskFaults
 from raft_ref.aio.errors import Refused, Stopped, note_denial, raising_place
 from raft_ref.aio.files import using
+from raft_ref.aio.messages import VOTE_REPLY
 from raft_ref.aio.server import Server
 from raft_ref.aio.states import Snapshot
 
@@ -100,12 +101,21 @@ class Stopping:
             new.current_term == old.current_term and old.voted_for not in (None, new.voted_for)
         )
         is_undone = forgets_vote and old[:2] != stored[:2] and new[0] >= stored[0]
-        is_undone |= stored.log != old.log != new.log and any(
-            (new.log, new.snapshot_index) == (each.log, each.snapshot_index) for each in states
-        )
-        if new.persistent != old.persistent:
+        logs = [(each.log, each.snapshot_index) for each in (*states, old, new)]
+        is_undone |= logs[0] != logs[-2] != logs[-1] and logs[-1] in logs[:-2]
+        is_undone |= stored.commit_index <= new.commit_index < old.commit_index
+        if new.persistent != old.persistent or new[5:] != old[5:]:
             states.append(new)
         return is_undone and self._faults.has_error
+
+    def acts_and_resigns(self, old: Snapshot, new: Snapshot) -> bool:
+        """Whether one callback has appended or committed as the leader, and has then stepped down
+        at an error. These are two steps."""
+        arriving = self._process.outbox.messages.arriving
+        wins = old.role == "candidate" and arriving is not None and arriving.kind == VOTE_REPLY
+        has_led = old[:2] == new[:2] and (old.role == "leader" or wins)
+        has_acted = new[3:] != old[3:]
+        return self._faults.has_error and has_led and has_acted and new.role != "leader"
 
     # --- reports ---------------------------------------------------------------------------------
 

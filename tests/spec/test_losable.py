@@ -189,3 +189,10 @@ def test_a_failed_start_promises_nothing():
 
 def test_a_failed_write_leaves_no_entry_without_its_term():
     assert left([step(failed(state(1)))], state(1, None, C)) == state(2, None, C).persistent
+
+
+@pytest.mark.parametrize(("found", "is_legal"), [((A, B), True), ((Entry(2, "v4"),), False)])
+def test_damage_may_uncover_replaced_entries(found, is_legal):
+    persistent, storage = state(2, None, *found).persistent, StorageReport(damaged_from=1)
+    kept = left([step(state(2, None, C), ack(2, 1))], ReportedState(persistent, storage=storage))
+    assert (kept == persistent) == is_legal

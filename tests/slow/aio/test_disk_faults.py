@@ -41,6 +41,8 @@ BUGS = [
 ]
 CORRECTIONS = [
     "runs=executor error=refuse compacts=yes machine=durable damage=abstain",
+    "runs=executor error=refuse store=keys",
+    "error=step-down compacts=yes damage=abstain",
     "runs=threads error=retry store=keys commit=stored",
     "runs=threads error=exit workers=1",
 ]
