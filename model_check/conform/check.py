@@ -28,6 +28,7 @@ from model_check.plan.checking import check_by_plan
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.self_test.fixed_size import declared_size
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.session import BuildSession
@@ -85,6 +86,10 @@ def _check_stepped(
         locator, deadline = CauseLocator(setup, session, observer, base), options.deadline()
         result, subject = _run_plan(measured, options, session, observer, deadline, locator)
     except AdapterFailed as failed:
+        if not options.keeps_servers and (size := declared_size(failed)):
+            settings = replace(options.settings, servers=size)
+            options = replace(options, settings=settings, keeps_servers=True)
+            return _check_stepped(target, base, options, session, observer)
         return outcome_of_failure(setup, failed)
     # Reports and replays name the user's command, and locating must not add to the coverage.
     subject.given = replace(subject.given, adapter=adapter)

@@ -152,3 +152,12 @@ def test_a_call_during_the_import_does_not_start_itself_for_ever(project):
 def test_a_wrong_class_is_told(server, text):
     with pytest.raises(TypeError, match=text):
         assert_conforms(server)
+
+
+@pytest.mark.expensive
+def test_a_check_takes_the_declared_size(project, tmp_path):
+    five = "import raft\nraft.SERVERS, raft.MAJORITY, MyRaft.fixed_servers = range(1, 6), 3, 5\n"
+    command = class_command(project(CRASHING + five).MyRaft)
+    flags = "conform", "--depth", "quick", "--stop-at-first", "--step-timeout", "600"
+    assert command_line([*flags, "--save-schedule", "run.txt", "--", *command]) == 1
+    assert "servers 5\n" in (tmp_path / "run.txt").read_text()

@@ -8,6 +8,7 @@ example, if S1 asks only S2 and S3 in a cluster of seven, the Raft seems to have
 
 from __future__ import annotations
 
+import re
 from contextlib import closing, suppress
 from dataclasses import replace
 
@@ -22,6 +23,12 @@ from raft_ref.features import MEMBERSHIP
 
 _MANY, _FEW = 7, 2
 """The cluster sizes to try. `_FEW` is for a Raft that cannot start servers beyond its list."""
+
+
+def declared_size(failed: AdapterFailed) -> int | None:
+    """Return the adapter's ``fixed_servers``, if it has refused ``init`` for another size."""
+    found = re.search(r"fixed_servers is (\d+), not \d+", str(failed))
+    return int(found[1]) if found else None
 
 
 def undeclared_size(adapter: Adapter, init: InitOk) -> int | None:
