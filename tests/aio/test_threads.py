@@ -121,6 +121,25 @@ def test_failures_of_threads_are_reported_and_odd_habits_are_not(tmp_path):
             assert driver.event("restart", 1)["state"]["current_term"] == 1
 
 
+def test_a_crashed_thread_changes_nothing_that_a_lock_guards(tmp_path):
+    source = """
+    def actor():
+        try:
+            time.sleep(1000)
+        except BaseException:
+            with threading.Lock():
+                json.stopped_all = True  # a module that all servers share
+    class Mine(Calls):
+        def start(self):
+            assert not hasattr(json, "stopped_all")
+            threading.Thread(target=actor).start()
+            super().start()
+    """
+    with driving_threads(tmp_path, f"import json\n{dedent(source)}") as driver:
+        driver.init()
+        assert driver.event("restart", 1)["state"]["role"] == "follower"
+
+
 def test_a_lock_may_be_passed_to_another_thread(tmp_path):
     source = """
     class Mine(Calls):

@@ -101,6 +101,7 @@ def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bo
     threads = scheduler()
     thread, is_users = threads.loop.thread, not is_ours(caller.f_code.co_filename)
     if thread and is_users:
+        thread.check_alive()  # no code runs after a real crash, and all servers may share the lock
         is_own = lock in threads.locks and threads.locks[lock].owner is thread
         if threads.preemption.is_armed and not is_own and not _is_observing():
             threads.preemption.before_lock(thread, caller)
