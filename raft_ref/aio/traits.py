@@ -91,6 +91,8 @@ class Traits:
     """Whether a reply uses the connection of its request."""
     polled: set[str] = field(default_factory=set)
     """The kinds of messages that a server acts on only after a short sleep."""
+    answered: set[str] = field(default_factory=set)
+    """The kinds of requests to which the trial has read a reply."""
     sleeps: Sleeps = field(default_factory=Sleeps)
     answers_late: bool = False
     """Whether it waits for a timer between a change and its reply, as for a group commit."""

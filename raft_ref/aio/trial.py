@@ -95,11 +95,21 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> None:
             sent += _late_messages(receiver, before)
             if any(each.request for _, each in sent):
                 traits.polled.add(message.kind)
-            elif message.kind != APPEND or message.fields["entries"]:
-                receiver.process.sent = [each for _, each in sent]
-                refuse_unreadable(receiver.process, f"{message.kind}Reply")
+        _check_reply(receiver.process, message, [each for _, each in sent])
         _check_entries(receiver.process, before, message)
         in_flight += sent
+
+
+def _check_reply(receiver: Process, request: Message, sent: list[Message]) -> None:
+    """Refuse an unknown reply, unless the kit has read other replies to such a request. Then it is
+    the answer of a handler that has failed, which the check itself must judge."""
+    if request.kind not in REQUESTS or (request.kind == APPEND and not request.fields["entries"]):
+        return
+    if any(each.request for each in sent):
+        receiver.traits.answered.add(request.kind)
+    elif request.kind not in receiver.traits.answered:
+        receiver.sent = sent
+        refuse_unreadable(receiver, f"{request.kind}Reply")
 
 
 def _check_entries(receiver: Process, before: Snapshot, message: Message) -> None:

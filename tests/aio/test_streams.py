@@ -52,3 +52,24 @@ def test_a_console_on_a_unix_socket_is_never_opened(tmp_path):
     with driving_source(tmp_path, source) as driver:
         assert "frames that arrive in pieces" in driver.init()["left_out"]
     assert not (tmp_path / "console").exists()
+
+
+def test_an_error_is_a_reply_if_other_replies_are_known(tmp_path):
+    source = """
+    class Mine(Lines):
+        async def handle(self, method, request):
+            if request.get("entries") and self.id >= int(self.options["failing"]):
+                return {"error": "server_error"}
+            return await super().handle(method, request)
+
+        async def request(self, *arguments):
+            if "error" in (reply := await super().request(*arguments)):
+                raise ConnectionError
+            return reply
+    """
+    with driving_source(tmp_path, source) as driver:
+        with pytest.raises(AdapterError, match="no AppendEntriesReply in"):
+            driver.init(failing="1")
+        driver.init(failing="3")
+        assert "Other" in {each["kind"] for each in driver.commit()}
+        assert driver.states[2]["commit_index"] == 1
