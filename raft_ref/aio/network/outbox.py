@@ -41,6 +41,8 @@ class Outbox:
             known = ", ".join("{}:{}".format(*member.address(each)) for each in member.servers)
             advice = "Nothing was sent. Return the Raft's own from address() or node_id(). "
             advice += f"The addresses are {known}"
+            if name in member.servers:
+                advice = f"Nothing was sent. Pass the Raft's own name: self.node_id({name})"
             refuse_here(f"contacts {name!r}, which is no server's address or name", advice)
         self.note_contact(peer)
         return peer
