@@ -246,7 +246,11 @@ func (s *storing) persist(ready Ready) error {
 
 func (s *storing) write(ready Ready) {
 	h := s.host
-	h.SaveState(ready.Term, ready.Vote, h.Disk().Commit)
+	commit := h.Disk().Commit
+	if len(ready.Entries) > 0 { // a failed attempt may have stored it for entries that this one deletes
+		commit = min(commit, ready.Entries[0].Index-1)
+	}
+	h.SaveState(ready.Term, ready.Vote, commit)
 	if !has("unordered-term") {
 		h.Barrier()
 	}
