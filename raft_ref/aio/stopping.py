@@ -103,7 +103,8 @@ class Stopping:
         is_undone = forgets_vote and old[:2] != stored[:2] and new[0] >= stored[0]
         logs = [(each.log, each.snapshot_index) for each in (*states, old, new)]
         is_undone |= logs[0] != logs[-2] != logs[-1] and logs[-1] in logs[:-2]
-        is_undone |= stored.commit_index <= new.commit_index < old.commit_index
+        # It may also load its state again, which is like a restart.
+        is_undone |= new.commit_index < old.commit_index and new.last_index >= stored.last_index
         if new.persistent != old.persistent or new[5:] != old[5:]:
             states.append(new)
         return is_undone and self._faults.has_error

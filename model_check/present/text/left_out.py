@@ -33,6 +33,8 @@ def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> I
     lacking = {name: fault for name, fault in FAULTS.items() if name not in provided}
     if KEY_VALUE in provided:  # its own tasks apply, as late as they do
         lacking.pop("apply_turn", None)
+    if "reordered_writes" in provided:  # its crashes come between writes
+        lacking.pop("disk", None)
     with_names = [f"{fault} (no {name})" for name, fault in lacking.items()]
     phrases = [*lacking.values()]
     if missing := [name for name in DISK_FAULTS if name not in provided]:

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from raft_ref.aio.errors import Stopped, calling_place
 from raft_ref.aio.files import Files, absolute, using
 from raft_ref.aio.loop import current
+from raft_ref.aio.sandbox.patching import in_server, wrap
 from raft_ref.aio.unsynced import File, first_line
 
 if TYPE_CHECKING:
@@ -28,6 +29,20 @@ _Result = TypeVar("_Result")
 NOT_STORAGE = "logging", "loguru"
 OWN_DURABILITY = "dbm"
 _EXEMPT = frozenset([*NOT_STORAGE, OWN_DURABILITY])
+
+
+def install() -> None:
+    """Replace the functions that read and write descriptors."""
+    for name, function in ("read", _read), ("write", _write_one), ("writev", _write_all):
+        for each in name, f"p{name}":
+            wrap(os, each, partial(_with_faults, function))
+
+
+def _with_faults(function: Callable[..., Any], real: Any, /, *args: Any) -> Any:
+    if not ((files := Files.current) and files.faults and in_server()):
+        return real(*args)
+    with using(None):
+        return function(files, real, *args)
 
 
 def note_unmodelled(files: Files, store: str) -> None:
@@ -163,7 +178,7 @@ def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _R
     return _atomic(faults, "truncation", change) if file else call()
 
 
-def read(files: Files, real: Any, descriptor: int, /, *args: Any) -> Any:
+def _read(files: Files, real: Any, descriptor: int, /, *args: Any) -> Any:
     """Replace `os.read` and its like. A read at the end of a file needs no disk."""
     known = _known(files, descriptor)
     is_at_end = known and len(args) < 2 and _position(descriptor) >= os.fstat(descriptor).st_size
@@ -171,14 +186,14 @@ def read(files: Files, real: Any, descriptor: int, /, *args: Any) -> Any:
     return known[0].attempt("read", "read", call, bool) if known and not is_at_end else call()
 
 
-def write(files: Files, real: Any, descriptor: int, data: Any, /, *offset: int) -> Any:
+def _write_one(files: Files, real: Any, descriptor: int, data: Any, /, *offset: int) -> Any:
     """Replace `os.write` and `os.pwrite`."""
     if _known(files, descriptor):
         _before_write(files)
     return _write(files, descriptor, data, lambda part: real(descriptor, part, *offset), *offset)
 
 
-def write_all(files: Files, real: Any, descriptor: int, buffers: Any, /, *others: int) -> Any:
+def _write_all(files: Files, real: Any, descriptor: int, buffers: Any, /, *others: int) -> Any:
     """Replace `os.writev` and `os.pwritev`."""
     if not _known(files, descriptor):
         return real(descriptor, buffers, *others)
@@ -273,4 +288,4 @@ class _Watched:
     def read(self, method: str, *args: Any) -> Any:
         call = partial(getattr(io.FileIO, method), raw := self._raw(), *args)
         with using(None):
-            return read(self._files, lambda _: call(), raw.fileno())
+            return _read(self._files, lambda _: call(), raw.fileno())

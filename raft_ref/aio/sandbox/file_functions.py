@@ -63,12 +63,10 @@ def install() -> None:
         (("open",), _open_descriptor),
         (("close",), _close_descriptor),
         (("truncate", "ftruncate"), _truncate),
-        (("read", "pread"), file_faults.read),
-        (("write", "pwrite"), file_faults.write),
-        (("writev", "pwritev"), file_faults.write_all),
     ):
         for name in names:
             _redirect(os, name, function)
+    file_faults.install()
     _redirect(shutil, "rmtree", _remove_directory)
     _redirect(builtins, "open", _open)
     io.open = builtins.open

@@ -19,6 +19,7 @@ from raft_ref.aio.errors import (
     is_ours,
     note_denial,
     place,
+    raising_place,
     refuse_here,
     source_line,
 )
@@ -87,8 +88,10 @@ class Thread(Activity):
                 self.scheduler.failures.append(error)
         except Refused:
             raise
-        except BaseException:  # noqa: S110 - sys.exit() ends only its thread
-            pass
+        except BaseException as error:  # sys.exit() ends only its thread
+            faults = self.scheduler.loop.faults
+            if isinstance(error, SystemExit) and faults and faults.is_faulty:
+                faults.notes.append(f"{raising_place(error)}: sys.exit() ends only this thread")
         finally:
             self.is_done = True
             del self.scheduler.threads[self], self._function

@@ -23,6 +23,7 @@ FAULTS = {
 
 class Glue:
     fixed_servers = 3
+    recovers_from_errors = bool(STYLE.recovers)
     disk_faults = FAULTS.get(STYLE.faults, STYLE.faults.split(","))
 
     def make_node(self):

@@ -27,6 +27,7 @@ class Style:
     compacts: str = ""
     machine: str = ""  # or durable
     commit: str = ""  # or stored
+    recovers: str = ""  # whether it claims to make progress without a restart
     bug: str = ""
 
 

@@ -26,6 +26,7 @@ BUGS = [
     "bug=read-error-is-empty faults=errors",
     "bug=refused-write-stays faults=errors error=refuse",
     "bug=snapshot-error-ignored faults=errors compacts=yes",
+    "error=silent faults=errors recovers=yes",
     "bug=state-after-entries faults=reordered_writes",
     "bug=commit-before-entries faults=reordered_writes commit=stored",
     "bug=log-cut-before-snapshot faults=reordered_writes compacts=yes",
@@ -43,8 +44,9 @@ CORRECTIONS = [
     "runs=executor error=refuse compacts=yes machine=durable damage=abstain",
     "runs=executor error=refuse store=keys",
     "error=step-down compacts=yes damage=abstain",
-    "runs=threads error=retry store=keys commit=stored",
+    "runs=threads error=retry store=keys commit=stored recovers=yes",
     "runs=threads error=exit workers=1",
+    "error=silent faults=errors",
 ]
 
 
@@ -65,4 +67,10 @@ def test_a_planted_bug_is_found(tmp_path, settings):
 @pytest.mark.parametrize("settings", CORRECTIONS)
 def test_a_correction_conforms(tmp_path, settings):
     result = check(tmp_path, settings)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_a_correction_conforms_in_all_searches(tmp_path):
+    whole = "from model_check.cli.main import main; main()"
+    result = check(tmp_path, "runs=threads error=step-down damage=abstain", whole)
     assert result.returncode == 0, result.stdout + result.stderr
