@@ -58,6 +58,8 @@ TERM_NOT_LEARNT = "term-not-learnt"
 NON_VOTER_SILENT = "non-voter-silent"
 """The symptom of an election that needs a server which has not learnt of its vote, and ignores
 the candidate."""
+NO_HEARTBEATS = "no-heartbeats"
+"""The symptom of leaders that send nothing when their heartbeats are due."""
 
 HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
 """The requests of a healing phase to a cluster that has caught up; see

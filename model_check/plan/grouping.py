@@ -41,6 +41,8 @@ from model_check.runs.consequences.causes import (
 )
 from model_check.runs.consequences.dependence import earlier_corruption, needed_breaches
 from model_check.runs.consequences.guides import Guide, guide_of
+from model_check.runs.consequences.induced import induced_breaches
+from model_check.runs.consequences.repaired_run import RecordedRun
 from model_check.runs.failures import is_failure, is_stall
 from model_check.runs.guided.earlier_violations import EarlierViolations
 from spec.monitor.run import RuleViolation, rule_violations
@@ -65,6 +67,8 @@ class AnalysedFinding(Generic[CounterexampleT]):
     a breach that it needs."""
     lesser_consequence: LesserConsequence | None = None
     """The consequence that the run shows, if that is milder than usual."""
+    source: RuleViolation | None = None
+    """The breach of another server that has induced the breach that it reports, if one has."""
 
     @property
     def is_unconvincing(self) -> bool:
@@ -167,6 +171,10 @@ class FindingGroups(Generic[CounterexampleT]):
         is_explained = isinstance(run.violation, Stall) and (follows_corruption or bool(needed))
         guide = guide_of(run, steps)
         lesser = lesser_consequence(run.violation, steps) if run.violation else None
+        own = [breach for breach in breaches if breach.rule.id == reported.names[0]]
+        induced = (
+            induced_breaches(RecordedRun(run.initial, steps, checker), breaches) if own else {}
+        )
         return AnalysedFinding(
             reported,
             guide,
@@ -176,6 +184,7 @@ class FindingGroups(Generic[CounterexampleT]):
             follows_corruption,
             is_explained,
             lesser,
+            induced.get(own[-1]) if own else None,
         )
 
     def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
@@ -223,6 +232,7 @@ class FindingGroups(Generic[CounterexampleT]):
             self.routine,
             broken_in_other_runs,
             after_corruption=finding.follows_corruption,
+            source=finding.source,
         )
         reported = {other.name for other in self.findings}
         if finding.name in RULES_BY_ID or not reported.isdisjoint(rules):

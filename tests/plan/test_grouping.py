@@ -26,6 +26,7 @@ def _given_runs(monkeypatch):
     monkeypatch.setattr(grouping, "needed_breaches", needed_breaches)
     monkeypatch.setattr(grouping, "earlier_corruption", lambda run, *_: run.earlier)
     monkeypatch.setattr(grouping, "lesser_consequence", lambda it, _: getattr(it, "lesser", None))
+    monkeypatch.setattr(grouping, "induced_breaches", lambda *_: {})
     monkeypatch.setattr(grouping, "guide_of", lambda *_: None)
 
 

@@ -30,7 +30,7 @@ from model_check.findings.lesser_consequences import (
 )
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
-from model_check.findings.stall import GoalKey, Stall
+from model_check.findings.stall import NO_HEARTBEATS, GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.present.text.answer import AnswerCause, AnswerRow
@@ -142,6 +142,8 @@ class ExplainedRun:
         if self.breach and not self.consequence_text:
             mismatch = shortened(plain_mismatch(self.breach.mismatch))
             return f"{start}: at S{self.breach.node}, {mismatch}"
+        if isinstance(self._violation, Stall) and self._violation.symptom == NO_HEARTBEATS:
+            return f"{start}: {self.consequence_text}; {self._violation.obstacle}"
         return f"{start}: {self.consequence_text or self._explanation()}"
 
     def cause(self) -> AnswerCause:
@@ -254,7 +256,9 @@ class ExplainedRun:
         """Yield the rows on the broken rules beside the blamed one."""
         candidates, needless = self.blamed.candidates, self.blamed.needless
         if candidates:
-            yield "or", f"{_places_text(candidates)}, which this run needs too"
+            is_stall = isinstance(self._violation, Stall)
+            part = "may have caused the stall" if is_stall else "this run needs"
+            yield "or", f"{_places_text(candidates)}, which {part} too"
         named = {breach.rule.id for breach in (*candidates, *needless)}
         yield from (("also breaks", name) for name in self._rules[1:] if name not in named)
         if needless:

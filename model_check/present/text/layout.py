@@ -164,10 +164,9 @@ class _Page:
         yield from _cut_tallest(self._checked)
         yield from self._merge_caveats()
         steps = (part for step in self._steps for part in self._step_paragraphs[step])
-        yield from _cut_tallest(
-            [*self._worst, *steps, *self._further, *self._caveats, *self._advice]
-        )
-        yield from _cut_tallest([self._headline])
+        title, rows = self._worst[:2], self._worst[2:]
+        yield from _cut_tallest([*rows, *steps, *self._further, *self._caveats, *self._advice])
+        yield from _cut_tallest([*title, self._headline])
         yield from self._merge_caveats(MERGED_WIDTH)
 
     def _drop_steps(self, least: int) -> Iterator[None]:

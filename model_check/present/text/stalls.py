@@ -14,6 +14,7 @@ from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.present.text.answer import AnswerRow
 from model_check.present.text.causality import deliveries_in
+from model_check.present.text.summary import count
 from model_check.runs.healing.limits import PERIODS
 from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
 from raft_ref import (
@@ -28,6 +29,7 @@ from raft_ref import (
     RequestVoteReply,
     TransferRequest,
 )
+from raft_ref.files.text import listed
 from spec.describe import members_text
 from spec.extensions.pulling.messages import PullMessage
 
@@ -97,13 +99,12 @@ def _describe_actions(actions: Iterable[object]) -> str:
             places.setdefault(with_own_name(_kind(action.message), action.message), {})[link] = None
         elif isinstance(action, Occur) and (name := _EVENTS.get(type(action.event))):
             places.setdefault(f"{name} at", {})[f"S{action.node}"] = None
-    kinds = [f"{kind} {_some([*where], 2, ', ')}" for kind, where in places.items()]
-    return _some(kinds, MOST_REPEATED, "; ") or "timers that send nothing"
-
-
-def _some(parts: Sequence[str], most: int, separator: str) -> str:
-    rest = f" and {len(parts) - most} more" if len(parts) > most else ""
-    return separator.join(parts[:most]) + rest
+    kinds = [
+        f"{kind} {listed(where, 3 if len(where) == 3 else 2)}" for kind, where in places.items()
+    ]
+    if rest := len(kinds[MOST_REPEATED:]):
+        kinds[MOST_REPEATED:] = [count(rest, "other kind")]
+    return "; ".join(kinds) or "timers that send nothing"
 
 
 def _kind(sent: AnyMessage) -> str:

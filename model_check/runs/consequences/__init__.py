@@ -15,8 +15,9 @@ on the same servers:
   lacks a committed entry could win an election (`model_check.runs.consequences.risk`).
 
 `monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules a
-run's violation needs, by repeating it with each repaired (`repaired_run`, `corrections`). `causes`
-and `cause_names` decide which findings have the same cause.
+run's violation needs, by repeating it with each repaired (`repaired_run`, `corrections`), unless
+the run itself clears it (`induced`, `stall_suspects`). `causes` and `cause_names` decide which
+findings have the same cause.
 
 The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is
 not blamed for another bug. A cause gets 10,000 steps at the depth ``quick``, 30,000 at ``standard``

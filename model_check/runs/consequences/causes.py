@@ -73,6 +73,7 @@ def rules_to_blame(
     broken_in_other_runs: Sequence[frozenset[str]] = (),
     *,
     after_corruption: bool = False,
+    source: RuleViolation | None = None,
 ) -> tuple[str, ...]:
     """Return the rules to blame when a run ends by violating ``name``, given all its ``breaches``
     and those that the violation has ``needed``, the likeliest cause first.
@@ -84,7 +85,10 @@ def rules_to_blame(
     ``broken_in_other_runs`` has the sets of rules that other runs had broken before they violated
     ``name``. ``after_corruption`` says that the run has violated a property earlier. Then any
     server's breach may be to blame, and a crash or a stall is blamed like that property.
+    ``source`` is the breach that has `induced` the violation, if one has.
     """
+    if source:
+        return tuple(dict.fromkeys((source.rule.id, name)))
     avoidable = [breach for breach in needed if breach.rule.id not in routine]
     # Whether another run has violated `name` with no breach before it that could explain that.
     occurs_alone = any(
@@ -92,10 +96,13 @@ def rules_to_blame(
         for rules in broken_in_other_runs
     )
     if own := [breach for breach in breaches if breach.rule.id == name][-1:]:
+        # The other rules imply COMMIT-STABLE, so a step that keeps them all is not at fault.
+        is_implied = name == "COMMIT-STABLE" and in_same_steps(own, breaches, ()) == own
+        at_any_server = after_corruption or is_implied
         earlier = [
             breach
-            for breach in (needed if after_corruption else avoidable)
-            if breach.action < own[0].action and (after_corruption or breach.node == own[0].node)
+            for breach in (needed if at_any_server else avoidable)
+            if breach.action < own[0].action and (at_any_server or breach.node == own[0].node)
         ]
         # Prefer an earlier rule that all other runs to this violation have broken, too.
         sources = [

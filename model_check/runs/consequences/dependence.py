@@ -10,8 +10,9 @@
   if the repair changes what leads to it: the state or the input of the failing server, or the
   states or messages of the stalled cluster.
 
-A fault that cannot be repaired remains a candidate. The result depends on the recorded run alone,
-so a check and a replay agree.
+An `induced` breach is no fault, and `stall_suspects` clears further breaches before a stall. A
+fault that cannot be repaired remains a candidate. The result depends on the recorded run alone, so
+a check and a replay agree.
 """
 
 from __future__ import annotations
@@ -29,7 +30,9 @@ from model_check.findings.consequence import (
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.counterexample import Replay
+from model_check.runs.consequences.induced import induced_breaches
 from model_check.runs.consequences.repaired_run import NoRepair, RecordedRun, RepairedRun
+from model_check.runs.consequences.stall_suspects import possible_causes
 from model_check.runs.run_checker import PropertyChecker
 from model_check.runs.servers import Checks
 from raft_ref import Leader, NodeId, NodeState, Receive, Send
@@ -83,7 +86,8 @@ def blamed_breaches(
     blamed = next(iter(of_cause or own), None)
     rules = {breach.rule.id for breach in breaches if blamed and breach.action == blamed.action}
     others = [breach for breach in needed if blamed and breach.rule.id not in rules]
-    rules |= {breach.rule.id for breach in needed}
+    # `needed` leaves out the secondary rules even if the violation needs them.
+    rules |= {*SECONDARY_RULES, *(breach.rule.id for breach in needed)}
     needless = (it for it in breaches if name in SAFETY_VIOLATIONS and it.rule.id not in rules)
     return BlamedBreaches(blamed, _first_of_each_rule(others), _first_of_each_rule(needless))
 
@@ -107,6 +111,8 @@ def needed_breaches(
     assert run.violation is not None
     recorded, name = RecordedRun(run.initial, steps, checker), run.violation.property
     own = [breach for breach in breaches if (breach.action, breach.rule.id) == (len(steps), name)]
+    induced = induced_breaches(recorded, breaches)
+    breaches = [breach for breach in breaches if breach not in induced]
     faults = _faults(breach for breach in breaches if not (own and breach.rule.id == name))
     if not faults:
         return own
@@ -119,6 +125,9 @@ def needed_breaches(
         needed = _needed_for_property(recorded, faults, name)
     elif corruption:
         needed = _needed_for_property(recorded, faults, corruption[1])
+    elif isinstance(run.violation, Stall):
+        suspects = possible_causes(run.violation, recorded, breaches, induced.values())
+        return _influences(run, recorded, _faults(suspects)) if suspects else []
     else:
         return _influences(run, recorded, faults)
     # Under two leaders, say, correct servers break rules, too. The fault lies before that.

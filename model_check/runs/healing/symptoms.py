@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from model_check.findings.stall import NON_VOTER_SILENT
+from model_check.findings.stall import NO_HEARTBEATS, NON_VOTER_SILENT
 from model_check.runs.healing.cluster import RunningCluster
 from model_check.runs.healing.exemptions import acknowledged, arrived
 from model_check.runs.healing.unmet import UnmetGoal
@@ -24,6 +24,9 @@ from model_check.runs.run import RunMove
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ClientRequest,
+    ElectionTimeout,
+    HeartbeatTimeout,
     InstallSnapshot,
     Message,
     NodeId,
@@ -62,8 +65,31 @@ def symptom_of(
     if unmet.key == "no-leader":
         return _of_election(cluster, messages)
     if leader is not None and unmet.key in ("not-committed", "not-caught-up"):
-        return _of_replication(cluster, leader, unmet.member, messages)
-    return StallSymptom()
+        symptom = _of_replication(cluster, leader, unmet.member, messages)
+    elif unmet.key == "leader-deposed":
+        symptom = StallSymptom()
+    else:
+        return StallSymptom()
+    if _lacks_heartbeats(cluster, repeated):
+        return StallSymptom(NO_HEARTBEATS, "the leader sends no heartbeats", symptom.key)
+    return symptom
+
+
+def _lacks_heartbeats(cluster: RunningCluster, repeated: Sequence[RunMove[Any]]) -> bool:
+    """Whether heartbeats to a running peer are due in the ``repeated`` moves, and each time the
+    leader stays silent until the next command or election. Leaders that are fetched from owe none.
+    """
+    due: set[NodeId] = set()
+    was_due = False
+    for move in repeated:
+        if isinstance(move.event, HeartbeatTimeout):
+            due.add(move.node)
+            was_due |= bool(cluster.members(move.node).servers & cluster.up - {move.node})
+        elif isinstance(move.event, ClientRequest | ElectionTimeout):
+            due.clear()
+        elif move.sent_message and move.sent_message.link[0] in due:
+            return False
+    return was_due and not any(isinstance(it, PullRequest) for it in arrived(cluster.run.moves))
 
 
 def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallSymptom:
