@@ -104,7 +104,7 @@ def test_a_leader_without_heartbeats_is_named_and_not_the_votes_that_elect_it(sc
     run = explained(servers, script)
     assert {"VOTE-GRANT-TERM", "ELECT-QUORUM"} <= {it.rule.id for it in breaches_in(run, servers)}
     assert (run.breach, run.blamed.candidates) == (None, [])
-    assert run.headline("violates").endswith("; the leader sends no heartbeats")
+    assert run.headline("violates").endswith("; the leader sends no periodic heartbeats")
     assert "more and" not in dict(run.cause().rows)["repeats"]
     stall = run.run.violation
     assert stall.symptom == "no-heartbeats"

@@ -71,7 +71,7 @@ def symptom_of(
     else:
         return StallSymptom()
     if _lacks_heartbeats(cluster, repeated):
-        return StallSymptom(NO_HEARTBEATS, "the leader sends no heartbeats", symptom.key)
+        return StallSymptom(NO_HEARTBEATS, "the leader sends no periodic heartbeats", symptom.key)
     return symptom
 
 
