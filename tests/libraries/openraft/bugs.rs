@@ -50,8 +50,8 @@ async fn a_joint_configuration_is_left_in_both_directions() {
     assert_eq!([cluster.applied(1), cluster.applied(2)], ["new", "old"]);
 }
 
-#[tokio::test(start_paused = true)]
-async fn the_log_is_purged_before_the_snapshot_is_stored() {
+/// Returns a cluster whose leader has purged entries that S3 lacks.
+async fn with_a_follower_that_needs_a_snapshot() -> Cluster {
     let cluster = Cluster::new(3, 3).await;
     cluster.connect(|_, to, _| to != 3);
     assert!(cluster.write(1, "a").await && cluster.write(1, "b").await);
@@ -59,7 +59,25 @@ async fn the_log_is_purged_before_the_snapshot_is_stored() {
     pass(1).await;
     cluster.raft(1).trigger().purge_log(3).await.unwrap();
     pass(100).await;
+    cluster
+}
 
+#[tokio::test(start_paused = true)]
+async fn the_log_is_purged_although_the_snapshot_cannot_be_stored() {
+    let cluster = with_a_follower_that_needs_a_snapshot().await;
+    let store = &cluster.stores[&3];
+    store.data().fails_to_install = true;
+    cluster.connect(|_, _, _| true);
+    pass(1000).await;
+    let state = cluster.raft(3).metrics().borrow().running_state.clone();
+    assert!(matches!(state, Err(Fatal::StorageError(_))), "{state:?}");
+    assert_eq!(store.data().purged.unwrap().index, 3);
+    assert!(store.data().snapshot.is_none() && cluster.applied(3).is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_log_is_purged_before_the_snapshot_is_stored() {
+    let cluster = with_a_follower_that_needs_a_snapshot().await;
     let store = &cluster.stores[&3];
     store.data().installs_slowly = true;
     cluster.connect(|_, _, _| true);

@@ -25,6 +25,7 @@ pub struct Data {
     pub machine: Machine,
     pub snapshot: Option<Machine>,
     pub installs_slowly: bool,
+    pub fails_to_install: bool,
     pub builds_slowly: bool,
 }
 
@@ -126,6 +127,9 @@ impl RaftStateMachine<Types> for Store {
     async fn install_snapshot(&mut self, meta: &Meta, bytes: Bytes) -> Result {
         if self.data().installs_slowly {
             std::future::pending::<()>().await;
+        }
+        if self.data().fails_to_install {
+            return Err(StorageIOError::write(&std::io::Error::other("the disk is full")).into());
         }
         let text = String::from_utf8(bytes.into_inner()).unwrap();
         self.data().machine = Machine { meta: meta.clone(), text };

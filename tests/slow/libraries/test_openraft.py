@@ -40,6 +40,7 @@ def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) ->
         ("joint-left-both-ways", "violates: LeaderCompleteness"),
         ("purge-before-snapshot", "Raft::new fails"),
         ("purge-loses-the-members", "violates: MEMBERS-LATEST"),
+        ("purge-and-failed-install", "the operation InstallSnapshot fails"),
         ("purge-and-old-entries", "appends entry 2 where entry 4 is due"),
         ("purge-and-next-commit", "try to get log at index 2"),
         ("purge-revives-old-members", "violates: LeaderCompleteness"),
@@ -92,6 +93,7 @@ def test_a_commit_by_a_refused_request_is_allowed_and_not_hidden(use: str, rule:
         "refused-chunk-after-a-backoff",
         "restart-between-chunks",
         "candidates-take-turns",
+        "leader-fails-to-start",
     ],
 )
 def test_an_odd_but_correct_run_is_not_reported(name: str) -> None:
@@ -155,7 +157,7 @@ def test_the_bugs_show_without_raft_ref(tmp_path: Path) -> None:
     require_tools("openraft")
     command = ["cargo", "test", "--locked", f"--target-dir={tmp_path}"]
     done = subprocess.run(command, cwd=RUNS, capture_output=True, text=True, check=False)  # noqa: S603
-    assert "8 passed; 0 failed" in done.stdout, done.stdout + done.stderr
+    assert "9 passed; 0 failed" in done.stdout, done.stdout + done.stderr
 
 
 def test_a_burst_in_an_old_cluster_is_committed() -> None:

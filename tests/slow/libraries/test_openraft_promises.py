@@ -19,6 +19,7 @@ from tests.support.libraries import LIBRARIES, adapter_command, played_on, requi
 
 FAULTS = tomllib.loads((LIBRARIES / "openraft" / "faults.toml").read_text("utf-8"))
 DELAYS = tomllib.loads((LIBRARIES / "openraft" / "delays.toml").read_text("utf-8"))
+STORAGE = tomllib.loads((LIBRARIES / "openraft" / "storage.toml").read_text("utf-8"))
 LATE_REPORT = {
     "file": "src/storage/callback.rs",
     "line": 113,
@@ -44,7 +45,7 @@ def faulty(tmp_path_factory: pytest.TempPathFactory) -> Path:
     require_tools("openraft")
     files = dict(release_files("openraft", "0.10.2"))
     delays = ((name, edit) for name, edits in DELAYS.items() for edit in edits)
-    for name, fault in (*FAULTS.items(), *delays, ("late-report", LATE_REPORT)):
+    for name, fault in (*FAULTS.items(), *STORAGE.items(), *delays, ("late-report", LATE_REPORT)):
         is_chosen = f'std::env::var("{VARIABLE}").is_ok_and(|it| it == "{name}")'
         lines, at = files[fault["file"]].split(b"\n"), fault["line"] - 1
         lines[at] = fault["code"].replace("FAULT", is_chosen).encode() + b" " + lines[at]
@@ -76,6 +77,22 @@ def test_a_harmless_delay_breaks_no_promise(
     run.write_text(ELECTION + "request 1 v1 to v5\nsettle\ncustom 1 timers\nheal")
     monkeypatch.setenv(VARIABLE, delay)
     assert played_on("openraft", run, faulty).verdict == "played"
+
+
+@pytest.mark.parametrize("bug", STORAGE)
+def test_a_bug_in_storage_is_reported_and_the_release_is_not(
+    bug: str, faulty: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fault, run = STORAGE[bug], tmp_path / "run.txt"
+    if "run" in fault:
+        run = LIBRARIES / "openraft" / fault["run"]
+    else:
+        options = "option slow_disk=true\noption durable=both\n"
+        run.write_text(options + ELECTION + "\n".join([*fault["steps"], "heal"]))
+    assert played_on("openraft", run, faulty).verdict == "played"
+    monkeypatch.setenv(VARIABLE, bug)
+    found = [each.violation for each in played_on("openraft", run, faulty).replay.findings]
+    assert any(fault["shows"] in f"{it.property} {it.explanation}" for it in found), found
 
 
 def test_a_lost_flush_shows_only_if_completions_are_reordered(

@@ -21,12 +21,14 @@ mod machine;
 mod messages;
 mod network;
 mod odd_requests;
+mod process;
 mod promises;
 mod protocol;
 mod runtime;
 mod settings;
 mod split_writes;
 mod stopping;
+mod storage_errors;
 mod storage_traits;
 mod timers;
 mod types;
@@ -39,12 +41,8 @@ use host::SharedHost;
 use messages::{Payload, Request};
 use network::Transport;
 use openraft::ServerState;
-use protocol::{
-    About, Disk, Effects, Event, Id, Init, Members, PendingWrite, Position, Promise, Role, Server,
-    State,
-};
+use protocol::{Effects, Event, Id, Members, Promise, Role, State};
 use runtime::Executor;
-use settings::Settings;
 use std::{future::Future, io, mem};
 use types::{index, members};
 
@@ -55,7 +53,7 @@ const BLOCKED: &str = concat!(
 );
 
 fn main() -> io::Result<()> {
-    protocol::serve::<Node>()
+    protocol::serve::<process::Process>()
 }
 
 /// One server: a `Raft`, the executor of its tasks, and its simulated environment.
@@ -77,25 +75,13 @@ struct Node {
     is_running: bool,
     /// Whether a heartbeat timer has fired during this leader's transfer.
     is_transfer_overdue: bool,
+    /// Whether the main task has ended after a storage error. `core` is then out of date.
+    has_stopped: bool,
 }
 
-impl Server for Node {
-    type Settings = Settings;
-
-    const SIMULATION_SPEED: u32 = 35_000;
-
-    fn configure(init: &mut Init) -> Result<(About, Settings), String> {
-        let settings = Settings::read(init)?;
-        Ok((settings.about(), settings))
-    }
-
-    fn new(id: Id, settings: &Settings, snapshot: Position) -> Self {
-        let mut node = Self::start(SharedHost::new(id, settings.clone(), snapshot));
-        node.finish_event();
-        node
-    }
-
-    fn handle(&mut self, event: Event) -> Effects {
+impl Node {
+    /// Handles any event but a restart. Returns `None` if the server stops in it.
+    fn handle(&mut self, event: Event) -> Option<Effects> {
         let (before, mut activity) = (self.visible, Activity::None);
         let event_digest = match &event {
             Event::Deliver { from, payload } => digest((from, payload)),
@@ -104,15 +90,6 @@ impl Server for Node {
         let committed = api::committed(&self.core);
         let timer = self.watch_election_timer(&event);
         match event {
-            Event::Restart => return self.restart(),
-            Event::Custom { name, argument, like }
-                if matches!(like.as_deref(), Some(Event::Restart)) =>
-            {
-                if self.is_running {
-                    self.before_restart(&name, argument);
-                }
-                return self.restart();
-            }
             Event::Persist => self.host.get().complete_write(),
             Event::Custom { name, argument, like } if self.is_running || name == "Raft.run" => {
                 self.custom(&name, argument, like.map(|event| *event));
@@ -140,6 +117,10 @@ impl Server for Node {
             other => unreachable!("{other:?} is not among the declared events"),
         }
         self.observe();
+        if self.has_stopped {
+            self.history.record(event_digest, Activity::Other, before, before);
+            return None;
+        }
         if api::committed(&self.core) > committed {
             self.note_commit();
         }
@@ -152,56 +133,55 @@ impl Server for Node {
         } else {
             self.history = History::default();
         }
-        effects
+        Some(effects)
     }
 
     fn state(&self) -> State {
         let (members, due, offered) = (self.members(), self.due(), self.offered());
         let open_calls = Vec::from_iter(self.overdue_call());
-        let host = self.host.get();
-        let role = match self.core.server_state {
-            ServerState::Leader => Role::Leader,
-            ServerState::Candidate => Role::Candidate,
-            _ => Role::Follower,
-        };
-        let writes = host.disk.writes.iter().map(|write| PendingWrite {
-            durable: host.stored(&write.contents),
-            messages: write.messages.clone(),
-        });
+        let (host, role) = (self.host.get(), self.role());
         State {
-            stored: host.stored(&host.disk.cached),
             role,
             commit_index: index(api::committed(&self.core)),
-            disk: Disk { durable: host.stored(&host.disk.durable), writes: writes.collect() },
             in_contact: role == Role::Follower && (self.refuses_votes() || !self.is_running),
-            reads: host.reads.clone(),
             members,
             due,
             offered,
             open_calls,
             backlog: host.machine.is_waiting().into(), // the rest of the queue is private
-            ..State::default()
+            ..host.state()
         }
     }
 
-    fn fingerprint(&self) -> String {
-        digest((self.visible, self.history)).to_string()
+    fn role(&self) -> Role {
+        match self.core.server_state {
+            ServerState::Leader => Role::Leader,
+            ServerState::Candidate => Role::Candidate,
+            _ => Role::Follower,
+        }
     }
-}
 
-impl Node {
-    /// Starts a `Raft` from the disk of `host`.
-    fn start(host: SharedHost) -> Self {
+    /// Starts a `Raft` from the disk of `host`. Returns `None` if a storage error prevents that.
+    fn start(host: SharedHost) -> Option<Self> {
         let id = host.get().id;
         let config = host.get().settings.config(id).clone();
         let mut executor = Executor::new();
         let own = host.clone();
-        let start = api::start(id, config, host.clone())
-            .inspect(move |_| own.get().machine.has_started = true);
-        let (raft, paused) = executor
-            .attempt(start)
-            .expect("Raft::new returns")
-            .unwrap_or_else(|error| panic!("Raft::new fails: {error}"));
+        let start = api::start(id, config, host.clone()).inspect(move |_| {
+            let host = &mut *own.get();
+            // The rules would judge a stop in this event as a failed start, which sends nothing.
+            (host.machine.has_started, host.errors.is_paused) = (true, true);
+        });
+        let result = executor.attempt(start).expect("Raft::new returns");
+        let failed = host.get().errors.failed.first().copied();
+        if let Some(operation) = failed {
+            host.get().expect_failed_start(operation, result.is_err());
+        }
+        let (raft, paused) = match result {
+            Ok(started) => started,
+            Err(_) if failed.is_some() => return None,
+            Err(error) => panic!("Raft::new fails: {error}"),
+        };
         let is_running = paused.is_none();
         let core = paused.or_else(|| read_core(&mut executor, &raft)).expect(BLOCKED);
         let mut node = Self {
@@ -215,15 +195,10 @@ impl Node {
             keeps_history: false,
             is_running,
             is_transfer_overdue: false,
+            has_stopped: false,
         };
         node.observe();
-        node
-    }
-
-    fn restart(&mut self) -> Effects {
-        self.host.get().crash();
-        *self = Self::start(self.host.clone());
-        self.finish_event()
+        Some(node)
     }
 
     /// Makes a call, and cancels it if it does not return in this event.
@@ -245,6 +220,9 @@ impl Node {
             };
         match &request {
             Request::Snapshot(chunk) => {
+                // The rules let a stop interrupt a handler only if its step has applied nothing.
+                let applies = self.host.get().machine.is_waiting();
+                self.host.get().errors.is_paused = applies;
                 if !self.host.get().settings.transport.snapshot_overtakes {
                     self.catch_up();
                 }
@@ -311,11 +289,16 @@ impl Node {
     /// Lets the server finish its work, and copies the state of its main task.
     fn observe(&mut self) {
         self.run();
-        if !self.is_running {
+        self.has_stopped = self.host.get().errors.has_failed() && self.has_ended();
+        if !self.is_running || self.has_stopped {
             return;
         }
-        let core =
-            read_core(&mut self.executor, &self.raft).or_else(|| self.unblock()).expect(BLOCKED);
+        let core = read_core(&mut self.executor, &self.raft).or_else(|| self.unblock());
+        if core.is_none() && self.host.get().errors.has_failed() {
+            self.has_stopped = true; // `shut_down_after_error` reports that it does not end
+            return;
+        }
+        let core = core.expect(BLOCKED);
         if core == self.core {
             return;
         }
@@ -333,7 +316,7 @@ impl Node {
         {
             self.host.get().note_closed_tasks();
             // The main task would put off its writes behind a closed task's read.
-            if api::DESIGN.awaits_readers && self.host.get().faults.delayed_read.take().is_some() {
+            if api::DESIGN.awaits_readers && self.host.get().slow_reads.delayed.take().is_some() {
                 self.observe();
             }
         }
@@ -341,7 +324,7 @@ impl Node {
 
     /// Checks the promises, updates the fingerprint, and returns the effects of the event.
     fn finish_event(&mut self) -> Effects {
-        if self.is_running {
+        if self.is_running && !self.host.get().errors.has_failed() {
             self.check_metrics();
             self.check_purge_limit();
         }
@@ -355,12 +338,16 @@ impl Node {
         host.calls.forget_ended();
         self.keeps_history |=
             api::DESIGN.has_deadlines && (self.leads() || !host.calls.waiting.is_empty());
-        let messages = mem::take(&mut host.disk.released);
         let clients = (host.clients.digest, &host.reads.pending, host.reads.round);
         let server = digest((core, host.disk.digest(), clients, &host.compactions));
         self.visible = Visible { server, calls: host.calls.digest() };
-        host.effects.read_ready.sort_by_key(|it| it.read); // tokio wakes watchers in random order
-        Effects { messages, ..mem::take(&mut host.effects) }
+        host.take_effects()
+    }
+
+    /// Returns whether the main task has ended.
+    fn has_ended(&mut self) -> bool {
+        self.attempt(|raft| async move { raft.with_raft_state(|_| ()).await.is_err() })
+            == Some(true)
     }
 
     fn leads(&self) -> bool {

@@ -13,7 +13,7 @@ impl Node {
     pub fn unblock(&mut self) -> Option<RaftState> {
         // It may wait for its own storage, as when the state machine's queue is full.
         self.core_after(Self::catch_up)
-            .or_else(|| self.core_after(|node| node.host.get().faults.delayed_read = None))
+            .or_else(|| self.core_after(|node| node.host.get().slow_reads.delayed = None))
             .or_else(|| {
                 self.wait_for("an unanswered call to a peer times out", |node| {
                     node.host.get().calls.fail(None, Failure::Network)

@@ -11,10 +11,11 @@
 use crate::api::{self, Entry, LogId, SnapshotMeta, StoredMembership, Vote};
 use crate::fingerprint::digest;
 use crate::protocol::{Body, Id, Members, Message, Position};
+use crate::storage_errors::Outcome;
 use crate::types::{members, Membership, Terms};
 use openraft::{EntryPayload, LogIdOptionExt};
 use std::collections::{BTreeMap, VecDeque};
-use std::{mem, rc::Rc};
+use std::{io, mem, rc::Rc};
 
 /// The persistent state of a server at one moment.
 #[derive(Clone)]
@@ -92,6 +93,18 @@ impl Contents {
         self.log.insert(index, entry.into());
     }
 
+    /// Returns these contents after a flush of appends that should have led to `wanted`, and that
+    /// ends with `outcome`.
+    fn after_flush(&self, wanted: Self, outcome: Outcome) -> Self {
+        if matches!(outcome, Outcome::Succeeds | Outcome::FailsAtTheEnd) {
+            return wanted;
+        }
+        let (mut stored, next) = (self.clone(), self.last_log_id().next_index());
+        let new = wanted.log.into_iter().filter(|(index, _)| *index >= next);
+        stored.log.extend(new.take(outcome.entries()));
+        stored
+    }
+
     /// Returns a hash of the contents without the entries, which raft-ref sees anyway.
     fn digest(&self) -> u64 {
         let Vote { leader_id, committed } = self.vote;
@@ -102,8 +115,16 @@ impl Contents {
     }
 }
 
-/// Tells openraft that an append is durable.
-type Callback = Box<dyn FnOnce()>;
+/// Tells openraft whether an append is durable.
+type Callback = Box<dyn FnOnce(io::Result<()>)>;
+
+/// The two parts of the storage. Nothing orders the writes of one against those of the other.
+#[derive(Clone, Copy, PartialEq, Hash)]
+pub enum Store {
+    Log,
+    /// The state machine and its snapshot.
+    Machine,
+}
 
 /// A write that is not durable yet: the contents after it, and the messages that wait for it.
 pub struct Write {
@@ -111,11 +132,31 @@ pub struct Write {
     pub messages: Vec<Message>,
     /// Whether a message has left ahead of this write, with a term or an entry that it stores.
     pub is_overtaken: bool,
+    store: Store,
     /// The reports of the appends that this write stores, oldest first.
     callbacks: Vec<Callback>,
+    /// Whether openraft learns nothing of its result, so that it cannot fail.
+    is_unreported: bool,
 }
 
 impl Write {
+    fn new(store: Store, contents: Contents) -> Self {
+        Self {
+            contents,
+            messages: Vec::new(),
+            is_overtaken: false,
+            store,
+            callbacks: Vec::new(),
+            is_unreported: false,
+        }
+    }
+
+    /// Returns a write of entries that runs in the background, and reports to nobody.
+    fn unreported(contents: Contents) -> Self {
+        let callbacks: Vec<Callback> = vec![Box::new(drop)];
+        Self { callbacks, is_unreported: true, ..Self::new(Store::Log, contents) }
+    }
+
     /// Returns whether the server was already told that this write is complete.
     pub fn is_awaited(&self) -> bool {
         self.callbacks.is_empty()
@@ -132,7 +173,10 @@ pub struct Disk {
     pub durable: Contents,
     pub writes: VecDeque<Write>,
     /// The reports of the last durable write, if they wait for those of the next.
-    late_callbacks: Vec<Callback>,
+    late_callbacks: Vec<(Callback, Outcome)>,
+    /// Whether a flush has failed. Its entries stay readable, and the next write stores them, since
+    /// the log may have no hole.
+    has_failed_flush: bool,
     /// The messages that leave in this event.
     pub released: Vec<Message>,
 }
@@ -145,21 +189,21 @@ impl Disk {
             durable,
             writes: VecDeque::new(),
             late_callbacks: Vec::new(),
+            has_failed_flush: false,
             released: Vec::new(),
         }
     }
 
     pub fn digest(&self) -> u64 {
-        let writes = self
-            .writes
-            .iter()
-            .map(|write| (write.contents.digest(), write.is_overtaken, write.callbacks.len()));
-        let late = self.late_callbacks.len();
+        let writes = self.writes.iter().map(|it| {
+            (it.contents.digest(), it.is_overtaken, it.store, it.callbacks.len(), it.is_unreported)
+        });
+        let late = Vec::from_iter(self.late_callbacks.iter().map(|(_, outcome)| outcome));
         digest((self.cached.digest(), self.durable.digest(), Vec::from_iter(writes), late))
     }
 
     /// Queues a write of the cached contents, and notes whether a message has overtaken it.
-    pub fn flush(&mut self, terms: Terms) {
+    pub fn flush(&mut self, store: Store, terms: Terms) {
         let (stored, sent) = match self.writes.back() {
             Some(write) => (&write.contents, &write.messages),
             None => (&self.durable, &self.released),
@@ -173,13 +217,25 @@ impl Disk {
             }
             _ => false,
         });
-        let contents = self.cached.clone();
-        self.writes.push_back(Write {
-            contents,
-            messages: Vec::new(),
-            is_overtaken,
-            callbacks: Vec::new(),
-        });
+        self.writes.push_back(Write { is_overtaken, ..Write::new(store, self.cached.clone()) });
+    }
+
+    /// Lets the last write, an awaited flush, fail with `outcome`. The entries that it loses leave
+    /// the cache, unless a message has shown them: a leader that restarts without them may go on.
+    pub fn fail_last_write(&mut self, outcome: Outcome) {
+        let Some(mut write) = self.writes.pop_back() else { return };
+        let previous = self.writes.back().map_or(&self.durable, |it| &it.contents);
+        write.contents = previous.after_flush(write.contents, outcome);
+        if !write.is_overtaken {
+            self.cached.log = write.contents.log.clone();
+        }
+        self.writes.push_back(write);
+        self.has_failed_flush = true;
+    }
+
+    /// Queues a write of the entries that a failed append has left, for which nobody waits.
+    pub fn flush_unreported(&mut self) {
+        self.writes.push_back(Write::unreported(self.cached.clone()));
     }
 
     /// Queues a write of the cached contents for which the server does not wait.
@@ -189,13 +245,11 @@ impl Disk {
             Some(last) if is_behind && !last.is_awaited() => {
                 last.contents = contents;
                 last.callbacks.push(callback);
+                last.is_unreported = false;
             }
-            _ => self.writes.push_back(Write {
-                contents,
-                messages: Vec::new(),
-                is_overtaken: false,
-                callbacks: vec![callback],
-            }),
+            _ => self
+                .writes
+                .push_back(Write { callbacks: vec![callback], ..Write::new(Store::Log, contents) }),
         }
     }
 
@@ -204,10 +258,11 @@ impl Disk {
         let Some(whole) = self.writes.pop_back() else { return };
         let mut contents = whole.contents.clone();
         contents.log.retain(|&index, _| index <= last.index);
-        let mut part = Write { contents, messages: Vec::new(), callbacks: Vec::new(), ..whole };
-        if !whole.is_awaited() {
-            part.callbacks.push(Box::new(|| ()));
-        }
+        let part = if whole.is_awaited() {
+            Write { is_overtaken: whole.is_overtaken, ..Write::new(whole.store, contents) }
+        } else {
+            Write::unreported(contents)
+        };
         self.writes.extend([part, whole]);
     }
 
@@ -217,7 +272,7 @@ impl Disk {
         change(&mut self.cached);
         let writes = self.writes.iter_mut().rev().map(|it| (it.is_awaited(), &mut it.contents));
         for (age, (is_awaited, stored)) in writes.chain([(true, &mut self.durable)]).enumerate() {
-            if age > 0 && stored.last_log_id() < entry {
+            if (age > 0 || self.has_failed_flush) && stored.last_log_id() < entry {
                 return;
             }
             change(stored);
@@ -238,30 +293,54 @@ impl Disk {
 
     /// Loses the entries, heartbeats and snapshots of `term` that would leave in this event.
     pub fn lose_requests(&mut self, term: u64) {
-        self.released.retain(|it| {
-            it.term != term
-                || !matches!(it.body, Body::AppendEntries { .. } | Body::InstallSnapshot { .. })
-        });
+        self.released.retain(|it| it.term != term || !is_replication(it));
     }
 
-    /// Makes the oldest write durable, releases its messages, and reports its appends.
+    /// Makes the state machine and its snapshot durable ahead of the appends in the background, as
+    /// `docs::data::log_pointers` allows. The last `lost` of their changes are left out. They do not
+    /// pass an awaited write of the log store, since they may depend on it.
+    pub fn let_machine_overtake(&mut self, lost: usize) {
+        let passed = self.writes.iter().take_while(|it| it.store != Store::Log || !it.is_awaited());
+        let contents = [&self.durable].into_iter().chain(passed.map(|it| &it.contents));
+        let mut states =
+            Vec::from_iter(contents.map(|it| (it.machine.clone(), it.snapshot.clone())));
+        states.dedup();
+        (self.durable.machine, self.durable.snapshot) =
+            states.swap_remove(states.len().saturating_sub(lost + 1));
+    }
+
+    /// Returns whether the oldest write can still fail. The server was told that it is complete if
+    /// it, or a later write, is awaited.
+    pub fn may_fail_next(&self) -> bool {
+        self.writes.front().is_some_and(|it| !it.is_unreported)
+            && !self.writes.iter().any(Write::is_awaited)
+    }
+
+    /// Ends the oldest write with `outcome`, releases its messages, and reports its appends.
     ///
     /// `RaftLogStorage` orders the writes, but not their callbacks. If those are `reordered`, two
     /// successive writes of appends report together, the newest append first.
-    pub fn complete_write(&mut self, reordered: bool) {
+    pub fn complete_write(&mut self, outcome: Outcome, reordered: bool) {
         let Some(write) = self.writes.pop_front() else { return };
-        self.durable = write.contents;
+        self.durable = self.durable.after_flush(write.contents, outcome);
+        self.has_failed_flush |= outcome != Outcome::Succeeds;
         self.released.extend(write.messages);
         let mut callbacks = mem::take(&mut self.late_callbacks);
         let may_wait =
             callbacks.is_empty() && self.writes.front().is_some_and(|it| !it.is_awaited());
-        callbacks.extend(write.callbacks);
+        callbacks.extend(write.callbacks.into_iter().map(|callback| (callback, outcome)));
+        let report = |(callback, outcome): (Callback, Outcome)| callback(outcome.result());
         if !reordered {
-            callbacks.into_iter().for_each(|callback| callback());
+            callbacks.into_iter().for_each(report);
         } else if may_wait {
             self.late_callbacks = callbacks;
         } else {
-            callbacks.into_iter().rev().for_each(|callback| callback());
+            callbacks.into_iter().rev().for_each(report);
         }
     }
+}
+
+/// Returns whether a message has a leader's entries, heartbeat or snapshot.
+pub fn is_replication(message: &Message) -> bool {
+    matches!(message.body, Body::AppendEntries { .. } | Body::InstallSnapshot { .. })
 }

@@ -4,12 +4,13 @@
 use crate::clients::Ends;
 use crate::network::Failure;
 use crate::odd_requests::REDUNDANT_CHANGES;
+use crate::process::{REORDER_WRITES, SHUTDOWN};
 use crate::promises::*;
 use crate::protocol::{CustomEvent, Event, ListedEvent, Role};
 use crate::settings::{validated, Settings, DEFAULTS};
 use crate::stopping::OPERATIONS;
 use crate::types::{index, nodes};
-use crate::{api, Node};
+use crate::{api, storage_errors, Node};
 use futures::FutureExt;
 use openraft::{ChangeMembers, LogIdOptionExt};
 use std::collections::BTreeSet;
@@ -30,9 +31,17 @@ pub const fn listed(event: CustomEvent) -> CustomEvent {
     CustomEvent { listed_only: true, ..event }
 }
 
+pub const fn numbered(max: u64, event: CustomEvent) -> CustomEvent {
+    CustomEvent { argument: Some("number"), max, ..event }
+}
+
+/// Returns the events without an argument whose condition holds.
+pub fn listed_if<const N: usize>(events: [(&'static str, bool); N]) -> Vec<ListedEvent> {
+    events.iter().filter(|it| it.1).map(|&(name, _)| ListedEvent { name, argument: 0 }).collect()
+}
+
 pub fn declared(settings: &Settings) -> Vec<CustomEvent> {
     let plain = CustomEvent::new;
-    let numbered = |max, event| CustomEvent { argument: Some("number"), max, ..event };
     let mut events = vec![
         like("election_timeout", "trigger.elect", "the application starts an election"),
         plain("trigger.heartbeat", "the application asks for heartbeats"),
@@ -75,6 +84,12 @@ pub fn declared(settings: &Settings) -> Vec<CustomEvent> {
         ]);
     }
     events.extend(api::EVENTS);
+    events.extend(storage_errors::declared(settings));
+    events.push(listed(plain(SHUTDOWN, "the other tasks of the stopped server run, and end")));
+    if settings.slow_disk && !api::DESIGN.awaits_appends {
+        let text = "the state machine and its snapshot are ahead of the log";
+        events.push(numbered(1, like("restart", REORDER_WRITES, text)));
+    }
     events
 }
 
@@ -82,18 +97,19 @@ impl Node {
     /// Returns the work that is outstanding.
     pub fn due(&self) -> Vec<ListedEvent> {
         let host = self.host.get();
-        let work = [
+        listed_if([
             ("Raft.run", !self.is_running),
             ("transfer_expires", self.is_transfer_overdue),
-            ("read_returns", host.faults.delayed_read.is_some()),
+            ("read_returns", host.slow_reads.delayed.is_some()),
             ("build_snapshot", host.machine.building.is_some()),
-        ];
-        work.iter().filter(|it| it.1).map(|&(name, _)| ListedEvent { name, argument: 0 }).collect()
+        ])
     }
 
     /// Returns the failures of the open calls.
     pub fn offered(&self) -> Vec<ListedEvent> {
-        let peers = BTreeSet::from_iter(self.host.get().calls.waiting.keys().map(|key| key.0));
+        let host = self.host.get();
+        let mut peers = BTreeSet::from_iter(host.calls.waiting.keys().map(|key| key.0));
+        peers.retain(|&peer| peer <= host.settings.terms.servers); // a member need not exist
         let failures =
             |argument| ["Unreachable", "NetworkError"].map(|name| ListedEvent { name, argument });
         peers.into_iter().flat_map(failures).collect()
@@ -128,8 +144,8 @@ impl Node {
             ("NetworkError", _) => host.get().calls.fail(Some(argument), Failure::Network),
             ("PartialSuccess", _) => host.get().calls.cuts_next_batch = true,
             ("PayloadTooLarge", _) => host.get().calls.refuses_next_batch = true,
-            ("slow_read", _) => host.get().faults.delays_next_read = true,
-            ("read_returns", _) => host.get().faults.delayed_read = None,
+            ("slow_read", _) => host.get().slow_reads.delays_next = true,
+            ("read_returns", _) => host.get().slow_reads.delayed = None,
             ("build_snapshot", _) => host.get().machine.building = None,
             ("transfer_expires", _) if self.is_transfer_overdue => {
                 self.time_out();

@@ -5,16 +5,17 @@
 use crate::api::Vote;
 use crate::checks::Compactions;
 use crate::clients::Clients;
-use crate::disk::{Contents, Disk, Write};
-use crate::log_store::StorageFaults;
+use crate::disk::{Contents, Disk, Store, Write};
+use crate::log_store::SlowReads;
 use crate::machine::Machine;
 use crate::network::Calls;
-use crate::protocol::{Effects, Id, Log, Position, Reads, Stored};
+use crate::protocol::{self, Effects, Id, Log, PendingWrite, Position, Reads, State, Stored};
 use crate::runtime::idle;
 use crate::settings::{Durable, Settings};
+use crate::storage_errors::{Operation, Outcome, StorageErrors};
 use crate::types::members;
 use std::cell::{RefCell, RefMut};
-use std::{collections::BTreeSet, rc::Rc};
+use std::{collections::BTreeSet, io, rc::Rc};
 
 /// All state of a server outside the library.
 pub struct Host {
@@ -25,7 +26,8 @@ pub struct Host {
     pub calls: Calls,
     pub reads: Reads,
     pub clients: Clients,
-    pub faults: StorageFaults,
+    pub slow_reads: SlowReads,
+    pub errors: StorageErrors,
     pub compactions: Compactions,
     /// The last leader that is known to have begun a transfer.
     pub transfer_from: Option<Vote>,
@@ -50,20 +52,24 @@ impl Host {
         }
         self.machine = Machine::restored(&stored);
         self.compactions = Compactions::at_start(&stored);
+        self.errors.crash();
         self.disk = Disk::holding(stored);
         self.calls.crash();
         self.reads.pending.clear();
-        (self.clients, self.faults, self.transfer_from) = Default::default();
+        (self.clients, self.slow_reads, self.transfer_from) = Default::default();
         let term = self.term();
         self.granted.retain(|&granted| granted == term);
     }
 
-    pub fn flush(&mut self) {
-        self.disk.flush(self.settings.terms);
+    pub fn flush(&mut self, store: Store) {
+        self.disk.flush(store, self.settings.terms);
     }
 
     pub fn complete_write(&mut self) {
-        self.disk.complete_write(self.settings.reordered_completions);
+        let may_fail = self.disk.may_fail_next();
+        let outcome =
+            if may_fail { self.errors.outcome(Operation::Flush) } else { Outcome::Succeeds };
+        self.disk.complete_write(outcome, self.settings.reordered_completions);
     }
 
     /// Completes the writes that raft-ref may not delay: all without `slow_disk`, and otherwise
@@ -72,19 +78,39 @@ impl Host {
     /// The library has waited for such a write, so a crash during it equals a crash before the
     /// event. Delaying it would falsely show a leader that loses entries and goes on leading, since
     /// a leader of openraft 0.9 resumes its role after a restart.
+    ///
+    /// After an error, no awaited write is delayed: the library had waited for it before that call.
     pub fn complete_fast_writes(&mut self) -> bool {
-        let (disk, mut has_completed) = (&mut self.disk, false);
-        while let Some(write) = disk.writes.front() {
-            let is_fast = (disk.cached.is_of_leader(self.id) || disk.durable.is_of_leader(self.id))
-                && !write.is_overtaken
+        let mut has_completed = false;
+        while let Some(write) = self.disk.writes.front() {
+            let disk = &self.disk;
+            let leads = disk.cached.is_of_leader(self.id) || disk.durable.is_of_leader(self.id);
+            let is_fast = ((leads && !write.is_overtaken) || self.errors.has_failed())
                 && disk.writes.iter().any(Write::is_awaited);
             if self.settings.slow_disk && !is_fast {
                 break;
             }
-            disk.complete_write(self.settings.reordered_completions);
+            self.complete_write();
             has_completed = true;
         }
         has_completed
+    }
+
+    /// Returns the part of the server's state that lies outside the library.
+    pub fn state(&self) -> State {
+        let writes = self.disk.writes.iter().map(|write| PendingWrite {
+            durable: self.stored(&write.contents),
+            messages: write.messages.clone(),
+        });
+        State {
+            stored: self.stored(&self.disk.cached),
+            disk: protocol::Disk {
+                durable: self.stored(&self.disk.durable),
+                writes: writes.collect(),
+            },
+            reads: self.reads.clone(),
+            ..State::default()
+        }
     }
 
     /// Returns the term, vote and log of `contents` in raft-ref's form.
@@ -138,7 +164,8 @@ impl SharedHost {
             disk: Disk::holding(stored),
             settings,
             clients: Clients::default(),
-            faults: StorageFaults::default(),
+            slow_reads: SlowReads::default(),
+            errors: StorageErrors::default(),
             transfer_from: None,
             calls: Calls::default(),
             reads: Reads::default(),
@@ -151,11 +178,20 @@ impl SharedHost {
         self.0.borrow_mut()
     }
 
+    /// Begins a call of the storage. Returns its error if it fails at once, and else how it ends.
+    pub fn attempt(&self, operation: Operation) -> io::Result<Outcome> {
+        let outcome = self.get().errors.outcome(operation);
+        if outcome == Outcome::FailsAtOnce {
+            outcome.result()?;
+        }
+        Ok(outcome)
+    }
+
     /// Writes to the disk, after every message that does not wait for this write has left.
-    pub async fn write(&self, change: impl FnOnce(&mut Contents)) {
+    pub async fn write(&self, store: Store, change: impl FnOnce(&mut Contents)) {
         idle().await;
         let mut host = self.get();
         change(&mut host.disk.cached);
-        host.flush();
+        host.flush(store);
     }
 }

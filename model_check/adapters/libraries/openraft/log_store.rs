@@ -5,45 +5,23 @@
 //! Reads see `disk.cached`, which includes the writes that a crash may still lose.
 
 use crate::api::{self, Entry, LogId, Types, Vote};
+use crate::disk::Store;
 use crate::host::SharedHost;
 use crate::runtime::{idle, spawn};
-use crate::types::{members, membership_in};
+use crate::storage_errors::{Operation, Outcome};
+use crate::types::{index, members, membership_in};
 use futures::channel::oneshot;
 use openraft::{LogIdOptionExt, LogState};
 use std::{io, mem, ops::RangeBounds};
 
-/// An operation of the log store or the state machine that can fail.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Operation {
-    SaveVote,
-    Append,
-    Flush,
-    Read,
-    Truncate,
-    Purge,
-    SaveCommitted,
-    Apply,
-    BuildSnapshot,
-    GetSnapshot,
-    InstallSnapshot,
-}
-
 #[derive(Default)]
-pub struct StorageFaults {
-    /// The operation that fails the next time.
-    pub failing: Option<Operation>,
-    pub delays_next_read: bool,
+pub struct SlowReads {
+    pub delays_next: bool,
     /// A replication task's read, which goes on when this is dropped.
-    pub delayed_read: Option<oneshot::Sender<()>>,
+    pub delayed: Option<oneshot::Sender<()>>,
 }
 
 impl SharedHost {
-    /// Returns an error if `operation` is to fail now.
-    pub fn attempt(&self, operation: Operation) -> io::Result<()> {
-        let failed = self.get().faults.failing.take_if(|failing| *failing == operation);
-        failed.map_or(Ok(()), |_| Err(io::Error::other("an injected error")))
-    }
-
     pub fn entries(&self, range: impl RangeBounds<u64>) -> io::Result<Vec<Entry>> {
         self.attempt(Operation::Read)?;
         Ok(self.get().disk.cached.log.range(range).map(|(_, entry)| Entry::clone(entry)).collect())
@@ -51,9 +29,9 @@ impl SharedHost {
 
     /// Reads for a replication task, which must expect a delay, and only some of the entries.
     pub async fn entries_to_send(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        if mem::take(&mut self.get().faults.delays_next_read) {
+        if mem::take(&mut self.get().slow_reads.delays_next) {
             let (sender, turn) = oneshot::channel();
-            self.get().faults.delayed_read = Some(sender);
+            self.get().slow_reads.delayed = Some(sender);
             let _ = turn.await;
         }
         let end =
@@ -61,32 +39,48 @@ impl SharedHost {
         self.entries(start..end)
     }
 
-    pub fn log_state(&self) -> LogState<Types> {
+    pub fn log_state(&self) -> io::Result<LogState<Types>> {
+        self.attempt(Operation::ReadState)?;
         let stored = &self.get().disk.cached;
-        LogState { last_purged_log_id: stored.purged, last_log_id: stored.last_log_id() }
+        Ok(LogState { last_purged_log_id: stored.purged, last_log_id: stored.last_log_id() })
     }
 
-    pub fn stored_vote(&self) -> Option<Vote> {
+    pub fn stored_vote(&self) -> io::Result<Option<Vote>> {
+        self.attempt(Operation::ReadState)?;
         let stored = &self.get().disk.cached;
-        (!stored.is_pristine()).then_some(stored.vote)
+        Ok((!stored.is_pristine()).then_some(stored.vote))
     }
 
     pub async fn store_vote(&self, vote: Vote) -> io::Result<()> {
-        self.attempt(Operation::SaveVote)?;
+        let outcome = self.attempt(Operation::SaveVote)?;
+        if api::DESIGN.awaits_appends && vote.committed && vote.leader_id.node_id == self.get().id {
+            // No error separates a leader's vote from its first entry. The leader would append that
+            // entry in the step of its restart, in which the rules allow no change of the log.
+            outcome.result()?;
+            self.get().errors.is_paused = true;
+        }
         if self.get().disk.cached.vote.leader_id != vote.leader_id {
             self.get().reads.round = 0; // each term counts its rounds of read heartbeats anew
         }
-        self.write(|stored| stored.vote = vote).await;
-        Ok(())
+        self.write(Store::Log, |stored| stored.vote = vote).await;
+        outcome.result()
+    }
+
+    pub fn stored_committed(&self) -> io::Result<Option<LogId>> {
+        if self.get().settings.save_committed {
+            self.attempt(Operation::ReadState)?;
+        }
+        Ok(self.get().disk.cached.committed)
     }
 
     pub fn store_committed(&self, committed: Option<LogId>) -> io::Result<()> {
-        self.attempt(Operation::SaveCommitted)?;
-        let mut host = self.get();
-        if host.settings.save_committed {
-            host.store_progress(committed, |stored| stored.committed = committed);
+        self.get().machine.committed = committed;
+        if !self.get().settings.save_committed {
+            return Ok(()); // as the trait's default does
         }
-        Ok(())
+        let outcome = self.attempt(Operation::SaveCommitted)?;
+        self.get().store_progress(Store::Log, committed, |stored| stored.committed = committed);
+        outcome.result()
     }
 
     /// Makes the entries readable at once, but flushes them only when no other task can run. So any
@@ -96,52 +90,70 @@ impl SharedHost {
         entries: impl IntoIterator<Item = Entry>,
         flushed: impl FnOnce(io::Result<()>) + 'static,
     ) -> io::Result<()> {
-        self.attempt(Operation::Append)?;
-        let (host, result) = (self.clone(), self.attempt(Operation::Flush));
+        let (host, outcome) = (self.clone(), self.attempt(Operation::Append)?);
         let first = host.get().disk.cached.last_log_id().next_index();
-        entries.into_iter().for_each(|entry| host.get().disk.cached.append(entry));
+        for entry in entries.into_iter().take(outcome.entries()) {
+            host.get().disk.cached.append(entry);
+        }
         let half = host.get().split_point(first..);
         let split = move |host: &Self| half.map(|last| host.get().disk.split_last_write(last));
-        if api::DESIGN.awaits_appends {
+        if outcome != Outcome::Succeeds && api::DESIGN.awaits_appends {
+            host.get().flush(Store::Log);
+        } else if outcome != Outcome::Succeeds {
+            host.get().disk.flush_unreported();
+        } else if api::DESIGN.awaits_appends {
             drop(spawn(async move {
                 idle().await;
-                host.get().flush();
-                split(&host);
-                flushed(result);
+                let outcome = host.get().errors.outcome(Operation::Flush);
+                host.get().flush(Store::Log);
+                if outcome == Outcome::Succeeds {
+                    split(&host);
+                } else {
+                    host.get().disk.fail_last_write(outcome);
+                }
+                flushed(outcome.result());
             }));
         } else {
-            host.get().disk.flush_in_background(Box::new(|| flushed(result)));
+            host.get().disk.flush_in_background(Box::new(flushed));
             split(&host);
         }
-        Ok(())
+        outcome.result()
     }
 
     pub async fn delete_from(&self, first: u64) -> io::Result<()> {
-        self.attempt(Operation::Truncate)?;
+        let outcome = self.attempt(Operation::Truncate)?;
+        let first = match outcome {
+            Outcome::FailsHalfway => first.max(index(self.get().disk.cached.last_log_id())),
+            _ => first,
+        };
         let half = self.get().split_point(first..);
-        if let Some(last) = half {
-            self.write(|stored| stored.log.retain(|&index, _| index <= last.index)).await;
+        for end in half.map(|last| last.index + 1).into_iter().chain([first]) {
+            self.write(Store::Log, |stored| stored.log.retain(|&index, _| index < end)).await;
         }
-        self.write(|stored| stored.log.retain(|&index, _| index < first)).await;
-        Ok(())
+        outcome.result()
     }
 
     pub async fn delete_up_to(&self, last: LogId) -> io::Result<()> {
-        self.attempt(Operation::Purge)?;
+        let outcome = self.attempt(Operation::Purge)?;
         self.get().note_purge(last);
         self.yield_to_snapshot().await;
+        let oldest = self.get().disk.cached.log.values().next().map(|entry| entry.log_id);
+        let last = match oldest {
+            Some(oldest) if outcome == Outcome::FailsHalfway && oldest.index < last.index => oldest,
+            _ => last,
+        };
         let half = self.get().split_point(..=last.index);
         for last in half.into_iter().chain([last]) {
             self.discard(last).await;
         }
-        Ok(())
+        outcome.result()
     }
 
     /// Discards the entries up to `last`, and keeps the configuration as of that entry for
     /// raft-ref.
     async fn discard(&self, last: LogId) {
         let arriving = self.get().machine.arriving.clone();
-        self.write(|stored| {
+        self.write(Store::Log, |stored| {
             let kept = stored.log.split_off(&(last.index + 1));
             let purged = mem::replace(&mut stored.log, kept);
             stored.purged = Some(last);

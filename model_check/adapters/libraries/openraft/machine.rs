@@ -5,11 +5,11 @@
 //! raft-ref may delay each batch of entries, and the building of each snapshot.
 
 use crate::api::{self, Entry, LogId, SnapshotMeta, StoredMembership};
-use crate::disk::Contents;
+use crate::disk::{Contents, Store};
 use crate::host::{Host, SharedHost};
-use crate::log_store::Operation;
 use crate::protocol::Applied;
 use crate::settings::Durable;
+use crate::storage_errors::{Operation, Outcome};
 use crate::types::{index, membership_in};
 use futures::channel::oneshot;
 use std::io;
@@ -22,6 +22,10 @@ pub const SNAPSHOT_BYTES: u64 = size_of::<u64>() as u64;
 pub struct Machine {
     pub applied: Option<LogId>,
     pub membership: StoredMembership,
+    /// The last entry that openraft has passed to `save_committed` since the start.
+    pub committed: Option<LogId>,
+    /// The index that it held at the start, once the stored snapshot was loaded.
+    pub resumed_at: u64,
     /// Whether `Raft::new` has returned.
     pub has_started: bool,
     /// Whether the event of the start is over. The rules allow no compaction in it.
@@ -43,7 +47,8 @@ impl Machine {
         let meta =
             if api::DESIGN.loads_snapshot { stored.machine.as_ref() } else { stored.recovered() };
         let meta = meta.cloned().unwrap_or_default();
-        Self { applied: meta.last_log_id, membership: meta.last_membership, ..Self::default() }
+        let (applied, membership) = (meta.last_log_id, meta.last_membership);
+        Self { applied, membership, resumed_at: index(applied), ..Self::default() }
     }
 
     pub fn is_waiting(&self) -> bool {
@@ -89,7 +94,9 @@ impl Host {
         }
         if self.settings.durable != Durable::Snapshot {
             let meta = self.captured();
-            self.store_progress(Some(id), |stored| stored.machine = Some(meta.clone()));
+            self.store_progress(Store::Machine, Some(id), |stored| {
+                stored.machine = Some(meta.clone())
+            });
         }
         id.index
     }
@@ -100,8 +107,8 @@ impl Host {
 }
 
 impl SharedHost {
-    /// Waits until a batch of entries may be applied.
-    pub async fn turn_to_apply(&self) -> io::Result<()> {
+    /// Waits until a batch of entries may be applied, and returns how the call ends.
+    pub async fn turn_to_apply(&self) -> io::Result<Outcome> {
         if self.get().machine.lags {
             let (sender, turn) = oneshot::channel();
             self.get().machine.waiting = Some(sender);
@@ -110,30 +117,44 @@ impl SharedHost {
         self.attempt(Operation::Apply)
     }
 
+    pub fn last_applied(&self) -> io::Result<(Option<LogId>, StoredMembership)> {
+        self.attempt(Operation::ReadState)?;
+        let machine = &self.get().machine;
+        Ok((machine.applied, machine.membership.clone()))
+    }
+
     pub fn builder(&self) -> SnapshotBuilder {
         SnapshotBuilder { host: self.clone(), meta: self.get().captured() }
     }
 
+    /// Stores a snapshot, and loads it. A call that fails halfway does only the first.
     pub async fn install(&self, meta: &SnapshotMeta, received: &[u8]) -> io::Result<()> {
         assert_eq!(received, data(meta), "the received snapshot is corrupt");
-        self.attempt(Operation::InstallSnapshot)?;
-        if self.get().machine.has_started {
+        let outcome = self.attempt(Operation::InstallSnapshot)?;
+        let has_started = self.get().machine.has_started;
+        if has_started {
             let is_durable = self.get().settings.durable != Durable::Snapshot;
             if is_durable && self.get().settings.split_installs {
-                self.write(|stored| stored.machine = Some(meta.clone())).await;
+                self.write(Store::Machine, |stored| stored.machine = Some(meta.clone())).await;
             }
-            self.write(|stored| {
+            self.write(Store::Machine, |stored| {
                 stored.snapshot = Some(meta.clone());
                 stored.machine = is_durable.then(|| meta.clone());
             })
             .await;
-            let mut host = self.get();
-            host.effects.restored = Some(host.settings.terms.position(meta.last_log_id));
-            host.compactions.allow_purge(index(meta.last_log_id) + 1);
         }
-        let machine = &mut self.get().machine;
-        (machine.applied, machine.membership) = (meta.last_log_id, meta.last_membership.clone());
-        Ok(())
+        if outcome == Outcome::FailsHalfway {
+            return outcome.result();
+        }
+        let (host, last) = (&mut *self.get(), meta.last_log_id);
+        if has_started {
+            host.effects.restored = Some(host.settings.terms.position(last));
+            host.compactions.allow_purge(index(last) + 1);
+        } else {
+            host.machine.resumed_at = index(last);
+        }
+        (host.machine.applied, host.machine.membership) = (last, meta.last_membership.clone());
+        outcome.result()
     }
 
     pub fn current_snapshot(&self) -> io::Result<Option<SnapshotMeta>> {
@@ -159,16 +180,16 @@ impl SnapshotBuilder {
             host.get().machine.building = Some(sender);
             let _ = turn.await;
         }
-        host.attempt(Operation::BuildSnapshot)?;
+        let outcome = host.attempt(Operation::BuildSnapshot)?;
         if has_started {
             host.get().note_built_snapshot(last);
         }
-        host.write(|stored| {
+        host.write(Store::Machine, |stored| {
             if stored.snapshot_end() <= last {
                 stored.snapshot = Some(self.meta.clone());
             }
         })
         .await;
-        Ok(self.meta.clone())
+        outcome.result().map(|()| self.meta.clone())
     }
 }

@@ -134,12 +134,14 @@ impl Settings {
         declare(true, &["noop"], &["applied", "redirect", "contact_lost", "in_contact"]);
         declare(true, &[], &["answers", "initial_snapshot", "wide_limits", "election_timer"]);
         declare(true, &[], &["resends_snapshots", "answers_every_read", "no_unknown_fetches"]);
-        declare(self.snapshots, &["snapshots"], &["compact"]);
+        declare(self.snapshots, &["snapshots"], &["compact", "restored"]);
         declare(self.reads, &["read_index"], &["read"]);
         declare(self.membership, api::DESIGN.changes, &["change", "members"]);
         declare(self.slow_disk, &[], &["disk", "sole_voter_waits"]);
         declare(self.slow_disk && self.split_writes, &[], &["split_writes"]);
         declare(!api::DESIGN.awaits_appends, &[], &["reordered_completions"]);
+        // In 0.9, only the order of its tasks is open. 0.10 also has an event.
+        declare(self.slow_disk, &[], &["reordered_writes"]);
         declare(self.apply_thread, &[], &["apply_turn"]);
         about
     }

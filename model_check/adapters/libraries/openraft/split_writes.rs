@@ -4,7 +4,7 @@
 //! atomic. Nothing orders the writes of the log store and those of the state machine.
 
 use crate::api::{self, LogId};
-use crate::disk::{Contents, Write};
+use crate::disk::{Contents, Store, Write};
 use crate::host::{Host, SharedHost};
 use crate::runtime::{idle, Executor};
 use crate::settings::Durable;
@@ -50,14 +50,19 @@ impl Host {
 
     /// Stores that `entry` is committed or applied. That gets a write of its own, unless the server
     /// would then wait for appends that it has left to the background.
-    pub fn store_progress(&mut self, entry: Option<LogId>, change: impl Fn(&mut Contents)) {
+    pub fn store_progress(
+        &mut self,
+        store: Store,
+        entry: Option<LogId>,
+        change: impl Fn(&mut Contents),
+    ) {
         let disk = &self.disk;
         let queued = disk.writes.back().map_or(&disk.durable, |write| &write.contents);
         let is_appending = queued.last_log_id() != disk.cached.last_log_id()
             || !disk.writes.iter().all(Write::is_awaited);
         if self.splits_writes() && !is_appending {
             change(&mut self.disk.cached);
-            self.flush();
+            self.flush(store);
         } else {
             self.disk.amend(entry, change);
         }

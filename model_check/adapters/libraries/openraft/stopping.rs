@@ -1,17 +1,17 @@
 //! Checks that use a server up: shutdown, storage errors and timers. This is part of the adapter, the
 //! program through which the checker raft-ref drives openraft.
 //!
-//! A stopped server has no state to report. So each check is the prelude to a restart: it begins in
-//! whatever state the run has reached, and its messages and writes are discarded.
+//! Each check is the prelude to a restart: it begins in whatever state the run has reached, and its
+//! messages and writes are discarded. process.rs has the stops that raft-ref sees.
 
 use crate::api::{self, errors::Fatal, AppendRequest, Entry, LogId, Vote, VoteRequest};
-use crate::host::SharedHost;
-use crate::log_store::Operation::{self, *};
+use crate::host::{Host, SharedHost};
 use crate::messages::{Appended, Chunk, Request, Response};
 use crate::network::Transport;
 use crate::promises::*;
 use crate::protocol::Position;
 use crate::runtime::{Executor, LONG_TIME};
+use crate::storage_errors::Operation::{self, *};
 use crate::types::index;
 use crate::{machine, Node};
 use futures::FutureExt;
@@ -37,11 +37,27 @@ pub const OPERATIONS: [Operation; 11] = [
 /// minute, and the documentation allows a purge "several seconds".
 const PATIENCE: usize = 1000;
 
+impl Host {
+    /// Checks that a start has failed, since `operation` has failed in it.
+    pub fn expect_failed_start(&mut self, operation: Operation, has_failed: bool) {
+        self.expect(STORAGE_ERROR_STOPS, has_failed, || {
+            format!("{operation:?} fails, and Raft::new returns no error")
+        });
+    }
+}
+
 impl Node {
-    /// Runs the check of this name, and undoes its effects outside the library.
+    /// Runs the check of this name, if any, and undoes its effects outside the library. A server
+    /// that still runs after an error is only checked for its stop.
     pub fn before_restart(&mut self, name: &str, argument: u64) {
+        let errors = self.host.get().errors.clone();
+        let is_named = matches!(name, "shutdown" | "timers" | "storage_error");
+        if !(errors.has_failed() || (is_named && self.is_running)) {
+            return;
+        }
         let saved = {
-            let host = self.host.get();
+            let host = &mut *self.host.get();
+            host.errors.is_paused = true;
             (
                 host.disk.durable.clone(),
                 host.settings.clone(),
@@ -50,6 +66,12 @@ impl Node {
             )
         };
         match name {
+            _ if errors.has_failed() => {
+                // A task that was closed meanwhile may drop the error of its read.
+                if let Some(&operation) = errors.failed.iter().find(|it| !it.is_read()) {
+                    self.expect_stop(operation);
+                }
+            }
             "shutdown" => self.shut_down(),
             "timers" => {
                 self.check_timers();
@@ -66,12 +88,33 @@ impl Node {
         host.effects.broken = mem::take(&mut host.effects).broken;
     }
 
+    /// Lets the tasks of a server that an error has stopped run to their end, and checks its stop.
+    pub fn shut_down_after_error(&mut self) {
+        let settings = self.host.get().settings.clone();
+        self.finish_work();
+        self.pass_time(LONG_TIME);
+        let failed = self.host.get().errors.failed.last().copied();
+        self.expect_stop(failed.expect("a failed operation"));
+        self.shut_down();
+        self.host.get().settings = settings;
+    }
+
+    /// Checks that the server stops, and names the error, after `operation` has failed.
+    fn expect_stop(&mut self, operation: Operation) {
+        self.eventually(|node| node.raft.metrics().borrow().running_state.is_err());
+        let state = self.raft.metrics().borrow().running_state.clone();
+        let is_fatal = matches!(state, Err(Fatal::StorageError(_)));
+        self.host.get().expect(STORAGE_ERROR_STOPS, is_fatal, || {
+            format!("{operation:?} fails, and running_state is {state:?}")
+        });
+    }
+
     /// Completes all work of the disk and the state machine, from now on without delay.
     fn finish_work(&mut self) {
         {
             let host = &mut *self.host.get();
             (host.settings.slow_disk, host.settings.slow_snapshots) = (false, false);
-            (host.machine.building, host.faults.delayed_read) = (None, None);
+            (host.machine.building, host.slow_reads.delayed) = (None, None);
         }
         self.catch_up();
         self.run();
@@ -153,20 +196,16 @@ impl Node {
             (copy.settings.terms, copy.disk.durable) =
                 (host.settings.terms, host.disk.durable.clone());
             copy.crash();
-            copy.faults.failing = Some(operation);
+            copy.errors.in_prelude = Some(operation);
         }
         let start = api::start(host.id, host.settings.config(host.id).clone(), copy.clone());
-        let is_ignored = start.map(move |it| it.is_ok() && copy.get().faults.failing.is_none());
-        host.expect(
-            STORAGE_ERROR_STOPS,
-            Executor::new().attempt(is_ignored) == Some(false),
-            || format!("{operation:?} fails, and Raft::new returns no error"),
-        );
+        let is_ignored = start.map(move |it| it.is_ok() && copy.get().errors.in_prelude.is_none());
+        host.expect_failed_start(operation, Executor::new().attempt(is_ignored) == Some(false));
     }
 
     /// Lets an operation fail once, and makes requests until the server has attempted it.
     fn fail_storage(&mut self, operation: Operation) {
-        self.host.get().faults.failing = Some(operation);
+        self.host.get().errors.in_prelude = Some(operation);
         let steps: [&dyn Fn(&mut Self); 6] = [
             &|_| (),
             &|node| node.propose(String::new()),
@@ -178,13 +217,8 @@ impl Node {
         for step in steps {
             step(self);
             self.finish_work();
-            if self.host.get().faults.failing.is_none() {
-                self.eventually(|node| node.raft.metrics().borrow().running_state.is_err());
-                let state = self.raft.metrics().borrow().running_state.clone();
-                let is_fatal = matches!(state, Err(Fatal::StorageError(_)));
-                self.host.get().expect(STORAGE_ERROR_STOPS, is_fatal, || {
-                    format!("{operation:?} fails, and running_state is {state:?}")
-                });
+            if self.host.get().errors.in_prelude.is_none() {
+                self.expect_stop(operation);
                 return self.shut_down();
             }
         }
@@ -219,7 +253,7 @@ impl Node {
                 api::respond(self.raft.clone(), request, Transport::PLAIN).remote_handle();
             self.executor.start(task);
             self.finish_work();
-            if self.host.get().faults.failing.is_some() {
+            if self.host.get().errors.in_prelude.is_some() {
                 continue;
             }
             let is_accepted = match response.now_or_never().flatten() {

@@ -24,7 +24,7 @@ macro_rules! shared_items {
         }
 
         async fn get_log_state(&mut self) -> Result<LogState<Types>> {
-            Ok(self.log_state())
+            self.log_state().map_err(failed)
         }
 
         async fn save_vote(&mut self, vote: &Vote) -> Result<()> {
@@ -36,7 +36,7 @@ macro_rules! shared_items {
         }
 
         async fn read_committed(&mut self) -> Result<Option<LogId>> {
-            Ok(self.get().disk.cached.committed)
+            self.stored_committed().map_err(failed)
         }
 
         async fn purge(&mut self, last: LogId) -> Result<()> {
@@ -47,8 +47,7 @@ macro_rules! shared_items {
         type SnapshotBuilder = SnapshotBuilder;
 
         async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership)> {
-            let machine = &self.get().machine;
-            Ok((machine.applied, machine.membership.clone()))
+            self.last_applied().map_err(failed)
         }
 
         async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {

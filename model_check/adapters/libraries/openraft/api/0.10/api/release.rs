@@ -37,6 +37,7 @@ pub async fn start(
     let was_leader = host.get().disk.cached.is_of_leader(id);
     let raft = Raft::build(id, config, host.clone(), host.clone(), host.clone()).await;
     let raft = raft.map_err(|error| error.to_string())?;
+    host.get().errors.is_paused = true; // the following reads are the adapter's
     let (mut log, mut machine) = (host.clone(), host);
     let state = StorageHelper::new(&mut log, &mut machine).with_id(id).get_initial_state().await;
     let state = state.map_err(|error| error.to_string())?;

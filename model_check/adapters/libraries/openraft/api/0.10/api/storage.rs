@@ -4,7 +4,7 @@ use super::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, Vote}
 use crate::host::SharedHost;
 use crate::machine::{data, SnapshotBuilder};
 use crate::storage_traits::shared_items;
-use futures::{Stream, TryStreamExt};
+use futures::{Stream, StreamExt, TryStreamExt};
 use openraft::storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::{LogIdOptionExt, LogState, RaftLogReader, RaftSnapshotBuilder};
 use std::convert::identity as failed;
@@ -19,7 +19,7 @@ impl RaftLogReader<Types> for SharedHost {
     shared_items!(RaftLogReader);
 
     async fn read_vote(&mut self) -> Result<Option<Vote>> {
-        Ok(self.stored_vote())
+        self.stored_vote()
     }
 }
 
@@ -42,18 +42,19 @@ impl RaftStateMachine<Types> for SharedHost {
     type SnapshotData = Vec<u8>;
     shared_items!(RaftStateMachine);
 
-    async fn apply<S>(&mut self, mut entries: S) -> Result<()>
+    async fn apply<S>(&mut self, entries: S) -> Result<()>
     where
         S: Stream<Item = Result<EntryResponder<Types>>> + Unpin,
     {
-        self.turn_to_apply().await?;
+        let outcome = self.turn_to_apply().await?;
+        let mut entries = entries.take(outcome.entries());
         while let Some((entry, responder)) = entries.try_next().await? {
             let response = self.get().apply(&entry);
             if let Some(responder) = responder {
                 responder.send(response);
             }
         }
-        Ok(())
+        outcome.result()
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, data: Vec<u8>) -> Result<()> {

@@ -3,6 +3,7 @@
 use super::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, Vote};
 use crate::host::SharedHost;
 use crate::machine::{data, SnapshotBuilder};
+use crate::storage_errors::{Operation, Outcome};
 use crate::storage_traits::shared_items;
 use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::{LogState, RaftLogReader, RaftSnapshotBuilder, StorageError, StorageIOError};
@@ -28,7 +29,7 @@ impl RaftLogStorage<Types> for SharedHost {
     shared_items!(RaftLogStorage);
 
     async fn read_vote(&mut self) -> Result<Option<Vote>> {
-        Ok(self.stored_vote())
+        self.stored_vote().map_err(failed)
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types>) -> Result<()>
@@ -47,11 +48,14 @@ impl RaftStateMachine<Types> for SharedHost {
     shared_items!(RaftStateMachine);
 
     async fn apply<I: IntoIterator<Item = Entry>>(&mut self, entries: I) -> Result<Vec<u64>> {
-        self.turn_to_apply().await.map_err(failed)?;
-        Ok(entries.into_iter().map(|entry| self.get().apply(&entry)).collect())
+        let outcome = self.turn_to_apply().await.map_err(failed)?;
+        let entries = entries.into_iter().take(outcome.entries());
+        let responses = entries.map(|entry| self.get().apply(&entry)).collect();
+        outcome.result().map(|()| responses).map_err(failed)
     }
 
     async fn begin_receiving_snapshot(&mut self) -> Result<Data> {
+        self.attempt(Operation::ReceiveSnapshot).and_then(Outcome::result).map_err(failed)?;
         Ok(Data::default())
     }
 
