@@ -13,15 +13,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
 from itertools import count
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 from weakref import WeakSet
 
 from raft_ref.aio.durability import Durability
 from raft_ref.files.landlock import SHARED_MEMORY
 from raft_ref.files.scratch import claim_directory
-
-if TYPE_CHECKING:
-    from raft_ref.aio.disk_faults import DiskFaults
 
 WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 """The flags with which opening a file may change it."""
@@ -70,7 +67,8 @@ class Files:
         self.descriptors: set[int] = set()
         self.databases: list[Any] = []
         self.durability = Durability()
-        self.faults: DiskFaults | None = None
+        self.faults: Any = None
+        """The server's `DiskFaults`, if it has any."""
         self.changed: dict[int, int] = {}
         """By inode, the virtual time in nanoseconds at which a written file last changed."""
         self.last_change = 0

@@ -50,7 +50,7 @@ class Machine:
         if names := frozenset(setup.server_type.disk_faults):
             given = names, self.files.root, setup.traits.storage
             self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
-        self.faults = self.files.faults
+        self.faults: DiskFaults | None = self.files.faults
         # The clocks differ, since a Raft may seed its generator with the time.
         self._start({}, _UPTIME + 1.37 * node + 17.1 * seed, INITIAL)
 

@@ -85,7 +85,7 @@ class Process:
         self._before = INITIAL
         """The state before the crash."""
         self.faults = self.loop.faults = files.faults
-        self.stopping = files.faults and Stopping(self, files.faults)
+        self.stopping = Stopping(self, files.faults) if files.faults else None
         self.has_stopped = self.has_failed_to_start = False
         self._is_writing_at_once = False
         """Whether the jobs of a handler run without a pause; see `Stopping.hides_write`."""

@@ -4,18 +4,32 @@ from __future__ import annotations
 
 import copy
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn, Protocol
 
 from raft_ref.adapter import Json, Unsupported
 from raft_ref.aio.disk_faults import COMPLETE_WRITE, START, DiskFaults
 from raft_ref.aio.errors import Refused, Stopped, note_denial, raising_place
-from raft_ref.aio.files import using
+from raft_ref.aio.files import Files, using
+from raft_ref.aio.loop import VirtualLoop
 from raft_ref.aio.messages import VOTE_REPLY
+from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.server import Server
 from raft_ref.aio.states import Snapshot
+from raft_ref.aio.steps import StepRecorder
+from raft_ref.aio.traits import Traits
 
-if TYPE_CHECKING:
-    from raft_ref.aio.process import Process
+
+class _Process(Protocol):
+    server: Server
+    files: Files
+    traits: Traits
+    loop: VirtualLoop
+    outbox: Outbox
+    steps: StepRecorder
+    has_stopped: bool
+    has_failed_to_start: bool
+
+    def halt(self, notes: list[str]) -> None: ...
 
 
 class NotStarted(Unsupported):
@@ -34,7 +48,7 @@ class Stopping:
     """Stops ``process`` after one of its ``faults``. Enter it around each event: an exception that
     would end the program is then a stop."""
 
-    def __init__(self, process: Process, faults: DiskFaults) -> None:
+    def __init__(self, process: _Process, faults: DiskFaults) -> None:
         self._process, self._faults = process, faults
         faults.stop = self.stop
         self.disk: dict[Any, Any] | None = None

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from typing import TypeAlias
 
 from raft_ref.events import ReadLost
-from raft_ref.types import Command, Term
+from raft_ref.types import Command, NodeState, Term
+from spec.extensions.disk.evidence import storage_of
 
 KEY_VALUE = "key_value"
 """The name by which an adapter declares these observations."""
@@ -67,3 +68,9 @@ class Contents:
 
 
 StoreOutput: TypeAlias = KeyWrite | ReadValue | AppliedCommands | Contents
+
+
+def may_hide_applied(state: NodeState) -> bool:
+    """Whether a durable state machine may hold commands that were never reported as applied, since
+    an error of the disk may have come between their write and their report."""
+    return storage_of(state).has_error

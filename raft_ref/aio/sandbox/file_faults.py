@@ -14,16 +14,14 @@ from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 from types import FrameType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
+from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import Stopped, calling_place
 from raft_ref.aio.files import Files, absolute, using
 from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox.patching import in_server, wrap
 from raft_ref.aio.unsynced import File, first_line
-
-if TYPE_CHECKING:
-    from raft_ref.aio.disk_faults import DiskFaults
 
 _Result = TypeVar("_Result")
 NOT_STORAGE = "logging", "loguru"
@@ -71,7 +69,8 @@ def _faults(files: Files) -> DiskFaults | None:
         frame = frame.f_back
     if files.is_down:
         raise Stopped
-    return files.faults
+    faults: DiskFaults = files.faults
+    return faults
 
 
 def _before_write(files: Files) -> None:

@@ -12,10 +12,15 @@ from raft_ref.events import ClientRequest, ReadRequest, Receive, Restart
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Command, Entry, Index, Leader, NodeId, ReadId, Term
 from spec.describe import indexed_entry
-from spec.extensions.disk.evidence import storage_of
 from spec.observation.answers import ClientAnswer
 from spec.observation.changed import shallow_copy
-from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue
+from spec.observation.key_value import (
+    AppliedCommands,
+    Contents,
+    KeyWrite,
+    ReadValue,
+    may_hide_applied,
+)
 from spec.properties.answers.shared_map import SharedMap
 from spec.properties.figure_3 import RaftStep, newly_committed
 from spec.properties.key_value.writes import (
@@ -116,7 +121,7 @@ class StoreHistory:
             self._stored = self._stored.put((step.node, state.current_term), log.last_index)
         replica = self._replicas.get(step.node, _NEW_REPLICA)
         if isinstance(event, Restart):
-            if storage_of(step.before).has_error:  # a stop may come before an entry is reported
+            if may_hide_applied(step.before):
                 stored = position_at(self._writes, replica.committed)
                 replica = replica._replace(most_applied=max(replica.most_applied, stored))
             # A durable state machine resumes where it was, and a volatile one earlier.
