@@ -55,7 +55,8 @@ def test_a_script_needs_no_project_file_for_the_line_of_an_exception():
     line = plant("adapter.py", "self.vote = source", "self.vote = self.log[9]")
     (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
     caller = line_of("adapter.py", "[self._request_vote")
-    assert [frame["line"] for frame in location["stack"]] == [line, caller]
+    stores = [line_of("adapter.py", each) for each in ("event(*arguments)", "(super().deliver")]
+    assert [frame["line"] for frame in location["stack"]] == [line, caller, *stores]
     assert location["functions"][0]["name"] == "ExampleServer._request_vote"
 
 

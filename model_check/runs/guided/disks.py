@@ -133,14 +133,15 @@ class DiskSearch(ContinuingSearch[MessageT]):
     ) -> _Scripts[MessageT]:
         """Yield a crash at some calls of the operation, and each kind of restart. That is for an
         adapter which shows no outstanding writes."""
-        chance = self._chance
-        for number in range(chance.randrange(2), kind.max + 1, 2):
+        chance, stride = self._chance, 1 if kind.max < 2 * MOST_CALLS_IN_TURN else 2
+        for number in range(chance.randrange(stride), kind.max + 1, stride):
             crashed = _resumed(prepared)
             yield crashed, crashed.interrupt(kind.event(number))
             if not _goes_on(crashed):
                 return
             reordering = _causing(crashed.run.servers, "reordered_writes")
-            for restart in dict.fromkeys([Restart(), *map(self._event, reordering * 2)]):
+            newest_only = (each.event(1) for each in reordering)
+            for restart in dict.fromkeys([Restart(), *newest_only, *map(self._event, reordering)]):
                 copy = _resumed(crashed)
                 goes_on = restart == Restart() and chance.random() < PLAIN_CRASH_SHARE
                 yield copy, copy.crash(restart, goes_on=goes_on)

@@ -67,17 +67,19 @@ def left_by_resuming(
     return replace(stored, log=new) if is_cut else stored
 
 
-def left_by_damage(stored: PersistentState, recovered: PersistentState) -> PersistentState:
+def left_by_damage(
+    stored: PersistentState, recovered: PersistentState, *, may_uncover: bool = False
+) -> PersistentState:
     """Return the part of ``stored`` that a server with a damaged disk has kept.
 
     It may cut its log anywhere, or discard everything. Whether that is safe depends on its later
-    votes. The cut of a file that only grows may uncover entries of another term, which it had
-    replaced. It may not invent an entry, or keep its log and forget its term or vote.
+    votes. It may not invent an entry, or keep its log and forget its term or vote. If it shows no
+    disk, the cut of a file that only grows ``may_uncover`` replaced entries, of another term.
     """
     if recovered == PersistentState():
         return recovered
     after = last_common_index(stored.log, recovered.log) + 1
     terms = {stored.log.term_at(after), recovered.log.term_at(after)}
-    is_prefix = recovered.log.last_index < after or len(terms - {None}) == 2
+    is_prefix = recovered.log.last_index < after or (may_uncover and len(terms - {None}) == 2)
     is_prefix &= recovered.log.snapshot_index <= stored.log.snapshot_index
     return replace(stored, log=recovered.log) if is_prefix else stored

@@ -114,7 +114,7 @@ def acknowledged_at(
         losable = known or _nothing_losable(step.before.persistent)
         nearest = _after_failed_write(losable, step.before, nearest, recovered)
     if storage_of(step.after).damaged_from:
-        nearest = left_by_damage(nearest, recovered)
+        nearest = left_by_damage(nearest, recovered, may_uncover=has_unreported_disk(step.after))
     return None if nearest == step.before.persistent else Acknowledged(nearest)
 
 
