@@ -1,5 +1,7 @@
 """A crash may lose exactly the changes on which no message and no commit depends."""
 
+from dataclasses import replace
+
 import pytest
 
 from raft_ref import (
@@ -8,6 +10,7 @@ from raft_ref import (
     Apply,
     Entry,
     HeartbeatTimeout,
+    Leader,
     Log,
     Members,
     NodeState,
@@ -19,6 +22,7 @@ from raft_ref import (
     RequestVoteReply,
     Restart,
 )
+from raft_ref.types import IndexMap
 from spec.extensions.disk.evidence import ReportedState, StorageReport
 from spec.extensions.disk.losable import acknowledged_at, losable_after
 from spec.extensions.pulling.messages import Fetch
@@ -196,3 +200,11 @@ def test_damage_may_uncover_replaced_entries(found, is_legal):
     persistent, storage = state(2, None, *found).persistent, StorageReport(damaged_from=1)
     kept = left([step(state(2, None, C), ack(2, 1))], ReportedState(persistent, storage=storage))
     assert (kept == persistent) == is_legal
+
+
+@pytest.mark.parametrize(("term", "stored"), [(2, state(1, 1, A)), (3, state(2, None, A))])
+def test_an_election_at_the_start_is_no_effect_of_a_failed_write(term, stored):
+    elected = replace(state(term, 1, A, Entry(term, None)), role=Leader(IndexMap(), IndexMap()))
+    assert (
+        left([step(failed(state(1, 1, A)), UnknownMessage(1, "Own"))], elected) == stored.persistent
+    )

@@ -348,7 +348,8 @@ def _election_clauses(
     term, vote = after.current_term, after.voted_for
     is_new_term = term != before.current_term
     is_new_role = is_new_term or type(before.role) is not type(after.role)
-    if isinstance(before.role, Leader) and not isinstance(after.role, Leader):
+    keeps_role = isinstance(after.role, Leader) or storage_of(after).has_stopped
+    if isinstance(before.role, Leader) and not keeps_role:
         yield StepClause("steps down", USUAL, "term")
     if term < before.current_term:
         yield StepClause(f"falls back to term {term}", MAJOR)

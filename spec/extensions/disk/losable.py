@@ -26,7 +26,18 @@ from raft_ref.messages import (
     as_append_entries,
     proposes_term,
 )
-from raft_ref.types import Index, IndexMap, Log, Members, NodeId, NodeState, PersistentState, Term
+from raft_ref.types import (
+    Candidate,
+    Index,
+    IndexMap,
+    Leader,
+    Log,
+    Members,
+    NodeId,
+    NodeState,
+    PersistentState,
+    Term,
+)
 from spec.extensions.disk.evidence import Acknowledged, ReportedState, last_common_index, storage_of
 from spec.extensions.disk.faults import left_by_damage
 from spec.extensions.pulling.messages import LastEntryReply
@@ -36,6 +47,7 @@ from spec.observation.events import (
     TermlessHeartbeat,
     may_bring_evidence,
 )
+from spec.observation.observed_step import ShutDown
 from spec.property_forms import O, Step
 
 _Vote: TypeAlias = tuple[Term, NodeId | None]
@@ -112,10 +124,19 @@ def acknowledged_at(
     nearest = step.before.persistent if known is None else _nearest_state(known, recovered)
     if storage_of(step.before).has_error and has_unreported_disk(step.before):
         losable = known or _nothing_losable(step.before.persistent)
-        nearest = _after_failed_write(losable, step.before, nearest, recovered)
+        nearest = _after_failed_write(losable, step.before, nearest, _before_election(step.after))
     if storage_of(step.after).damaged_from:
         nearest = left_by_damage(nearest, recovered, may_uncover=has_unreported_disk(step.after))
     return None if nearest == step.before.persistent else Acknowledged(nearest)
+
+
+def _before_election(started: NodeState) -> PersistentState:
+    """Return the state that a server has read, without the election that it began as it started."""
+    role = started.role.stopped_as if isinstance(started.role, ShutDown) else started.role
+    if not isinstance(role, Candidate | Leader):
+        return started.persistent
+    term, log = started.current_term - 1, started.log
+    return PersistentState(term, None, log.truncate_from(log.last_index_of(term) + 1))
 
 
 def _after_failed_write(
