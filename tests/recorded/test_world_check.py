@@ -87,7 +87,18 @@ def test_a_pass_names_its_judges_and_what_was_left_out(world, answer, report):
     assert "not judged messages (only those of net/rpc" in text
     assert "restarts (no file is written; set Restarts)" in text
     scope = report(0)["scope"]
-    assert (scope["faults_left_out"], scope["repeated"], scope["differences"]) == ([fault], 1, [])
+    assert (scope["faults_left_out"][0], scope["repeated"], scope["differences"]) == (fault, 1, [])
+    assert "disk faults (see Config.DiskFaults)" in text
+
+
+def test_a_pass_names_the_disk_faults_that_are_off_or_have_hit_nothing(world, report):
+    run = healthy().note("condition", name="write error")
+    world(other=run.given(disk_faults=["write_errors", "read_errors", "reordered_writes"]))
+    left_out = [(it["what"], it["why"]) for it in report(0)["scope"]["faults_left_out"]]
+    assert left_out == [
+        ("sync errors, damage", ""),
+        ("read errors", "no run shows one"),
+    ]
 
 
 @pytest.mark.parametrize(

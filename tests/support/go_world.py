@@ -77,10 +77,16 @@ class WorldBuilder:
         self._world = self._build(KIT / "world", directory / "world")
 
     def example(
-        self, name: str, edits: Iterable[TextEdit] = (), adapter: Path | None = None
+        self,
+        name: str,
+        edits: Iterable[TextEdit] = (),
+        adapter: Path | None = None,
+        added: Iterable[Path] = (),
     ) -> Harness:
-        """Return the harness of the example with these edits, and perhaps another adapter."""
+        """Return the harness of the example with these edits, perhaps with another adapter and
+        further files."""
         texts = {file.name: file.read_text() for file in EXAMPLE.glob("*.go")} | {"go.mod": _MODULE}
+        texts |= {file.name: file.read_text() for file in added}
         if adapter:
             texts["adapter.go"] = adapter.read_text()
         for edit in edits:

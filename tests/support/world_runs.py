@@ -37,10 +37,10 @@ class WorldNotes:
         return self._of_life("state", server, **parts)
 
     def apply(self, server: int, words: str) -> WorldNotes:
-        """``words`` are values, or ``restore``; either may follow ``INDEX:``."""
+        """``words`` are values, ``restore`` or ``resume``; each may follow ``INDEX:``."""
         for word in words.split():
             index, _, value = word.rpartition(":")
-            fields = {"restore": True} if value == "restore" else {"value": value or None}
+            fields = {value: True} if value in ("restore", "resume") else {"value": value or None}
             self._of_life("applied", server, **fields, index=int(index) if index else None)
         return self
 
@@ -82,10 +82,10 @@ class WorldNotes:
         ]
         return GivenRun(self.script, [*self.notes, *last], printed)
 
-    def judged(self, directory: Path, harness: Harness = WORLD) -> JudgedRun:
+    def judged(self, directory: Path, harness: Harness = WORLD, **world: object) -> JudgedRun:
         wire = directory / "wire.ndjson"
         wire.write_text("".join(f"{json.dumps(record)}\n" for record in self.script.records))
-        noted = [(kind, json.dumps(value)) for kind, value in self.given().notes]
+        noted = [(kind, json.dumps(value)) for kind, value in self.given(**world).notes]
         ended = EndedRun(
             spec=RunSpec(seed=0),
             exit_code=0,

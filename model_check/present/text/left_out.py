@@ -39,16 +39,17 @@ def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> I
     phrases = [*lacking.values()]
     if missing := [name for name in DISK_FAULTS if name not in provided]:
         with_names.append(f"disk faults (no {', '.join(missing)})")
-        is_every = len(missing) == len(DISK_FAULTS)
-        phrases += ["disk faults"] if is_every else _disk_phrases(missing)
+        phrases += disk_phrases(missing)
     if whole := ", ".join([*with_names, *left_out]):
         brief = ", ".join([*phrases, *left_out])
         caveat = "left out", f"by the adapter: {whole}", brief
         yield Note(f"the adapter leaves out {whole}", caveat=caveat)
 
 
-def _disk_phrases(missing: Collection[str]) -> list[str]:
+def disk_phrases(missing: Collection[str]) -> list[str]:
     """Return the names of the ``missing`` faults as words; one word for both kinds of damage."""
+    if len(missing) == len(DISK_FAULTS):
+        return ["disk faults"]
     lacks_damage = all(name in missing for name in DAMAGE)
     named = (name for name in missing if not (lacks_damage and name in DAMAGE))
     return [name.replace("_", " ") for name in named] + ["damage"] * lacks_damage

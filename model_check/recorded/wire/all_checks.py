@@ -114,7 +114,7 @@ class AllChecks:
             self._losses.check_server(start.server)
             self._acks.forget(start.server)
             self._elections.forget(start.server)
-        self._elections.started(start)
+        self._elections.started(start, is_damaged=start.life in self._wire.damaged_lives)
         self._acks.started(start)
         self._resumed_terms.started(start)
         self._pre_votes.started(start)
@@ -176,7 +176,8 @@ class AllChecks:
             if self._acks.check_previous_of_ack(response) and self._commits.acknowledges(response):
                 self._acks.acknowledges(response)
         elif kind == "rejection":
-            self._acks.rejects(response)
+            if response.line <= self._wire.disk_errors.get(response.life, response.line):
+                self._acks.rejects(response)
         elif kind == "grant":
             asked = self._wire.messages.campaigns.get((response.receiver, response.term))
             if asked and asked.line < response.line:

@@ -66,6 +66,9 @@ class ShownTerms:
     has_async_disk: bool = False
     followed: TappedReply | None = None
     """The server's last successful reply to a leader, in any life."""
+    is_damaged: bool = False
+    """Whether damage may have taken its term. It must then not vote or stand in an earlier one,
+    until a leader of such a term has reached it."""
     unstored: list[TermSighting] = field(default_factory=list)
     """The terms in which it has asked for votes, perhaps before storing its own vote."""
     pending: list[TermSighting] = field(default_factory=list)
@@ -126,7 +129,7 @@ class ElectionChecks:
         """By server and term, the leader whose request has reached it; only if any deviation is
         allowed."""
 
-    def started(self, start: TappedStart) -> None:
+    def started(self, start: TappedStart, *, is_damaged: bool) -> None:
         """Record the start of a server, which may have lost its unstored terms and own votes."""
         old = self.terms[start.server]
         durable = max([old.durable, *(it for it in old.pending if it.line <= start.stored_until)])
@@ -136,7 +139,7 @@ class ElectionChecks:
             self.tally.campaigns.pop(key, None)
             self._votes[key].pop(start.server, None)
         self.terms[start.server] = ShownTerms(
-            durable, durable, durable, start.line, start.has_async_disk, old.followed
+            durable, durable, durable, start.line, start.has_async_disk, old.followed, is_damaged
         )
 
     def forget(self, server: ServerLabel) -> None:
@@ -192,7 +195,7 @@ class ElectionChecks:
         """
         server, term, line = response.sender, response.term, response.line
         terms, is_grant = self.terms[server], response.kind == "grant"
-        if 0 < term < terms.before_start.term:
+        if 0 < term < terms.before_start.term and (is_grant or not terms.is_damaged):
             sends = line, f"it responds in term {term}"
             self._report_lost_term(server, terms.before_start, sends, key="earlier-term/response")
         key = response.receiver, term, is_grant
@@ -215,6 +218,8 @@ class ElectionChecks:
     def deliver(self, call: TappedCall) -> bool:
         """Record the arrival of a request. Return whether its receiver has shown a later term."""
         request, terms = call.request, self.terms[call.request.receiver]
+        if terms.is_damaged and request.kind != "vote" and request.term < terms.before_start.term:
+            terms.shown = terms.durable = terms.before_start = _NEVER
         if self._is_one_way and request.kind != "heartbeat":
             key = request.sender, request.term, request.kind == "vote"
             if request.term < terms.shown.term:

@@ -69,6 +69,14 @@ class DownRecord(_WireRecord, tag="down", kw_only=True):
     server: ServerLabel
 
 
+class DiskErrorRecord(_WireRecord, tag="disk_error", kw_only=True):
+    """A server's storage returns an error. That life may then reject entries that it holds."""
+
+    life: int
+    damaged: bool = False
+    """Whether it may have lost what it had stored, so that a leader may repair it in any term."""
+
+
 class SendRecord(_WireRecord, tag="send", kw_only=True):
     """A request or a one-way message leaves. It may have been built long before."""
 
@@ -126,6 +134,7 @@ class ItemRecord(_WireRecord, tag="item", kw_only=True):
 WireRecord: TypeAlias = (
     UpRecord
     | DownRecord
+    | DiskErrorRecord
     | ClusterRecord
     | GapRecord
     | SendRecord

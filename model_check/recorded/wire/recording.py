@@ -39,6 +39,7 @@ from model_check.recorded.wire.format import (
     ApplyRecord,
     ClusterRecord,
     DeliverRecord,
+    DiskErrorRecord,
     DownRecord,
     GapRecord,
     HandledRecord,
@@ -98,6 +99,9 @@ class WireRecording:
         """The line and the reason of the first gap."""
         self.first_restart: int | None = None
         """The line of the first restart."""
+        self.disk_errors: dict[int, int] = {}
+        """By life, the line of the first error of its storage."""
+        self.damaged_lives: set[int] = set()
         self.lines = self.last_line = 0
         self._records: PackedTable[WireRecord] = PackedTable(WireRecord, in_memory=2)
         # False stands for a message that is left out.
@@ -213,6 +217,7 @@ class WireRecording:
         readers: dict[type, Callable[[int, Any], None]] = {
             UpRecord: self._up,
             DownRecord: self._down,
+            DiskErrorRecord: self._disk_error,
             ClusterRecord: self._cluster,
             GapRecord: self._gap,
             SendRecord: self._send,
@@ -249,6 +254,11 @@ class WireRecording:
     def _down(self, line: int, record: DownRecord) -> None:
         self.roster.name(line, record.server)
         self.servers[record.server] = None
+
+    def _disk_error(self, line: int, record: DiskErrorRecord) -> None:
+        self.disk_errors.setdefault(record.life, line)
+        if record.damaged:
+            self.damaged_lives.add(record.life)
 
     def _cluster(self, line: int, record: ClusterRecord) -> None:
         self.roster.declare(line, record, is_late=self.origin_evidence.first is not None)

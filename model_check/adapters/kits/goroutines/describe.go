@@ -18,11 +18,18 @@ func (c Config) describe(count int) *protocol.Description {
 		mistake("Config has %d Servers and %d Spares: give at most %d in all", c.Servers, c.Spares, protocol.MostServers)
 	case c.ForceRestarts && c.Without&Restarts != 0:
 		mistake("Config has both ForceRestarts and Without: Restarts: remove one of them")
+	case c.DiskFaults >= 1<<len(protocol.DiskFaultNames):
+		mistake("Config.DiskFaults is %d: join constants such as WriteErrors by |", c.DiskFaults)
+	case c.DiskFaults&(ReorderedWrites|TornRecords) != 0 && c.Without&(Restarts|PowerLosses) != 0:
+		mistake("ReorderedWrites and TornRecords need power losses: remove them from Config.DiskFaults, or Restarts and PowerLosses from Config.Without")
+	case c.DiskFaults&BadRecords != 0 && c.Without&Restarts != 0:
+		mistake("BadRecords needs restarts: remove it from Config.DiskFaults, or Restarts from Config.Without")
 	case c.Servers > 0:
 		count = c.Servers
 	}
 	description := &protocol.Description{
 		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts, MessageTypes: c.MessageTypes,
+		DiskFaults: c.DiskFaults, DurableMachine: c.DurableMachine, RecoversFromErrors: c.RecoversFromErrors, RepairsDamage: c.RepairsDamage,
 		Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
 	}
 	for i := range count + c.Spares {

@@ -41,6 +41,13 @@ type Config struct {
 	Without Faults
 	// ForceRestarts crashes and restarts the servers even if they write no files.
 	ForceRestarts bool
+	// DiskFaults switches on faults of the disk, as in WriteErrors | SyncErrors.
+	DiskFaults DiskFaults
+	// DurableMachine says that the state machine outlasts a crash. Each start must call Server.Resume.
+	DurableMachine bool
+	// RecoversFromErrors and RepairsDamage claim that a server which goes on after such a fault catches
+	// up again. Otherwise, when the faults end, it is restarted after an error, and left out after damage.
+	RecoversFromErrors, RepairsDamage bool
 }
 
 // Faults is a set of kinds of faults.

@@ -71,7 +71,8 @@ func (s *sampler) takeSample() {
 	}
 	next := &sample{}
 	s.last, reading = next, next
-	hasReturned := scheduler.Observe(func() { s.read(next) })
+	var hasReturned bool
+	disk.Sparing(func() { hasReturned = scheduler.Observe(func() { s.read(next) }) })
 	reading = nil
 	switch {
 	case !hasReturned || isHeld():

@@ -29,6 +29,8 @@ type Server struct {
 	addresses map[int]string
 	random    *rand.Rand
 	slowest   time.Duration // the longest time that applying a command may take
+
+	isDurable, hasResumed bool
 }
 
 func newServer(setup protocol.Setup) *Server {
@@ -36,7 +38,7 @@ func newServer(setup protocol.Setup) *Server {
 		ID: setup.ID, Life: setup.Life, Dir: disk.Dir, Options: setup.Options,
 		Members: setup.Members, IsSpare: !slices.Contains(setup.Members, setup.ID),
 		Peers:     slices.DeleteFunc(slices.Clone(setup.Members), func(id int) bool { return id == setup.ID }),
-		addresses: setup.Addresses, random: rand.New(rand.NewPCG(setup.Seed, 0)),
+		addresses: setup.Addresses, random: rand.New(rand.NewPCG(setup.Seed, 0)), isDurable: setup.IsDurable,
 	}
 }
 
@@ -82,6 +84,7 @@ func (s *Server) RestoreAt(index any) {
 }
 
 func (s *Server) reportApplied(application protocol.Application) {
+	s.requireResume(application)
 	report(protocol.Report{Applied: &application})
 	if s.slowest > 0 {
 		scheduler.Hold(time.Duration(s.random.Float64() * s.random.Float64() * float64(s.slowest)))

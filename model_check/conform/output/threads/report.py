@@ -7,7 +7,7 @@ from typing import Literal
 
 from model_check.conform.output.text import compared_base
 from model_check.conform.output.threads.findings import described
-from model_check.conform.output.threads.scope import checks_left_out, judges_of
+from model_check.conform.output.threads.scope import checks_left_out, faults_left_out, judges_of
 from model_check.conform.output.threads.story import story_steps, whole_story
 from model_check.conform.output.threads.text import threaded_notes, verdict_reason
 from model_check.conform.threads import ThreadedOutcome
@@ -155,7 +155,7 @@ def _scope_part(outcome: ThreadedOutcome) -> ThreadedScope | None:
     return ThreadedScope(
         judges=judges_of(scope),
         checks_left_out=[*checks_left_out(outcome)],
-        faults_left_out=scope.faults_left_out,
+        faults_left_out=[*faults_left_out(outcome)],
         deviations=sorted(scope.deviations),
         repeated=scope.repeated,
         differences=scope.differences,

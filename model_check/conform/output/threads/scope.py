@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from model_check.conform.threads import ThreadedOutcome
 from model_check.present.text.allowed import ALLOWED
 from model_check.present.text.answer import Caveat
+from model_check.present.text.left_out import disk_phrases
 from model_check.present.text.summary import count
+from model_check.raft.disk_faults import DISK_FAULTS
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.scope import FIGURE_3, CheckScope
 from model_check.recorded.threaded.world.story import time_text
@@ -15,6 +17,8 @@ from model_check.recorded.threaded.world.story import time_text
 _SOURCES_OF_DIFFERENCE = (
     "Look for the use of a pointer's address, a process id, a path, or a file that outlasts a run"
 )
+_REORDERED = "reordered_writes", "reordered_completions"
+"""The disk faults that need no moment of their own. The kit always has the second."""
 
 
 def judges_of(scope: CheckScope) -> dict[str, list[str]]:
@@ -33,8 +37,7 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     harness = outcome.result.search.harness
     if scope := outcome.result.scope:
         yield from scope.checks_left_out
-    has_committed = outcome.result.reached.get("committed entries")
-    is_full = scope and has_committed and not (outcome.result.search.is_calm or outcome.is_one_seed)
+    is_full = _is_full(outcome)
     if is_full and harness.may_snapshot and not outcome.result.reached.get("runs with snapshots"):
         how = "lower the Raft's threshold to a few entries, and call Restore"
         yield LeftOut(what="snapshots", why="no run shows one", how=how)
@@ -44,6 +47,32 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     if harness.weakened:
         why = "messages do not show the conditions of the profile's deviations"
         yield LeftOut(what=", ".join(sorted(harness.weakened)), why=why)
+
+
+def faults_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
+    """Yield the faults that the adapter lacks, or that have hit no call."""
+    if (scope := outcome.result.scope) is None:
+        return
+    yield from scope.faults_left_out
+    if missing := [it for it in DISK_FAULTS if it not in {*scope.disk_faults, _REORDERED[1]}]:
+        phrases = disk_phrases(missing if scope.disk_faults else DISK_FAULTS)
+        yield LeftOut(what=", ".join(phrases), how="see Config.DiskFaults")
+    unseen = [
+        name
+        for name in DISK_FAULTS
+        if name in scope.disk_faults.difference(_REORDERED)
+        and not outcome.result.reached.get(f"runs with {name[:-1].replace('_', ' ')}")
+    ]
+    if unseen and _is_full(outcome):
+        how = "store the state in files, or call TryWrite, TrySync and TryRead"
+        yield LeftOut(what=", ".join(disk_phrases(unseen)), why="no run shows one", how=how)
+
+
+def _is_full(outcome: ThreadedOutcome) -> bool:
+    """Return whether a whole search has run with faults, and the cluster has worked."""
+    result = outcome.result
+    has_worked = result.scope and result.reached.get("committed entries")
+    return bool(has_worked) and not (result.search.is_calm or outcome.is_one_seed)
 
 
 def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
@@ -58,7 +87,7 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
             yield "judges", judge if own == [judge] else f"{judge} ({', '.join(own)})", judge
         if not outcome.replay:
             yield from (("not judged", *_wordings(it)) for it in checks_left_out(outcome))
-            yield from (("left out", *_wordings(it)) for it in scope.faults_left_out)
+            yield from (("left out", *_wordings(it)) for it in faults_left_out(outcome))
         warnings = scope.warnings.values()
         yield from (("warning", f"in {count(runs, 'run')}, {text}") for text, runs in warnings)
     elif outcome.wire_doubt:

@@ -15,7 +15,7 @@ from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.sources import STALE_READ
 from model_check.recorded.threaded.world.messages import UNELECTED
 
-_CRASHES = "power", "kill"
+_CRASHES = "bad-record", "torn-record", "read-error", "sync-error", "write-error", "power", "kill"
 """The kinds of faults that test what a server has stored, the hardest first."""
 _MOST_FAULTS = 8
 """A run with more faults was not shortened enough to show that it needs its crashes."""

@@ -2,7 +2,7 @@
 
 The entries that a life applies between two snapshots form a *segment*. A segment may begin anywhere
 in the log, since a state machine may be durable. A command may be in the log twice, since a Raft
-may retry it.
+may retry it. If the adapter reports where a durable state machine resumes, a segment begins there.
 
 An adapter may not report that a snapshot has replaced its state machine. So a gap or a repetition
 is a violation only if no snapshot can explain it; see `AppliedJudge._is_proved`.
@@ -28,7 +28,7 @@ class Segment:
 
     life: LifeId
     snapshot: AppliedNote | None
-    """The note of the snapshot with which it begins, if any."""
+    """The note of the snapshot or of the durable state with which it begins, if any."""
     notes: list[AppliedNote] = field(default_factory=list)
     values: list[tuple[str, AppliedNote]] = field(default_factory=list)
     """The clients' values in those entries."""
@@ -132,8 +132,7 @@ class AppliedJudge:
                 if values != known and not (values and known and values & known):
                     self._report_conflict(other, batch[0], f"at index {index}")
         for segment in self.segments:
-            start = [segment.snapshot] if segment.snapshot and segment.snapshot.index else []
-            for before, after in pairwise([*start, *segment.notes]):
+            for before, after in pairwise(_indexed_notes(segment)):
                 self._check_successor(before, after, first)
 
     def _check_successor(
@@ -144,10 +143,12 @@ class AppliedJudge:
     ) -> None:
         last, index = before.index or 0, after.index or 0
         what = "a snapshot up to index" if before.restore else "index"
+        if before.resume:
+            what = "its state machine has resumed at index"
         does = f"server {after.server} applies index {index} after {what} {last}"
-        is_same = after.value and (before.restore or after.value == before.value)
+        is_same = after.value and (before.restore or before.resume or after.value == before.value)
         if index < last or (index == last and is_same):
-            if self._is_proved(after):
+            if before.resume or self._is_proved(after):
                 self._report(_ORDER, "repeated", _moment(before), _moment(after, does))
         elif index > last + 1:
             # No-ops and configurations need not reach the state machine.
@@ -237,13 +238,26 @@ class AppliedJudge:
             self.findings = [*(found for found in self.findings if found not in alike), new]
 
 
+def _indexed_notes(segment: Segment) -> list[AppliedNote]:
+    """Return the entries of a segment, after its beginning if that has an index."""
+    start, notes = segment.snapshot, segment.notes
+    if start and start.resume:
+        # Entries without a value may be replayed. With a first index of 0, that may mean none.
+        last = start.index or 0
+        notes = [it for it in notes if (it.index or 0) > last or (it.value and last)]
+    return [start, *notes] if start and (start.index or start.resume) else notes
+
+
 def _segments(notes: Sequence[AppliedNote]) -> list[Segment]:
     segments, current = list[Segment](), dict[LifeId, Segment]()
     for note in notes:
-        if note.restore or note.life_id not in current:
-            current[note.life_id] = Segment(note.life_id, note if note.restore else None)
+        if note.resume and note.life <= 1:  # it holds nothing, so the segment is whole
+            continue
+        begins = note.restore or note.resume
+        if begins or note.life_id not in current:
+            current[note.life_id] = Segment(note.life_id, note if begins else None)
             segments.append(current[note.life_id])
-        if not note.restore:
+        if not begins:
             current[note.life_id].notes.append(note)
             current[note.life_id].values += ((value, note) for value in values_in(note.value))
     return segments
@@ -253,5 +267,9 @@ def _moment(note: AppliedNote, text: str = "") -> Moment:
     place = "" if note.index is None else f" at index {note.index}"
     if note.restore:
         text = f"server {note.server} restores a snapshot up to index {note.index}"
+    elif note.resume:
+        text = (
+            f"the state machine of server {note.server} holds the entries up to index {note.index}"
+        )
     text = text or f"server {note.server} applies {note.value or 'no command'}{place}"
     return Moment(note.t, note.line, note.server, text)

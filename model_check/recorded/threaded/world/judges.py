@@ -70,6 +70,8 @@ class WorldRun:
     has: frozenset[str] = frozenset()
     """The optional functions that the adapter has."""
     left_out: Sequence[LeftOut] = ()
+    disk_faults: frozenset[str] = frozenset()
+    """The names of the faults that the adapter has switched on."""
     warnings: Mapping[str, str] = field(default_factory=dict)
     wire_obstacle: str = ""
     """The reason why the messages were not checked."""
@@ -125,7 +127,7 @@ class _Judges:
         self._world = world = next(notes_of(WorldNote, notes), WorldNote())
         items = [*notes_of(ItemNote, notes)]
         self._messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
-        self._states = states = StateJudge(notes)
+        self._states = states = StateJudge(notes, has_disk_faults=bool(world.disk_faults))
         may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
         self._applied = AppliedJudge(
             [*notes_of(AppliedNote, notes)],
@@ -157,6 +159,7 @@ class _Judges:
             checks=self._checks(),
             has=frozenset(world.has or ()),
             left_out=world.left_out or (),
+            disk_faults=frozenset(world.disk_faults or ()),
             warnings=world.warnings,
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,

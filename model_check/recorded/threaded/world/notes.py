@@ -54,6 +54,8 @@ class WorldNote(Note, kw_only=True):
     """The number of packets after the faults have ended."""
     loaded: int = 0
     """The number of writes that items of the kind ``load`` have made."""
+    disk_faults: list[str] | None = None
+    """The names of the adapter's faults; see `model_check.raft.disk_faults`."""
 
 
 class ItemNote(Note, kw_only=True):
@@ -92,6 +94,10 @@ class LifeNote(ServerNote, kw_only=True):
     event: str
 
 
+class DiskErrorNote(ServerNote, kw_only=True):
+    """The storage of a life returns its first error."""
+
+
 class LogChange(Struct, gc=False):
     """The log loses its entries below ``first`` and from ``start`` on, and then gains ``add``."""
 
@@ -112,11 +118,13 @@ class StateNote(ServerNote, kw_only=True):
 
 
 class AppliedNote(ServerNote, kw_only=True):
-    """A state machine applies an entry, or is replaced by a snapshot that ends at ``index``."""
+    """A state machine applies an entry, or is replaced by a snapshot that ends at ``index``. A
+    durable one may also ``resume``, with the entries up to that index."""
 
     index: int | None = None
     value: str | None = None
     restore: bool = False
+    resume: bool = False
 
 
 class AcknowledgedNote(ServerNote, kw_only=True):
@@ -157,6 +165,7 @@ _TYPES: dict[str, type[Note]] = {
     "item": ItemNote,
     "event": EventNote,
     "life": LifeNote,
+    "disk_error": DiskErrorNote,
     "state": StateNote,
     "applied": AppliedNote,
     "acknowledged": AcknowledgedNote,

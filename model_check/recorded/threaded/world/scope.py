@@ -30,6 +30,7 @@ class CheckScope:
     checks: Counter[str] = field(default_factory=Counter)
     """The number of runs to which each check has applied."""
     has: set[str] = field(default_factory=set)
+    disk_faults: set[str] = field(default_factory=set)
     deviations: set[str] = field(default_factory=set)
     repeated: int = 0
     """The number of runs that were made twice."""
@@ -49,6 +50,7 @@ class CheckScope:
         self.runs += 1
         self.checks.update(run.checks)
         self.has |= run.has
+        self.disk_faults |= run.disk_faults
         self.deviations |= run.deviations
         self.repeated += run.is_repeated
         self.excess_cost += run.cost - 1

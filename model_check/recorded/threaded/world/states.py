@@ -11,6 +11,7 @@ memory, so each check allows for these differences:
 - A Raft may drop the command of an entry from memory, or add a result to it.
 - A follower's commit index may exceed its log, and its term may be older than its commits.
 - A follower may take a snapshot's commit index before the snapshot replaces its log.
+- After an error of its storage, a leader may take back entries that are not committed.
 """
 
 from __future__ import annotations
@@ -18,13 +19,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import count, dropwhile, islice, takewhile
+from itertools import count, dropwhile, islice, pairwise, takewhile
 from typing import NamedTuple
 
 from msgspec import UNSET
 
 from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
 from model_check.recorded.threaded.world.notes import (
+    DiskErrorNote,
     LifeId,
     LifeNote,
     LogChange,
@@ -43,6 +45,8 @@ from model_check.recorded.threaded.world.samples import (
     with_first_values,
 )
 from model_check.targets.errors import TargetError
+
+_CRASHES = "kill", "power", "torn-record", "bad-record", "stop"
 
 
 @dataclass
@@ -88,9 +92,11 @@ def entry_text(entry: ReportedEntry | None) -> str:
 
 
 class StateJudge:
-    """Follows the samples of a run on construction, and keeps the first finding of each kind."""
+    """Follows the samples of a run on construction, and keeps the first finding of each kind. With
+    ``has_disk_faults``, it also checks the order of terms in a log that a restart has loaded."""
 
-    def __init__(self, notes: Sequence[Note]) -> None:
+    def __init__(self, notes: Sequence[Note], *, has_disk_faults: bool = False) -> None:
+        self._has_disk_faults, self._failed = has_disk_faults, set[LifeId]()
         self.lives: dict[LifeId, ReportedLife] = {}
         self.elections: dict[int, StateNote] = {}
         """By term, the first sample of its leader."""
@@ -106,12 +112,14 @@ class StateJudge:
         self.alters_entries = alters_entries(notes)
         """Whether the values in a log may be others than those that were committed."""
         self._notes = with_first_values(notes) if self.alters_entries else notes
-        self._ends = [it for it in notes_of(LifeNote, notes) if it.event in ("kill", "power")]
+        self._ends = [it for it in notes_of(LifeNote, notes) if it.event in _CRASHES]
         for note in self._notes:
             if type(note) is StateNote:
                 self._take(note)
             elif type(note) is LifeNote:
                 self.running.pop(note.server, None)
+            elif type(note) is DiskErrorNote:
+                self._failed.add(note.life_id)
 
     @property
     def findings(self) -> list[RunFinding]:
@@ -179,6 +187,7 @@ class StateJudge:
         elif life.leaderships and life.leaderships[-1][1] > note.t:
             life.leaderships[-1][1] = note.t
         self._check_order(life, note, added)
+        self._check_loaded(life, note, added)
         self._check_matching(life, note, added)
         self._take_commits(life, note)
 
@@ -198,7 +207,8 @@ class StateJudge:
             _require_indexes(note.server, old, log)
             life.checked = min(life.checked, index - 1)
             # An empty log does not show where it ends, so it may have been compacted.
-            if life.leads is not None and log:
+            is_taken_back = note.life_id in self._failed and index > (life.commit or 0)
+            if life.leads is not None and log and not is_taken_back:
                 self._report(
                     "LeaderAppendOnly",
                     "changed-entry",
@@ -251,6 +261,19 @@ class StateJudge:
                 f"keeps {entry_text(kept)} after it",
                 note,
             )
+
+    def _check_loaded(self, life: ReportedLife, note: StateNote, added: Sequence[int]) -> None:
+        """Report a log whose old tail a crash has left behind an overwritten entry."""
+        # Only a sentinel may precede the entries that a start loads.
+        if not (self._has_disk_faults and note.life > 1 and len(added) >= len(life.log) - 1):
+            return
+        for (index, new), (_, kept) in pairwise(life.log.items()):
+            if 0 < kept[0] < new[0]:
+                text = (
+                    f"server {note.server} restarts with {entry_text(new)} at index {index}, and "
+                    f"{entry_text(kept)} after it"
+                )
+                self._report("LogTermOrder", "falling-term", text, note)
 
     def _check_matching(self, life: ReportedLife, note: StateNote, added: Iterable[int]) -> None:
         """Compare each new entry, and the term before it, with the logs of the running servers."""

@@ -16,8 +16,11 @@ from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemN
 EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "evidence", "violation"]
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
+_OF_CLIENT = re.compile(r"a client reads |server \d+ answers ")
 _ENDING = re.compile(r" ends$| pass again ")
-_CRASH = re.compile(r" is killed$| loses power$")
+_CRASH = re.compile(r" is killed$| loses power$| stops: ")
+_DISK_FAULT = re.compile(r"server \d+ gets (?:E[A-Z]+ from|bad bytes|an error|damage)")
+_MOST_DISK_FAULTS = 2
 _MOST_AFTER_CRASH = 4
 """The events that tell a crash: itself, the lost data, the restart, and a failed start."""
 _PROBE = re.compile(r"\bz\b")
@@ -61,7 +64,7 @@ def events_of(notes: Iterable[Note], leaders: Mapping[int, Moment]) -> Iterator[
             kind: EventKind = "command" if note.kind in COMMANDS else "fault"
             yield StoryEvent(note.t, kind, note.text, line=note.line)
         elif type(note) is EventNote:
-            is_of_client = note.value or " reads " in note.text or " answers " in note.text
+            is_of_client = note.value or _OF_CLIENT.match(note.text)
             effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
             yield StoryEvent(
                 note.t, "command" if is_of_client else effect, note.text, line=note.line
@@ -95,6 +98,7 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         story = _with_last_call(story, finding)
     for server in {moment.server for each in told for moment in each.moments}:
         story = _with_last_crash(story, server)
+    story = _with_last_disk_faults(story)
     for each in told:
         *earlier, last = each.moments
         # A message comes before the notes that count its line.
@@ -156,10 +160,16 @@ def _with_last_call(story: list[StoryEvent], crash: RunFinding) -> list[StoryEve
     return [it._replace(kind="evidence") if it in recent else it for it in story]
 
 
+def _with_last_disk_faults(story: list[StoryEvent]) -> list[StoryEvent]:
+    """Return ``story`` with its last errors and damage as evidence."""
+    last = [it for it in story if _DISK_FAULT.match(it.text)][-_MOST_DISK_FAULTS:]
+    return [it._replace(kind="evidence", is_decisive=True) if it in last else it for it in story]
+
+
 def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
     """Return ``story`` with the last crash of ``server`` as decisive, and without the further
     attempts to start it after that crash."""
-    outage = re.compile(rf"server {server} (?:is killed|had not synced|loses|restarts|ends)")
+    outage = re.compile(rf"server {server} (?:is killed|had not synced|loses|restarts|ends|stops)")
     own = [event for event in story if event.kind == "fault" and outage.match(event.text)]
     crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
     since = own[crashes[-1] :] if crashes else own

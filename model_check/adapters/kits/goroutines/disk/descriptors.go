@@ -17,6 +17,10 @@ type descriptor struct {
 	// file is nil unless the descriptor can write a private regular file.
 	file  *file
 	flags int
+	// knownFailures is the value of failedSyncs when it was opened, or last synced.
+	knownFailures int
+	// nextErrors has the errors for the rest of a short write or read.
+	nextErrors [classes]syscall.Errno
 }
 
 var descriptors = map[int]*descriptor{}
@@ -36,6 +40,7 @@ func interceptDescriptors() {
 		on(trap, write, 1)
 	}
 	on(syscall.SYS_READ, read, 1)
+	on(syscall.SYS_PREAD64, read, 1)
 	on(syscall.SYS_FSYNC, fsync)
 	on(syscall.SYS_FDATASYNC, fsync)
 	on(syscall.SYS_FTRUNCATE, ftruncate)
@@ -76,6 +81,9 @@ func (d *descriptor) mayChange(c wall.Call) bool {
 // read seeds the random devices, which older programs open by themselves.
 func read(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if d.path != "/dev/urandom" && d.path != "/dev/random" {
+		if errno := d.failRead(&c); errno != 0 {
+			return 0, errno
+		}
 		return c.Kernel()
 	}
 	data := unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
@@ -87,6 +95,11 @@ func read(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 
 func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	isTracked := d.mayChange(c)
+	if isTracked {
+		if errno := d.failWrite(&c); errno != 0 {
+			return 0, errno
+		}
+	}
 	count, errno := c.Kernel()
 	if !isTracked || errno != 0 || count == 0 {
 		return count, errno
@@ -111,7 +124,12 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	d.file.wrote(span{start, end})
 	changed(Change{Write, d.path, start/sector != (end-1)/sector})
 	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Int(0)] == d { // O_SYNC includes this bit
-		d.file.sync(d.path, span{})
+		if errno := d.file.sync(d, span{}); errno != 0 {
+			if descriptors[c.Int(0)] == d && (c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV) {
+				must(syscall.Seek(c.Int(0), start, 0)) // a write that fails does not move the position
+			}
+			return 0, errno
+		}
 	}
 	return count, 0
 }
@@ -120,15 +138,27 @@ func fsync(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	// A sync holds for the file, even by a descriptor that cannot write.
 	if d.isPrivate && files[status(c.Int(0)).Ino] != nil && isRegular(c.Int(0)) {
 		f := track(c.Int(0), false)
+		defer f.release()
 		pause()
-		f.sync(d.path, everything)
-		f.release()
+		return 0, f.sync(d, everything)
+	}
+	if (settings.ReordersNames || mayFail(Syncs)) && status(c.Int(0)).Mode&syscall.S_IFMT == syscall.S_IFDIR {
+		return 0, syncDir(d.path)
 	}
 	return 0, 0
 }
 
+func syncDir(name string) syscall.Errno {
+	errno := failure(Syncs, "a sync of the directory", name)
+	if inode := inodeOf(private(name)); errno == 0 && settings.ReordersNames {
+		syncing(name, func() { keepDir(inode) })
+	}
+	return errno
+}
+
 func syncAll(wall.Call) (uintptr, syscall.Errno) {
 	syncing("all files", func() {
+		keepNames(func(*nameChange) bool { return true })
 		for _, inode := range slices.Sorted(maps.Keys(files)) {
 			if f := files[inode]; f.users > 0 {
 				f.keep(everything)
@@ -145,7 +175,18 @@ func ftruncate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if !d.mayChange(c) {
 		return c.Kernel()
 	}
+	if errno := d.failResize(int64(c.Args[1])); errno != 0 {
+		return 0, errno
+	}
 	return 0, d.resize(c.Int(0), int64(c.Args[1]))
+}
+
+// failResize returns the error of a truncation, or 0. One that changes nothing never fails.
+func (d *descriptor) failResize(size int64) syscall.Errno {
+	if !mayFail(Writes) || size == d.file.live.size() {
+		return 0
+	}
+	return failureToFree("a truncation of", d.path)
 }
 
 func (d *descriptor) resize(number int, size int64) syscall.Errno {
@@ -167,6 +208,9 @@ func fallocate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	}
 	if mode&^(keepSize|punchHole|zeroRange) != 0 {
 		return 0, syscall.EOPNOTSUPP
+	}
+	if errno := failure(Writes, "an allocation in", d.path); errno != 0 {
+		return 0, errno
 	}
 	if mode&(punchHole|zeroRange) != 0 {
 		for _, extent := range d.file.live.extents(s) {

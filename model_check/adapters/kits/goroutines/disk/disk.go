@@ -9,7 +9,8 @@
 //
 // The model reports no store that is correct on ext4, XFS or Btrfs. Sectors are atomic, and an
 // append leaves no holes. Names are durable at once, so no directory needs a sync. A killed process
-// loses nothing, not even by a later power loss.
+// loses nothing, not even by a later power loss. An adapter may ask for more: see errors.go, names.go
+// and damage.go.
 package disk
 
 import (
@@ -38,6 +39,8 @@ type Settings struct {
 	Seed uint64
 	// Sync is the mean duration of a sync.
 	Sync time.Duration
+	// ReordersNames makes a name durable only by a sync of its directory.
+	ReordersNames bool
 }
 
 // A Kind is a kind of Change.
@@ -54,6 +57,9 @@ const (
 	Synced
 )
 
+// These begin a server's messages that are no Change.
+const failedMark, asksMark = 0xff, 0xfe
+
 // A Change is a step of a server's work on its files. At least a microsecond passes before the
 // goroutine goes on, so the world can crash the server right there.
 type Change struct {
@@ -68,17 +74,23 @@ type control struct {
 	Settings
 	WorkingDir string
 	IsWatched  bool
+	Faults     [classes]armed
 }
 
 // A Disk is the world's handle of one server's files.
 type Disk struct {
 	// OnChange is called for each change while the disk is watched. It must not block.
 	OnChange func(Change)
+	// OnFailure is called for the first error of each fault in a life. It must not block.
+	OnFailure func(Failure)
 
-	root      string
-	control   control
-	usualSync time.Duration
-	stores    bool
+	root         string
+	control      control
+	usualSync    time.Duration
+	stores, asks bool
+	faults       int // so far
+	// hasDropped is set if a sync has failed in this life.
+	hasDropped bool
 }
 
 // New makes an empty disk, below $RAFT_REF_LAB_SCRATCH or else in the temporary directory.
@@ -116,7 +128,13 @@ func (d *Disk) Connect(options *link.Options, settings Settings) {
 // Watch turns the calls of OnChange on or off. Each costs an exchange, but none changes the run.
 func (d *Disk) Watch(p *link.Process, isWatched bool) {
 	d.control.IsWatched = isWatched
-	p.Deliver(link.Disk, d.control.encoded())
+	d.tell(p)
+}
+
+func (d *Disk) tell(p *link.Process) {
+	if p != nil {
+		p.Deliver(link.Disk, d.control.encoded())
+	}
 }
 
 // SetSync changes the mean duration of a sync. With 0, it is that of the Settings again.
@@ -124,7 +142,7 @@ func (d *Disk) SetSync(p *link.Process, mean time.Duration) {
 	if d.control.Sync = mean; mean == 0 {
 		d.control.Sync = d.usualSync
 	}
-	p.Deliver(link.Disk, d.control.encoded())
+	d.tell(p)
 }
 
 // Stores returns whether any life has written a file that is no mere log of its work.
@@ -132,6 +150,7 @@ func (d *Disk) Stores() bool { return d.stores }
 
 // Kill makes all files durable, after a life has ended without a power loss.
 func (d *Disk) Kill() error {
+	d.hasDropped = false
 	synced := filepath.Join(d.root, syncedDir)
 	return errors.Join(os.RemoveAll(synced), os.Mkdir(synced, 0o700))
 }
@@ -151,15 +170,17 @@ func (d *Disk) shortened(path string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(path, Dir+"/"), d.control.WorkingDir+"/")
 }
 
-// receive takes a Change, or an empty message once the server stores something.
+// receive takes a server's message. An empty one says that it stores something.
 func (d *Disk) receive(data []byte) {
-	if len(data) == 0 {
+	switch {
+	case len(data) == 0:
 		d.stores = true
-		return
-	}
-	change := Change{Kind(data[0]), d.shortened(string(data[2:])), data[1] != 0}
-	if d.control.IsWatched && d.OnChange != nil {
-		d.OnChange(change)
+	case data[0] == asksMark:
+		d.asks = true
+	case data[0] == failedMark:
+		d.receiveFailure(data[1:])
+	case d.control.IsWatched && d.OnChange != nil:
+		d.OnChange(Change{Kind(data[0]), d.shortened(string(data[2:])), data[1] != 0})
 	}
 }
 

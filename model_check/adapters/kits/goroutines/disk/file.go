@@ -21,7 +21,11 @@ type file struct {
 	isNew bool
 	// isLog says that its first write was a logger's, and so no stored state.
 	isLog bool
+	// failedAt is the value of failedSyncs after its last sync that has dropped data.
+	failedAt int
 }
+
+var failedSyncs int
 
 // files has the files by their inodes.
 var files = map[uint64]*file{}
@@ -103,7 +107,7 @@ func (f *file) replaces(descriptor int) {
 	synced := f.openSynced()
 	defer synced.close()
 	synced.replaceBy(old)
-	f.header = header{IsResized: true, IsAtomic: true}
+	f.header = header{IsResized: true, IsAtomic: true, HasDropped: f.header.HasDropped}
 	content{synced.descriptor, 0}.write(f.header.bytes(), 0)
 }
 
@@ -116,7 +120,7 @@ func (f *file) keep(mapped span) {
 	defer synced.close()
 	if f.header.IsResized {
 		synced.resize(f.header.Kept)
-		f.header = header{}
+		f.header = header{HasDropped: f.header.HasDropped}
 		content{synced.descriptor, 0}.write(f.header.bytes(), 0)
 	}
 	synced.resize(size)
@@ -129,14 +133,45 @@ func (f *file) keep(mapped span) {
 	f.unsynced = f.unsynced[:0]
 }
 
-// sync makes the file durable, and takes the time for that.
-func (f *file) sync(path string, mapped span) {
+// drop forgets the unsynced writes, as Linux marks their pages clean after an error.
+func (f *file) drop() {
+	synced := f.openSynced()
+	defer synced.close()
+	failedSyncs++
+	f.unsynced, f.header.HasDropped, f.failedAt = nil, true, failedSyncs
+	content{synced.descriptor, 0}.write(f.header.bytes(), 0)
+}
+
+// sync makes the file durable, and takes the time for that. As on Linux, each descriptor learns once
+// of dropped data.
+func (f *file) sync(d *descriptor, mapped span) syscall.Errno {
 	if !f.isLog && f.live.size() > 0 {
 		noteStore()
 	}
 	f.users++ // another goroutine may close it meanwhile
-	syncing(path, func() { f.keep(mapped) })
-	f.release()
+	defer f.release()
+	var s *strike
+	if !f.isLog {
+		s = strikes(Syncs)
+	}
+	known := d.knownFailures
+	syncing(d.path, func() {
+		if s == nil || s.Effect == AllEffect {
+			f.keep(mapped)
+		}
+	})
+	var errno syscall.Errno
+	switch {
+	case s != nil && (s.Effect == AllEffect || len(f.unsynced) == 0):
+		errno = s.report("a sync of %s, which drops nothing", d.path)
+	case s != nil:
+		f.drop()
+		errno = s.report("a sync of %s, which drops the unsynced data", d.path)
+	case f.failedAt > known:
+		errno = syscall.EIO
+	}
+	d.knownFailures = failedSyncs
+	return errno
 }
 
 // forget frees the copy of a file whose last name is gone.

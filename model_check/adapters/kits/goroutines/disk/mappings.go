@@ -84,7 +84,9 @@ func msync(c wall.Call) (uintptr, syscall.Errno) {
 		from := m.offset + int64(c.Args[0]) - int64(m.address)
 		length := int64((c.Args[1] + page - 1) / page * page)
 		if m.file.users > 0 {
-			m.file.sync(m.path, span{max(from, m.offset), from + length})
+			if errno := m.file.sync(m.descriptor, span{max(from, m.offset), from + length}); errno != 0 {
+				return 0, errno
+			}
 		}
 	}
 	return 0, 0

@@ -55,18 +55,18 @@ func interceptPaths() {
 	on(syscall.SYS_SYMLINKAT, pathArgument{1, 2}, symlink, 0)
 	on(syscall.SYS_READLINKAT, firstAt, readlink, 2)
 	on(syscall.SYS_TRUNCATE, first, truncate)
+	on(sysFstatat, firstAt, fstatat, 2)
+	on(syscall.SYS_MKDIRAT, firstAt, makeNode)
+	on(syscall.SYS_MKNODAT, firstAt, makeNode)
 	on(syscall.SYS_CHDIR, first, func(_ wall.Call, name string) (uintptr, syscall.Errno) { return changeDir(name) })
 	intercept(syscall.SYS_GETCWD, getcwd, 0)
 	intercept(sysOpenat2, func(wall.Call) (uintptr, syscall.Errno) { return 0, syscall.ENOSYS })
 
-	redirect(sysFstatat, firstAt, toRead, fstatat, 2)
 	redirect(sysStatx, firstAt, toRead, kernel, 4)
 	redirect(syscall.SYS_STATFS, first, toRead, statfs, 1)
 	redirect(syscall.SYS_FACCESSAT, firstAt, toRead, kernel)
 	redirect(sysFaccessat2, firstAt, toRead, kernel)
 	redirect(syscall.SYS_INOTIFY_ADD_WATCH, pathArgument{noDir, 1}, toRead, kernel)
-	redirect(syscall.SYS_MKDIRAT, firstAt, toCreate, kernel)
-	redirect(syscall.SYS_MKNODAT, firstAt, toCreate, kernel)
 	redirect(syscall.SYS_UTIMENSAT, firstAt, toChange, kernel, 2)
 	for _, trap := range []uintptr{syscall.SYS_FCHMODAT, sysFchmodat2, syscall.SYS_FCHOWNAT} {
 		redirect(trap, firstAt, toChange, kernel)
@@ -109,6 +109,9 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 		return openUntracked(c, name)
 	}
 	pause()
+	if errno := failOpen(name, flags); errno != 0 {
+		return 0, errno
+	}
 	locate := toChange
 	if flags&syscall.O_CREAT != 0 {
 		locate = toCreate
@@ -121,7 +124,7 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	if errno != 0 {
 		return 0, errno
 	}
-	number, d := int(result), &descriptor{path: name, isPrivate: true, flags: flags}
+	number, d := int(result), &descriptor{path: name, isPrivate: true, flags: flags, knownFailures: failedSyncs}
 	if isRegular(number) {
 		d.file = track(number, isCreated)
 		defer d.file.release()
@@ -129,6 +132,7 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	setDescriptor(number, d)
 	if isCreated {
 		touch(number)
+		beginNameChange(Create, name).end(true)
 		changed(Change{Kind: Create, File: name})
 	} else if d.file != nil && flags&syscall.O_TRUNC != 0 {
 		d.resize(number, 0)
@@ -136,13 +140,29 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	return result, 0
 }
 
+// failOpen returns the error of an open for writing, or 0.
+func failOpen(name string, flags int) syscall.Errno {
+	switch isNew := mayFail(Writes) && flags&syscall.O_CREAT != 0 && inodeOf(private(name)) == 0; {
+	case isNew:
+		return failure(Writes, "the creation of", name)
+	case flags&syscall.O_TRUNC != 0:
+		return failureToFree("a truncation of", name)
+	case flags&syscall.O_RDWR != 0:
+		return failureToRead("opening", name)
+	}
+	return 0
+}
+
 func openUntracked(c wall.Call, name string) (uintptr, syscall.Errno) {
+	if errno := failureToRead("opening", name); errno != 0 {
+		return 0, errno
+	}
 	located := toRead(name)
 	firstAt.set(&c, located)
 	c.Args[2] &^= syscall.O_DIRECT
 	number, errno := c.Kernel()
 	if errno == 0 && name != probesFile {
-		setDescriptor(int(number), &descriptor{path: name, isPrivate: located != name})
+		setDescriptor(int(number), &descriptor{path: name, isPrivate: located != name, knownFailures: failedSyncs})
 		if located == name && isRegular(int(number)) {
 			noteRead(name, status(int(number)).Size)
 		}
@@ -159,16 +179,35 @@ func truncate(c wall.Call, name string) (uintptr, syscall.Errno) {
 	defer syscall.Close(number)
 	d := descriptor{path: name, file: track(number, false)}
 	defer d.file.release()
+	if errno := d.failResize(int64(c.Args[1])); errno != 0 {
+		return 0, errno
+	}
 	return 0, d.resize(number, int64(c.Args[1]))
+}
+
+// makeNode makes a directory or a special file, which is durable at once.
+func makeNode(c wall.Call, name string) (uintptr, syscall.Errno) {
+	firstAt.set(&c, toCreate(name))
+	_, errno := c.Kernel()
+	beginNameChange(Create, name).durable().end(errno == 0)
+	return 0, errno
 }
 
 func unlink(c wall.Call, name string) (uintptr, syscall.Errno) {
 	pause()
+	const removeDir = 0x200 // AT_REMOVEDIR, which os.Remove tries after any error
+	if mayFail(Writes) && c.Int(2)&removeDir == 0 && inodeOf(private(name)) != 0 {
+		if errno := failureToFree("the removal of", name); errno != 0 {
+			return 0, errno
+		}
+	}
+	located := toCreate(name)
+	change := beginNameChange(Remove, name)
 	var status syscall.Stat_t
-	syscall.Lstat(toCreate(name), &status)
-	firstAt.set(&c, private(name))
+	syscall.Lstat(located, &status)
+	firstAt.set(&c, located)
 	_, errno := c.Kernel()
-	if errno == 0 {
+	if change.end(errno == 0); errno == 0 {
 		forget(&status)
 	}
 	if (errno == 0 || errno == syscall.ENOENT) && hide(name) {
@@ -187,21 +226,31 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 		return 0, errno
 	}
 	pause()
+	if errno := failure(Writes, "a rename to", target); errno != 0 {
+		return 0, errno
+	}
 	var moved, replaced syscall.Stat_t
 	syscall.Lstat(toChange(name), &moved)
-	syscall.Lstat(toCreate(target), &replaced)
+	located := toCreate(target)
+	change := beginNameChange(Rename, target, name)
+	syscall.Lstat(located, &replaced)
 	isExchange := c.Trap == sysRenameat2 && c.Int(4)&exchange != 0
+	if isExchange {
+		change.durable()
+	}
 	old, err := syscall.Open(private(target), syscall.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err == nil {
 		defer syscall.Close(old)
 	}
 	firstAt.set(&c, private(name))
 	thirdAt.set(&c, private(target))
-	if _, errno := c.Kernel(); errno != 0 || moved.Ino == replaced.Ino {
+	_, errno = c.Kernel()
+	isMade := errno == 0 && moved.Ino != replaced.Ino
+	if change.end(isMade); !isMade {
 		return 0, errno
 	}
 	if !isExchange {
-		if f := files[moved.Ino]; f != nil && f.isNew && err == nil {
+		if f := files[moved.Ino]; f != nil && f.isNew && err == nil && !settings.ReordersNames {
 			f.replaces(old)
 		}
 		forget(&replaced)
@@ -241,7 +290,7 @@ func symlink(c wall.Call, name string) (uintptr, syscall.Errno) {
 
 func created(c wall.Call, name string) (uintptr, syscall.Errno) {
 	_, errno := c.Kernel()
-	if errno == 0 {
+	if beginNameChange(Create, name).end(errno == 0); errno == 0 {
 		changed(Change{Kind: Create, File: name})
 	}
 	return 0, errno

@@ -18,6 +18,8 @@ type Loss struct {
 	Bytes int64
 	// IsTorn says that other unsynced bytes have survived.
 	IsTorn bool
+	// Change, unless empty, says that a change of the file's name is lost instead, such as "creation of".
+	Change string
 }
 
 // Losses are the losses of one disk.
@@ -31,6 +33,9 @@ func (losses Losses) String() string {
 		if loss.Bytes == 1 {
 			part = "1 unsynced byte of " + loss.File
 		}
+		if loss.Change != "" {
+			part = "the " + loss.Change + " " + loss.File + " (its directory was not synced)"
+		}
 		if loss.IsTorn {
 			part += " (a torn write)"
 		}
@@ -43,29 +48,53 @@ func (losses Losses) String() string {
 func (d *Disk) PowerLoss(seed uint64) (losses Losses, err error) {
 	defer onIOError(func(problem error) { err = problem })
 	random := rand.New(rand.NewPCG(seed, 0))
-	check(d.walk(func(path, name string, info os.FileInfo) error {
-		copied := filepath.Join(d.root, syncedPath(info.Sys().(*syscall.Stat_t).Ino))
-		if _, err := os.Stat(copied); err != nil { // unchanged, or a further link
-			return nil
-		}
-		check(os.Chmod(path, 0o600))
-		live, synced := openContent(path, syscall.O_RDWR, 0), openContent(copied, syscall.O_RDWR, contentOffset)
-		defer live.close()
-		defer synced.close()
-		if loss := loseUnsynced(live, synced, random); loss.Bytes > 0 {
-			loss.File = name
-			losses = append(losses, loss)
-		}
-		check(os.Chmod(path, info.Mode()))
-		check(os.Chtimes(path, info.ModTime(), info.ModTime()))
-		return os.Remove(copied)
-	}))
+	losses = d.loseNames(random)
+	losses = append(losses, d.changeUnsynced(func(_ string, live, synced content, h header) Loss {
+		return loseUnsynced(live, synced, h, random)
+	})...)
 	return losses, d.Kill()
 }
 
-func loseUnsynced(live, synced content, random *rand.Rand) Loss {
-	var h header
-	content{synced.descriptor, 0}.read(h.bytes(), 0)
+// Evict takes the data that failed syncs have dropped, with the later unsynced changes of those files.
+// The life must have ended. If the next one could still read that data, no store could trust its files.
+func (d *Disk) Evict() (losses Losses, err error) {
+	defer onIOError(func(problem error) { err = problem })
+	if !d.hasDropped {
+		return nil, nil
+	}
+	return d.changeUnsynced(func(_ string, live, synced content, h header) Loss {
+		if !h.HasDropped {
+			return Loss{}
+		}
+		return loseUnsynced(live, synced, h, nil)
+	}), nil
+}
+
+// changeUnsynced calls lose for each file that may have unsynced changes. After a loss, it has none.
+func (d *Disk) changeUnsynced(lose func(name string, live, synced content, h header) Loss) (losses Losses) {
+	var seen []string
+	check(d.walk(func(path, name string, info os.FileInfo) (err error) {
+		copied := filepath.Join(d.root, syncedPath(info.Sys().(*syscall.Stat_t).Ino))
+		if _, err := os.Stat(copied); err != nil || slices.Contains(seen, copied) { // unchanged, or a further link
+			return nil
+		}
+		seen = append(seen, copied)
+		editing(path, info, func(live content) {
+			synced := openContent(copied, syscall.O_RDWR, contentOffset)
+			defer synced.close()
+			var h header
+			content{synced.descriptor, 0}.read(h.bytes(), 0)
+			if loss := lose(name, live, synced, h); loss.Bytes > 0 {
+				loss.File = name
+				losses, err = append(losses, loss), os.Remove(copied)
+			}
+		})
+		return err
+	}))
+	return losses
+}
+
+func loseUnsynced(live, synced content, h header, random *rand.Rand) Loss {
 	size, syncedSize := live.size(), synced.size()
 	changed := differences(live, synced, min(size, syncedSize))
 	if size == syncedSize && len(changed) == 0 {
@@ -73,7 +102,11 @@ func loseUnsynced(live, synced content, random *rand.Rand) Loss {
 	}
 	// A new file is not torn, since even bbolt does not survive that.
 	mayTear := syncedSize > 0 && !h.IsAtomic
-	switch way := random.IntN(5); {
+	way := 1
+	if !h.HasDropped {
+		way = random.IntN(5)
+	}
+	switch {
 	case way == 0:
 		return Loss{}
 	case way > 2 && mayTear:

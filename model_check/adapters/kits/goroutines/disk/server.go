@@ -93,6 +93,11 @@ func changedFor(change Change, duration time.Duration) {
 	if settings.IsWatched {
 		link.Send(link.Disk, change.encoded())
 	}
+	wait(duration)
+}
+
+// wait lets a call on a file take some time.
+func wait(duration time.Duration) {
 	waiting++
 	wall.Wait(func() { time.Sleep(max(duration, time.Microsecond)) })
 	waiting--

@@ -39,7 +39,11 @@ func fstat(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	return 0, errno
 }
 
-func fstatat(c wall.Call) (uintptr, syscall.Errno) {
+func fstatat(c wall.Call, name string) (uintptr, syscall.Errno) {
+	if errno := failureToRead("a stat of", name); errno != 0 {
+		return 0, errno
+	}
+	firstAt.set(&c, toRead(name))
 	_, errno := c.Kernel()
 	if errno == 0 && strings.HasPrefix(c.Text(1), filesDir) {
 		hideRealTimes((*syscall.Stat_t)(c.Pointers[2]))
@@ -60,8 +64,13 @@ func statfs(c wall.Call) (uintptr, syscall.Errno) {
 }
 
 // list sorts each batch of a directory's entries by name.
-func list(c wall.Call, _ *descriptor) (uintptr, syscall.Errno) {
+func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
+	if d.isPrivate {
+		if errno := failure(Reads, "a listing of", d.path); errno != 0 {
+			return 0, errno
+		}
+	}
 	count, errno := c.Kernel()
 	if errno != 0 {
 		return 0, errno

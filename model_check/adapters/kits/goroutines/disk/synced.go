@@ -21,6 +21,8 @@ type header struct {
 	IsResized bool
 	// IsAtomic says that the file has replaced another, whose synced content the copy holds.
 	IsAtomic bool
+	// HasDropped says that a sync has failed, so that the file shows data which the copy will never get.
+	HasDropped bool
 	// Kept is the number of synced bytes that no truncation has removed.
 	Kept int64
 	// Allocated is the size without the appended bytes.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"time"
 
 	"raftref/goroutines/scheduler"
@@ -120,8 +121,8 @@ func receiveInputs() (inputs []record, horizon time.Duration) {
 		switch next := receive(); next.kind {
 		case kindRun:
 			// A replay does not watch the disk, so such an input must not hasten a timer that is late.
-			isForDisk := func(input record) bool { return input.kind == kindMessage && input.channel == Disk }
-			if at := next.time(0); len(inputs) == 1 && isForDisk(inputs[0]) && at < scheduler.NextTimer() {
+			isOther := func(input record) bool { return input.kind != kindMessage || input.channel != Disk }
+			if at := next.time(0); len(inputs) > 0 && !slices.ContainsFunc(inputs, isOther) && at < scheduler.NextTimer() {
 				output.Now = int64(at)
 			} else {
 				advance(at)

@@ -53,6 +53,8 @@ type Setup struct {
 	Addresses map[int]string
 	Options   map[string]string
 	Seed      uint64
+	// IsDurable is Config.DurableMachine.
+	IsDurable bool
 }
 
 // A Report goes from a server to the world. It has one of its fields.
@@ -65,6 +67,8 @@ type Report struct {
 	// TornCommit is the commit index in a sample that is dropped, since some mutex is held. A mutex may
 	// guard something else for good, and so must not make the server seem stuck. A Change ends that.
 	TornCommit *int64 `json:",omitempty"`
+	// These tell of faults that the adapter has injected itself, and of a stop on purpose.
+	HasDiskError, IsDamaged, Stops bool `json:",omitempty"`
 }
 
 // MostServers is the size of the largest cluster, with its spares.
@@ -79,6 +83,9 @@ type Description struct {
 	Without         Faults
 	ForceRestarts   bool
 	MessageTypes    map[int]string
+	DiskFaults      DiskFaults
+
+	DurableMachine, RecoversFromErrors, RepairsDamage bool
 }
 
 // Faults is a set of kinds of faults.
@@ -91,6 +98,25 @@ const (
 	Resets
 	LongPauses
 )
+
+// DiskFaults is a set of the faults that an adapter can switch on.
+type DiskFaults uint
+
+// The faults of a disk, in the order of DiskFaultNames.
+const (
+	WriteErrors DiskFaults = 1 << iota
+	SyncErrors
+	ReadErrors
+	ReorderedWrites
+	ReorderedCompletions
+	TornRecords
+	BadRecords
+)
+
+// DiskFaultNames has the checker's names of the faults.
+var DiskFaultNames = [...]string{
+	"write_errors", "sync_errors", "read_errors", "reordered_writes", "reordered_completions", "torn_records", "bad_records",
+}
 
 // Started tells that the adapter's start function has returned. It has the parts of the Raft, and the
 // names of its further calls.
@@ -139,6 +165,8 @@ type Application struct {
 	Index     *int64 `json:",omitempty"`
 	Values    string `json:",omitempty"`
 	IsRestore bool   `json:",omitempty"`
+	// IsResumed says instead that a durable state machine holds the entries up to Index.
+	IsResumed bool `json:",omitempty"`
 }
 
 // Value returns the value that the write with this number writes, such as "v0017". Its fixed form

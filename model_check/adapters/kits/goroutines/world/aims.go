@@ -71,6 +71,9 @@ func (p *planner) promote(s *server) {
 // afterCandidacy hides an election from a minority, and then restarts the voters. If they have not
 // stored their votes, they elect a second leader in the same term.
 func (p *planner) afterCandidacy(s *server) {
+	if p.onCandidacy != nil {
+		p.onCandidacy(s)
+	}
 	others := p.w.those(func(other *server) bool { return other != s && other.isMember() })
 	if len(others) < 2 || !p.Chance(p.atCandidacy) {
 		return
@@ -127,6 +130,7 @@ func (p *planner) afterElection(s *server) {
 // afterCommit aims at a leader that alone knows of a commit.
 func (p *planner) afterCommit(s *server) {
 	p.setLeader(s)
+	p.commits++
 	chance := p.atCommit
 	if p.isNewLeader {
 		chance = max(chance, p.atElection/2)
@@ -199,7 +203,9 @@ func (p *planner) afterReturn(returned []int) {
 		return
 	}
 	s := p.w.server(returned[p.Intn(len(returned))])
-	if p.Chance(p.handover) {
+	if p.atDisk > 0 && p.Chance(p.atDisk/2) {
+		p.failCatchingUp(s)
+	} else if p.Chance(p.handover) {
 		p.w.after(p.units(0.3, 1), func() { p.promote(s) })
 	} else if p.Chance(p.atFile) {
 		p.crashAmidWrites(s, p.Pick(3, 12, 40))
@@ -218,6 +224,8 @@ func (p *planner) afterReturn(returned []int) {
 func (p *planner) afterRestore(s *server) {
 	switch {
 	case p == nil:
+	case p.atDisk > 0 && p.Chance(p.atDisk):
+		p.failSoon(s, 6)
 	case p.Chance(0.5):
 		p.crashAmidWrites(s, 10)
 	case p.Chance(0.6) && (p.Chance(0.5) || !p.crash(p.leader, 0, p.units(0, 3))):
@@ -238,7 +246,7 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 		p.awaitsTear, p.tearing = false, s
 		p.inject(0, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
 	}
-	if p == nil || p.fileChanges[s] == 0 {
+	if p == nil || p.onFileChange != nil && p.onFileChange(s, change) || p.fileChanges[s] == 0 {
 		return
 	}
 	if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.hasPowerLosses {

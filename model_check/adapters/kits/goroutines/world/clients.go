@@ -142,6 +142,9 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 // valueIn returns the value in the result of a read, which may have quotes or a line break, too.
 func (w *world) valueIn(result, function string, op *operation) string {
 	value := inspect.Values(result)
+	if value == "" && result != "" && w.isAnyDamaged() { // the judges report it
+		return strconv.Quote(result[:min(len(result), 80)])
+	}
 	if value == "" && result != "" || strings.Contains(value, ",") {
 		w.refuse("%s returns %s for the key %q at %s, which no client has written: return the Value of a Command, or \"\" for a key without one",
 			function, strconv.Quote(result[:min(len(result), 80)]), op.Key, serverNames(op.Servers))

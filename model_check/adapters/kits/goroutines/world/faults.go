@@ -35,6 +35,10 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		return "the connections between " + names + " are reset", func() { w.network.Reset(it.Servers[0], it.Servers[1]) }
 	case kill, power, freeze:
 		return w.prepareOutage(it)
+	case writeError, syncError, readError:
+		return w.prepareError(it)
+	case tornRecord, badRecord:
+		return w.prepareDamage(it)
 	case delays:
 		text = "some packets are late"
 	case pauses:
@@ -85,17 +89,19 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 		if files, _ := s.disk.Unsynced(); it.Kind == kill && len(files) > 0 {
 			noteEvent(object{"server": s.id}, "server %d had not synced its last write to %s", s.id, strings.Join(files[:min(len(files), 2)], " and "))
 		}
-		if lost := w.stop(s, it.Kind); lost != "" {
-			w.noteCondition("lost write")
-			noteEvent(object{"server": s.id}, "server %d loses %s", s.id, lost)
-		}
-		lives := s.lives
-		w.after(it.Lasts, func() {
-			if s.lives == lives {
-				w.start(s)
-			}
-		})
+		w.stop(s, it.Kind)
+		w.startAfter(s, it.Lasts)
 	}
+}
+
+// startAfter starts a server after a while, unless it has been started meanwhile.
+func (w *world) startAfter(s *server, downtime time.Duration) {
+	lives := s.lives
+	w.after(downtime, func() {
+		if s.lives == lives {
+			w.start(s)
+		}
+	})
 }
 
 // cutLinks returns the links of a cut in words.
@@ -213,6 +219,7 @@ func (w *world) endFaults() {
 		}
 	}
 	for _, s := range w.servers {
+		w.repair(s)
 		if s.exits = 0; w.storesState() { // it has ended before any server had stored something
 			s.lastExit = nil
 		}

@@ -35,11 +35,13 @@ type server struct {
 	storedUntil int
 	// isTorn tells whether its last crash has torn a write.
 	isTorn bool
+	health
 }
 
 // A life is a server's process.
 type life struct {
 	process *link.Process
+	number  int // on the wire
 	// isStarted is set once the adapter's start function has returned.
 	isStarted bool
 	began     time.Duration
@@ -51,6 +53,10 @@ type life struct {
 	seemsLeader bool
 	// operations has the calls at this life, the newest last.
 	operations []*operation
+	// hasDiskError is set once a call of its storage has failed. storedUntil is then that of its server,
+	// had it crashed at the first error.
+	hasDiskError bool
+	storedUntil  int
 	view
 }
 
@@ -61,6 +67,7 @@ func (w *world) newServer(id int, status status) *server {
 	}
 	s := &server{id: id, disk: d, status: status}
 	d.OnChange = func(change disk.Change) { w.planner.afterFileChange(s, change) }
+	d.OnFailure = func(failure disk.Failure) { w.failed(s, failure) }
 	return s
 }
 
@@ -177,16 +184,20 @@ func (w *world) start(s *server) {
 	}
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
-	s.disk.Connect(&options, disk.Settings{Seed: seed, Sync: min(w.unit/300, time.Millisecond)})
+	s.disk.Connect(&options, disk.Settings{Seed: seed, Sync: min(w.unit/300, time.Millisecond), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0})
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
 		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
+	if s.isDamaged {
+		recordDiskError(w.starts, true)
+	}
 	w.noteLife(s, "start")
 	if s.lives > 1 {
 		noteEvent(object{"server": s.id}, "server %d restarts", s.id)
 	}
 	w.network.Start(s.id, w.starts)
 	options.Start[link.Network] = w.network.Settings(s.id)
-	s.life = &life{began: now(), process: w.launch(options, protocol.Setup{ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Seed: seed})}
+	setup := protocol.Setup{ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Seed: seed, IsDurable: w.DurableMachine}
+	s.life = &life{number: w.starts, began: now(), process: w.launch(options, setup)}
 	for _, kind := range []string{slowDisk, slowApply} {
 		if w.weather[kind] != nil {
 			w.applyWeather(kind, s)
@@ -199,27 +210,42 @@ func (w *world) noteLife(s *server, event string) {
 	note("life", object{"server": s.id, "life": s.lives, "event": event})
 }
 
-// stop ends a life, and returns what a power loss has destroyed, in words.
-func (w *world) stop(s *server, event string) (lost string) {
+// stop ends a life, and notes what its files have lost.
+func (w *world) stop(s *server, event string) {
 	w.warnOfLongLock(s.life)
 	s.life.process.Kill()
-	s.life, s.storedUntil, s.isTorn = nil, w.settledLine(), false
+	s.storedUntil = w.settledLine()
+	if s.life.hasDiskError {
+		s.storedUntil = s.life.storedUntil
+	}
+	s.life = nil
 	steering.Record("down", fmt.Sprintf(`"server":%d`, s.id))
 	w.noteLife(s, event)
-	var err error
-	if event == power {
+	var losses disk.Losses
+	take := func(lost disk.Losses, err error) {
+		if losses = append(losses, lost...); err != nil {
+			giveUp("cannot simulate the crash of server %d: %v", s.id, err)
+		}
+	}
+	seed := stream(w.seed, power, s.id, s.lives)
+	if event == tornRecord {
+		if take(s.disk.TearRecord(seed)); len(losses) > 0 {
+			w.markDamaged(s, tornRecord)
+		}
+	}
+	if event == power || event == tornRecord {
 		w.network.PowerOff(s.id)
-		losses, failure := s.disk.PowerLoss(stream(w.seed, power, s.id, s.lives))
-		lost, err = losses.String(), failure
-		s.isTorn = slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.IsTorn })
+		take(s.disk.PowerLoss(seed))
 	} else {
 		w.network.Kill(s.id)
-		err = s.disk.Kill()
+		take(s.disk.Evict())
+		take(nil, s.disk.Kill())
 	}
-	if err != nil {
-		giveUp("cannot simulate the crash of server %d: %v", s.id, err)
+	s.isTorn = slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.IsTorn })
+	if len(losses) > 0 {
+		w.noteCondition("lost write")
+		noteEvent(object{"server": s.id}, "server %d loses %s", s.id, losses)
 	}
-	return lost
 }
 
 // ended handles a process that has ended by itself.
@@ -227,6 +253,8 @@ func (w *world) ended(s *server, ending link.Ending) {
 	switch {
 	case ending.Kind == link.Refused:
 		w.refuse("%s", refusalText(ending))
+	case (s.life.hasDiskError || s.isDamaged) && slices.Contains([]link.Kind{link.Exit, link.Panic, link.Fatal}, ending.Kind):
+		w.stopped(s, ending)
 	case ending.Kind == link.Exit:
 		w.exited(s, ending)
 	case ending.Kind == link.Unsure:

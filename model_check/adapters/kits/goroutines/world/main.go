@@ -29,6 +29,7 @@
 //	schedule.go  the items; faults.go, clients.go and members.go carry them out
 //	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
+//	disks.go     errors, damage and stops; diskaims.go and diskscenes.go plan them
 //	recovery.go  the fault-free phase, with reads.go; traffic.go ends a costly one early
 //	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
 package main

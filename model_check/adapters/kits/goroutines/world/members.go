@@ -24,7 +24,7 @@ func (s *server) isMember() bool { return s.status == member }
 func (w *world) mayChange(it *item) bool {
 	target := w.server(it.Member)
 	switch {
-	case target == nil:
+	case target == nil || len(w.those((*server).mayBeLost)) > 0:
 		return false
 	case w.pendingChange != nil:
 		return it.Kind == w.pendingChange.Kind && it.Member == w.pendingChange.Member

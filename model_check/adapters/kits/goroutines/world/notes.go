@@ -5,6 +5,7 @@
 //	item, faults_end  the schedule; see schedule.go
 //	event             a consequence of an item, or a step of the fault-free phase, in words
 //	life              a server starts, or ends
+//	disk_error        the first error of a life's storage
 //	state, applied    a server's reports; see reports.go
 //	acknowledged      a write has succeeded; history has all operations at the end
 //	failure, stall    a server panics or cannot start; the cluster does not recover
@@ -106,7 +107,7 @@ func (w *world) noteWorld() {
 	note("world", object{
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
-		"late_packets": w.latePackets, "loaded": w.loaded,
+		"late_packets": w.latePackets, "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
 	})
 }
 

@@ -32,6 +32,8 @@ type features struct {
 	hasComeback bool
 	// longLog, unless 0, is the number of writes that come before a single phase.
 	longLog int
+	// hasDiskFaults adds the adapter's disk faults, in scenes that replace all phases but one.
+	hasDiskFaults bool
 }
 
 func (w *world) drawFeatures() features {
@@ -57,8 +59,9 @@ func (w *world) drawFeatures() features {
 		isStormy:       d.Chance(0.2),
 		beginsEarly:    d.Chance(0.2),
 		// Only with five servers can a leader have a follower, and still be in the minority.
-		hasComeback: d.Chance(0.05) || len(w.Members) >= 5 && d.Chance(0.3),
-		longLog:     w.drawLoad(),
+		hasComeback:   d.Chance(0.05) || len(w.Members) >= 5 && d.Chance(0.3),
+		longLog:       w.drawLoad(),
+		hasDiskFaults: (w.DiskFaults != 0 || w.DurableMachine) && d.Chance(0.6),
 	}
 }
 
@@ -69,6 +72,7 @@ type planner struct {
 	*steering.Nemesis
 	features
 	aims
+	diskAims
 	sightings
 	// reads is the share of reads among the clients' calls in this phase.
 	reads           float64
@@ -94,9 +98,16 @@ func (w *world) plan() {
 	case p.longLog > 0:
 		p.isStormy = false
 		p.lengthenLog(p.longLog)
+		if p.beginDiskFaults() {
+			p.failAmidWrites()
+		}
 		p.phase()
 	case p.isStormy:
 		p.storm()
+	case p.beginDiskFaults():
+		p.open()
+		p.failDisks()
+		p.phase()
 	default:
 		p.open()
 		for range p.phases {
@@ -197,6 +208,9 @@ func (p *planner) serve(lasts time.Duration, gap, callRate, faultRate float64) {
 		}
 		if p.Chance(step * faultRate) {
 			p.injectAnyFault()
+		}
+		if p.atDisk > 0 && p.Chance(step*faultRate/2) {
+			p.injectError(p.mostlyLeader(), anyError, p.Intn(4), p.units(0.5, 3))
 		}
 		p.w.runFor(min(p.units(0, 2*step), end-now()))
 	}

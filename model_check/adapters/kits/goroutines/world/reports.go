@@ -57,6 +57,15 @@ func (w *world) receive(s *server, report protocol.Report) {
 		s.life.tornCommit = report.TornCommit
 	case report.Applied != nil:
 		w.applied(s, report.Applied)
+	case report.HasDiskError:
+		if !s.life.hasDiskError {
+			noteEvent(object{"server": s.id}, "server %d gets an error from the adapter's own fault", s.id)
+		}
+		w.markError(s)
+	case report.Stops:
+		w.markError(s)
+	case report.IsDamaged:
+		w.takeOwnDamage(s)
 	}
 }
 
@@ -137,6 +146,11 @@ func (w *world) warnOfLongLock(l *life) {
 
 func (w *world) applied(s *server, applied *protocol.Application) {
 	fields := object{"server": s.id, "life": s.lives}
+	if applied.IsResumed {
+		fields["resume"], fields["index"] = true, *applied.Index
+		note("applied", fields)
+		return
+	}
 	applied.Values = w.submittedOf(applied.Values)
 	if applied.IsRestore {
 		fields["restore"] = true

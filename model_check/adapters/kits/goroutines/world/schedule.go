@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"raftref/goroutines/disk"
 	"raftref/goroutines/protocol"
 	"raftref/goroutines/scheduler"
 	"raftref/goroutines/steering"
@@ -19,6 +20,13 @@ const (
 	kill      = "kill"
 	power     = "power"
 	freeze    = "freeze" // stops a process for a while
+	// These make a server's calls on files fail while they last.
+	writeError = "write-error"
+	syncError  = "sync-error"
+	readError  = "read-error"
+	// These are crashes with damage.
+	tornRecord = "torn-record"
+	badRecord  = "bad-record"
 	// These are the weather: each holds for the whole cluster, until it ends or the next replaces it.
 	delays    = "delays"
 	pauses    = "pauses"
@@ -45,6 +53,9 @@ type item struct {
 	Pauses   *scheduler.Pauses       `json:"pauses,omitempty"`
 	// Latency is that of a sync, or the longest for applying a command.
 	Latency time.Duration `json:"latency,omitempty"`
+	disk.Fault
+	// Holds is a value whose record goes bad, if a file shows it.
+	Holds string `json:"holds,omitempty"`
 
 	// IsSkipped tells that it had no effect, such as a call at a server that is down.
 	IsSkipped bool `json:"skipped,omitempty"`

@@ -1,0 +1,276 @@
+// This file has the planner's scenes for disks. Each leads from an error, a crash amid writes, or
+// damage to the harm that a wrong reaction would do. Random faults rarely do so in time, since the
+// next write or the next leader repairs most losses.
+
+package main
+
+import (
+	"slices"
+
+	"raftref/goroutines/disk"
+	"raftref/goroutines/protocol"
+)
+
+const scenesPerRun = 3
+
+func (p *planner) failDisks() {
+	w, usual := p.w, p.atDisk
+	defer func() { p.atDisk = usual }()
+	holdNotes()
+	defer releaseNotes()
+	for scene := 1; scene <= scenesPerRun; scene++ {
+		if p.atDisk = 0; !p.awaitCalm() {
+			return
+		}
+		p.crashes = -len(w.servers) // a scene needs all its crashes
+		switch choice := p.Intn(11); {
+		case len(p.followers()) < 2 || !w.mayRestart():
+			p.atDisk = usual
+			p.failAmidWrites()
+		case p.damages && scene == scenesPerRun:
+			p.damage()
+		case choice < 3 && w.DiskFaults&changeErrors != 0:
+			p.failEntry()
+		case choice < 5 && w.DiskFaults&changeErrors != 0:
+			p.failVote()
+		case choice < 7 && w.DiskFaults&anyError != 0:
+			p.failRecovery()
+		case choice%2 == 1:
+			p.atDisk = usual
+			p.failOverwrite()
+		default:
+			p.atDisk = usual
+			p.failAmidWrites()
+		}
+	}
+}
+
+func (p *planner) followers() []*server {
+	return p.w.those(func(s *server) bool { return s.isMember() && s != p.leader })
+}
+
+// awaitCalm waits until the faults so far have ended, and a leader has committed a write.
+func (p *planner) awaitCalm() bool {
+	w := p.w
+	isDown := func(s *server) bool { return s.isMember() && !s.isLost && !s.isReady() }
+	w.await(4*w.unit, func() bool { return len(w.barriers) == 0 && len(w.those(isDown)) == 0 })
+	for attempts, before := 0, p.commits; attempts < 8 && p.commits == before; attempts++ {
+		for _, s := range p.clientTargets(len(w.servers)) {
+			p.write(s, 0)
+		}
+		w.await(w.unit/2, func() bool { return p.commits > before })
+	}
+	return p.leader.isReady()
+}
+
+// split returns the fewest members that are a majority, with the given ones among them, and the rest.
+// The excluded server is among the rest.
+func (p *planner) split(excluded *server, given ...*server) (quorum, rest []*server) {
+	quorum = slices.Compact(given)
+	rest = p.w.those(func(s *server) bool { return s.isMember() && !slices.Contains(quorum, s) })
+	for len(quorum) <= len(rest) {
+		if index := p.Intn(len(rest)); rest[index] != excluded {
+			quorum, rest = append(quorum, rest[index]), slices.Delete(rest, index, index+1)
+		}
+	}
+	return quorum, rest
+}
+
+func without(servers []*server, s *server) []*server {
+	return slices.DeleteFunc(slices.Clone(servers), func(other *server) bool { return other == s })
+}
+
+// anyHolder returns the leader or a follower.
+func (p *planner) anyHolder() *server {
+	if p.Chance(0.35) {
+		return p.leader
+	}
+	return p.anyOf(p.followers())
+}
+
+// onBareQuorum commits entries on a bare majority, and lets crash take one holder down. That one and the
+// servers without the entries then elect a leader.
+func (p *planner) onBareQuorum(holder *server, crash func(lastValue string)) {
+	w, leader, before := p.w, p.leader, p.commits
+	holders, rest := p.split(nil, leader, holder)
+	apart := p.inject(0, item{Kind: partition, Servers: ids(rest...), Lasts: 4 * w.unit})
+	p.writeBurst(int(p.Pick(1, 1, 2, 3)), w.unit/50)
+	if w.await(w.unit, func() bool { return p.commits > before }); p.Chance(0.3) {
+		p.write(leader, 0) // behind a record that is missing or torn
+		w.runFor(p.electionTime())
+	}
+	crash(protocol.Value(p.written))
+	// Otherwise TCP delivers the missed entries after the partition.
+	if w.Without&protocol.Resets == 0 && holder == leader {
+		for _, s := range rest {
+			p.inject(0, item{Kind: reset, Servers: ids(leader, s)})
+		}
+	}
+	others := p.inject(0, item{Kind: partition, Servers: ids(without(holders, holder)...), Lasts: 4 * w.unit})
+	w.shorten(apart)
+	p.electWithout(others, append(rest, holder))
+}
+
+// electWithout lets some servers elect a leader and commit a write, and then ends a partition.
+func (p *planner) electWithout(apart *item, servers []*server) {
+	if p.awaitElection(5*p.w.unit/2, servers...) {
+		p.write(p.elected, 0)
+		p.w.runFor(p.w.unit / 5)
+	}
+	p.w.shorten(apart)
+}
+
+// failEntry makes the write of an entry fail at a server whose copy the commit needs.
+func (p *planner) failEntry() {
+	s := p.anyHolder()
+	p.injectError(s, changeErrors, p.fewCalls(), p.w.unit*3/5)
+	p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
+}
+
+// failRecovery makes a call fail while a holder of a committed entry starts, or takes a snapshot.
+func (p *planner) failRecovery() {
+	s := p.anyHolder()
+	p.onBareQuorum(s, func(string) {
+		if s.offers(protocol.Call) && p.Chance(0.4) {
+			p.failSoon(s, 4)
+			p.callAny(s)
+		} else if passing := int(p.Pick(0, 0, 1, 1, 1, 2, 2, 3, 4, 5)); p.Chance(0.2) || !p.injectError(s, protocol.ReadErrors, passing, p.w.unit) {
+			p.injectError(s, changeErrors, p.fewCalls(), p.w.unit)
+		}
+		p.crash(s, 0, 0)
+	})
+}
+
+// callAny makes one of a server's further calls, and gives it some time.
+func (p *planner) callAny(s *server) {
+	p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
+	p.w.runFor(p.w.unit / 5)
+}
+
+// failVote makes the write of a vote fail in an election that a bare majority hears of. That voter then
+// crashes, and meets a rival of the same term: the old leader, which has been down meanwhile.
+func (p *planner) failVote() {
+	w, leader := p.w, p.leader
+	voter, isOwn := p.anyOf(p.followers()), p.Chance(0.3)
+	if isOwn { // it may be the first to stand
+		p.injectError(voter, changeErrors, int(p.Pick(0, 0, 1)), 2*w.unit)
+	}
+	var quorum, rivals []*server
+	var hidden *item
+	p.onCandidacy = func(s *server) {
+		if s == leader || !s.isMember() {
+			return
+		}
+		if p.onCandidacy = nil; !isOwn {
+			voter = p.anyOf(w.those(func(other *server) bool { return other.isMember() && other != s && other != leader }))
+			// Many Rafts store the new term, and then the vote.
+			p.injectError(voter, changeErrors, int(p.Pick(0, 0, 1, 1, 1, 2, 3)), w.unit/2)
+		}
+		quorum, rivals = p.split(leader, s, voter)
+		hidden = p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: 4 * w.unit})
+	}
+	p.crash(leader, 0, p.units(0.3, 0.6))
+	for end := now() + 2*w.unit; hidden == nil && now() < end; {
+		w.runFor(p.electionTime() / 10)
+	}
+	if p.onCandidacy = nil; hidden == nil {
+		return
+	}
+	if p.elected != quorum[0] && !p.awaitElection(w.unit*3/5, quorum[0]) {
+		w.shorten(hidden)
+		return
+	}
+	p.crash(voter, 0, p.units(0.1, 0.3))
+	apart := p.inject(0, item{Kind: partition, Servers: ids(without(quorum, voter)...), Lasts: 4 * w.unit})
+	w.shorten(hidden)
+	p.electWithout(apart, append(rivals, voter))
+}
+
+// failOverwrite aims at a deposed leader while it replaces the end of its log by a shorter one.
+func (p *planner) failOverwrite() {
+	w, old := p.w, p.leader
+	apart := p.inject(0, item{Kind: partition, Servers: ids(old), Lasts: 4 * w.unit})
+	p.writeBurst(4, 0)
+	if p.awaitElection(2*w.unit, p.followers()...) {
+		p.write(p.elected, 0)
+		w.runFor(p.electionTime())
+		p.failSoon(old, 3)
+	}
+	w.shorten(apart)
+	w.runFor(p.units(1, 1.5))
+}
+
+// failAmidWrites keeps the servers busy. It aims at the writes that follow a change of a name or a
+// size, as in a snapshot, and at a few others.
+func (p *planner) failAmidWrites() {
+	w, left := p.w, 3
+	p.onFileChange = func(s *server, change disk.Change) bool {
+		isUsual := change.Kind == disk.Write || change.Kind == disk.Sync || change.Kind == disk.Synced
+		if left == 0 || p.fileChanges[s] > 0 || !p.Chance(0.3) || isUsual && !p.Chance(0.1) {
+			return false
+		}
+		left--
+		p.failSoon(s, 3)
+		return true
+	}
+	if s := p.anyOf(p.followers()); s != nil && p.Chance(0.5) {
+		p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: p.units(0.2, 0.5)})
+	}
+	if !w.mayRestart() { // its storage may have no files to watch
+		p.injectError(w.servers[p.Intn(len(w.Members))], anyError, p.Intn(4), 2*w.unit)
+	}
+	for range 8 {
+		p.watchDisks(left > 0)
+		p.Propose(int(p.Pick(1, 1, 3)))
+		if p.Chance(0.3) {
+			p.callOperator()
+		}
+		w.runFor(p.units(0.1, 0.3))
+	}
+	p.onFileChange = nil
+	p.watchDisks(false)
+}
+
+// damage damages one holder of entries that a bare majority has committed.
+func (p *planner) damage() {
+	w, s := p.w, p.anyHolder()
+	if w.DiskFaults&protocol.TornRecords != 0 && (w.DiskFaults&protocol.BadRecords == 0 || p.Chance(0.3)) {
+		// A bad repair shows in the entries that the server appends afterwards.
+		if p.tearRecord(s); p.awaitCalm() && s.isMember() && len(p.followers()) > 1 {
+			p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
+		}
+		return
+	}
+	p.onBareQuorum(s, func(lastValue string) {
+		if s.offers(protocol.Call) && p.Chance(0.4) {
+			p.callAny(s)
+		}
+		it := item{Kind: badRecord, Servers: ids(s)}
+		if p.Chance(0.5) {
+			it.Holds = lastValue
+		}
+		p.inject(0, it)
+		if p.Chance(0.4) { // it must still know of the damage after its next crash
+			w.after(p.units(0.05, 0.4), func() { p.crash(s, 0, 0) })
+		}
+	})
+}
+
+// tearRecord cuts a server's power right after writes, until a record is torn.
+func (p *planner) tearRecord(s *server) {
+	for attempts := 0; attempts < 3 && !s.isDamaged && s.isUp(); attempts++ {
+		p.onFileChange = func(other *server, change disk.Change) bool {
+			if other != s || change.Kind != disk.Write {
+				return false
+			}
+			p.onFileChange = nil
+			p.inject(0, item{Kind: tornRecord, Servers: ids(s), Lasts: p.w.unit / 10})
+			return true
+		}
+		p.watchDisks(true)
+		p.write(p.leader, 0)
+		p.w.runFor(p.w.unit / 4)
+	}
+	p.onFileChange = nil
+	p.watchDisks(false)
+}
