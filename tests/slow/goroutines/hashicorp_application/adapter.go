@@ -17,6 +17,9 @@ func main() {
 	if changesMembers {
 		config.Spares = 1
 	}
+	if os.Getenv("DISK_ERRORS") != "" {
+		config.DiskFaults = goroutines.WriteErrors | goroutines.SyncErrors | goroutines.ReadErrors
+	}
 	goroutines.Main(config, start)
 }
 
