@@ -48,7 +48,7 @@ func configured(config goroutines.Config) goroutines.Config {
 	if has("no-faults") {
 		config.DiskFaults = 0
 	}
-	config.DurableMachine, config.RecoversFromErrors = has("machine"), has("recovers")
+	config.DurableMachine, config.RecoversFromErrors, config.RepairsDamage = has("machine"), has("recovers"), has("repairs")
 	return config
 }
 

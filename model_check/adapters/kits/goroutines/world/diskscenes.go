@@ -194,7 +194,7 @@ func (p *planner) failOverwrite() {
 	if p.awaitElection(2*w.unit, p.followers()...) {
 		p.write(p.elected, 0)
 		w.runFor(p.electionTime())
-		p.failSoon(old, 3)
+		p.failSoon(old, int(p.Pick(3, 8))) // a store may need several calls for the new term first
 	}
 	w.shorten(apart)
 	w.runFor(p.units(1, 1.5))
