@@ -13,7 +13,8 @@ To record a release:
 
 1. With its Python, run `surface`, `record_files` and `record_cluster`.
 2. Copy into its folder what no earlier release has: the commands and Python snippets of its pages,
-   the tests that ``--show pytest`` writes, and a baseline, a saved run and the skeletons.
+   the tests that ``--show pytest`` writes, and a baseline, a saved run and the projects of
+   ``adapter new``. ``tests/slow/compatibility`` builds and checks the projects.
 3. Add it to ``RELEASES`` in ``model_check/compat/files/vectors.py``, and to
    ``docs/reference/compatibility.md``.
 4. Raise the version in ``pyproject.toml``.

@@ -55,6 +55,7 @@ RELEASES = (
     SuiteRelease("fe6c759", "0.3.0", "ef9674fcb617e5b9"),
     SuiteRelease("e4ae29f", "0.4.0", "5b52b3d1f179dfc7"),
     SuiteRelease("ed56409", "0.5.0", "c99039d6de92a243"),
+    SuiteRelease("babb078", "0.6.0", "c99039d6de92a243"),
 )
 
 
