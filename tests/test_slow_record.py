@@ -1,4 +1,4 @@
-"""``.ci/slow`` in a small repository: it keeps its budget, records results, and resumes."""
+"""``.ci/slow`` in a small repository: its gate, its rotation, its budgets and its record."""
 
 import os
 import re
@@ -15,7 +15,7 @@ from slow_checks.cli import main
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
 
 NAMES = ["one", "two"]
-TABLE = '[{0}]\nwhat = "a part"\nestimate = 3\nsources = ["{0}"]\ncommands = ["{0}"]\n'
+TABLE = '[{0}]\nwhat = "a part"\ngate = true\nestimate = 3\nsources = ["{0}"]\ncommands = ["{0}"]\n'
 
 
 class Clone:
@@ -25,7 +25,6 @@ class Clone:
         self.root, self._monkeypatch = root, monkeypatch
         self.record = root / ".ci/results.toml"
         self.write(".ci/parts.toml", "".join(map(TABLE.format, NAMES)))
-        self.write("pyproject.toml", '[project]\nversion = "1"\ndependencies = ["click"]\n')
         self.write("one/source", "old")
         self.write("one/code.py", "x = 1")
         self.git("init")
@@ -72,60 +71,98 @@ def clone(tmp_path, monkeypatch):
 
 
 @pytest.mark.expensive
-def test_a_release_runs_each_part_once_also_if_the_record_is_committed(clone):
+def test_the_gate_runs_each_part_once_also_if_the_record_is_committed(clone, capsys):
     assert clone.slow("--release", two=clone.commit) == NAMES
-    assert clone.recorded("commit") == dict.fromkeys(NAMES, clone.first)
-    assert clone.slow("--release") == []
+    assert clone.recorded("commit") == dict.fromkeys([*NAMES, "gate"], clone.first)
     clone.commit()
+    capsys.readouterr()
     assert clone.slow() == []
+    assert f"the gate is passed at {clone.first}" in capsys.readouterr().out
+    assert clone.git("status", "--porcelain") == ""
 
 
 def test_a_release_resumes_with_the_interrupted_part(clone):
-    def interrupt():
-        raise KeyboardInterrupt
-
     clone.slow(two=interrupt, code=130)
     assert clone.recorded() == {"one": "passed", "two": "unfinished"}
     assert clone.slow() == ["two"]
 
 
-def test_a_release_runs_in_pieces_and_a_failure_does_not_hold_up_the_next(clone, capsys):
+@pytest.mark.expensive
+def test_the_gate_runs_in_pieces_and_passes_only_with_the_last(clone, capsys):
     piece = "--release", "--budget=5m"
     assert clone.slow("--release", "--budget=1m", code=2) == []
     assert clone.slow(*piece, one=lambda: 1, code=1) == ["one"]
-    assert clone.slow(*piece) == ["two"]
-    assert "not complete: ~3.0 min are deferred" in capsys.readouterr().out
+    assert "two has not passed on this source" in capsys.readouterr().out
+    assert clone.slow(*piece, code=1) == ["two"]
+    assert "gate" not in clone.recorded()
     assert clone.slow(*piece) == ["one"]
-    assert "deferred" not in capsys.readouterr().out
 
 
 @pytest.mark.expensive
 def test_a_named_part_always_runs_and_its_failure_replaces_a_pass(clone):
     clone.slow()
     assert clone.slow("one", one=lambda: 1, code=1) == ["one"]
-    assert clone.recorded() == {"one": "failed", "two": "passed"}
+    assert clone.recorded() == {"gate": "passed", "one": "failed", "two": "passed"}
     assert clone.slow() == ["one"]
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize(
-    ("file", "old", "new", "again"),
-    [
-        ("one/source", "old", "new", ["one"]),
-        ("one/code.py", "1", "2", ["one"]),
-        ("one/code.py", "1", "(1)  # why", []),
-        (".ci/parts.toml", 'commands = ["two"]', 'commands = ["other"]', ["other"]),
-        (".ci/parts.toml", "estimate = 3", "estimate = 4", []),
-        ("pyproject.toml", "click", "click>=9", NAMES),
-        ("pyproject.toml", '"1"', '"2"', []),
-    ],
-)
-def test_a_change_repeats_the_parts_that_depend_on_it(clone, file, old, new, again):
+def test_any_other_change_repeats_the_whole_gate(clone):
     clone.slow()
-    clone.write(file, (clone.root / file).read_text("utf-8").replace(old, new))
+    clone.write("README.md", "new")
+    second = clone.commit()
+    assert clone.slow() == NAMES
+    assert clone.recorded("commit")["gate"] == second
+
+
+@pytest.mark.expensive
+def test_the_gate_is_not_passed_by_parts_of_two_commits(clone):
+    assert clone.slow(two=lambda: (clone.write("one/source"), clone.commit()), code=1) == NAMES
+    assert clone.slow("two") == ["two"]
+    assert clone.slow() == ["one"]
+
+
+def test_the_gate_is_not_passed_if_its_environment_cannot_be_made(clone, monkeypatch):
+    monkeypatch.setattr(subprocess, "call", lambda *_, **__: 1)
+    assert main(clone.root, []) == 1
+
+
+def add_rotation(clone, *names):
+    tables = [*map(TABLE.format, NAMES), *map(TABLE.replace("gate = true", "").format, names)]
+    clone.write(".ci/parts.toml", "".join(tables))
     clone.commit()
-    assert clone.slow("--changed", clone.first) == again
-    assert clone.slow() == again
+
+
+def interrupt():
+    raise KeyboardInterrupt
+
+
+@pytest.mark.expensive
+def test_a_failure_in_the_rotation_blocks_until_it_passes_but_age_does_not(clone, capsys):
+    add_rotation(clone, "old", "never")
+    clone.record.write_text('old = { commit = "0123456", minutes = 1, result = "passed" }')
+    assert clone.slow() == NAMES
+    assert clone.slow("--nightly", old=lambda: 1, code=1) == ["never", "old"]
+    assert clone.slow(code=1) == []
+    assert "old has failed at" in capsys.readouterr().out
+    clone.slow("old", old=interrupt, code=130)
+    assert clone.slow(code=1) == []
+    clone.slow("old")
+    assert clone.slow() == []
+
+
+def test_a_failed_part_blocks_after_it_is_renamed(clone, capsys):
+    clone.record.write_text('old = { commit = "0123456", result = "failed" }')
+    assert clone.slow(code=1) == NAMES
+    assert "old has failed, and is gone" in capsys.readouterr().out
+
+
+def test_a_part_can_run_outside_the_virtual_environment(clone, monkeypatch):
+    clone.write(".ci/parts.toml", "".join(map(TABLE.format, NAMES)) + "own_environment = true")
+    seen = {}
+    monkeypatch.setattr(subprocess, "call", lambda it, env, **_: seen.update({it[-1]: env}) or 0)
+    assert main(clone.root, NAMES) == 0
+    assert ("raft-ref-slow-" in seen["one"]["PATH"], seen["two"]) == (True, None)
 
 
 @pytest.mark.expensive
@@ -134,20 +171,21 @@ def test_a_pass_of_a_later_commit_does_not_hold_for_an_earlier_one(clone):
     clone.commit()
     clone.slow()
     clone.git("checkout", clone.first)
-    assert clone.slow() == ["one"]
+    assert clone.slow() == NAMES
 
 
-def test_a_pass_of_an_unknown_commit_does_not_hold(clone, capsys):
+def test_a_pass_of_an_unknown_commit_does_not_hold(clone):
     clone.record.write_text('one = { commit = "0123456789ab", minutes = 1, result = "passed" }')
     assert clone.slow() == NAMES
-    assert "git does not find that commit" in capsys.readouterr().out
 
 
 @pytest.mark.expensive
 @pytest.mark.parametrize("file", ["one/source", "untracked", ".git/HEAD"])
 def test_nothing_is_recorded_without_a_clean_commit(clone, file, capsys):
     clone.write(file)
-    assert clone.slow() == NAMES
+    assert clone.slow("--release", code=2) == []
+    assert "the gate runs on a commit" in capsys.readouterr().err
+    assert clone.slow(*NAMES) == NAMES
     assert not clone.record.exists()
     assert "passed (not recorded: no clean commit)" in capsys.readouterr().out
 
@@ -157,22 +195,37 @@ def test_a_part_is_unfinished_if_the_source_changes_while_it_runs(clone):
     assert clone.recorded() == {"one": "unfinished"}
 
 
-def test_a_night_neither_skips_nor_records(clone):
-    clone.slow("one")
-    assert sorted(clone.slow("--nightly")) == NAMES
-    assert clone.recorded() == {"one": "passed"}
+@pytest.mark.expensive
+def test_the_nights_take_the_parts_that_never_ran_and_then_the_oldest(clone):
+    add_rotation(clone, "newer", "older", "never")
+    line = '{} = {{ commit = "0123456", minutes = 3, result = "passed", at = "{}" }}\n'
+    clone.record.write_text(line.format("newer", "2020-02") + line.format("older", "2020-01"))
+    night = "--nightly", "--budget=2m"
+    assert [*clone.slow(*night), *clone.slow(*night), *clone.slow(*night)] == [
+        "never",
+        "older",
+        "newer",
+    ]
+
+
+def test_a_later_night_can_be_named(clone):
+    add_rotation(clone, "first", "second")
+    assert clone.slow("--nightly=1", "--budget=3m") == ["second"]
 
 
 def test_the_list_shows_each_state_and_the_minutes_left(clone, capsys):
-    entry = f'{{ commit = "{clone.first}", minutes = 2.5, result = "passed" }}'
-    clone.record.write_text(f"one = {entry}\ntwo = {entry}\n")
-    clone.write("two/new file")
+    add_rotation(clone, "three")
+    line = '{} = {{ commit = "{}", minutes = 2.5, result = "passed" }}\n'
+    head = clone.git("rev-parse", "--short=12", "HEAD")
+    clone.record.write_text(line.format("one", head) + line.format("two", clone.first))
     assert clone.slow("--list") == []
-    passed = f"passed at {clone.first} in 2.5 min"
     assert capsys.readouterr().out.splitlines() == [
-        f"one                   done  a part [{passed}]",
-        f"two                2.5 min  a part [{passed}, but two/new file has changed]",
-        "in all             2.5 min",
+        f"one                     done  a part [passed at {head}]",
+        f"two                  2.5 min  a part [passed at {clone.first}]",
+        "in all               2.5 min",
+        "",
+        "== in rotation",
+        "three               ~3.0 min  a part [no recorded run]",
     ]
 
 
@@ -215,13 +268,13 @@ def test_a_failure_does_not_stop_the_next_part_and_keeps_the_minutes_of_the_last
 def test_a_change_defers_the_parts_beyond_the_budget_by_their_recorded_minutes(clone, capsys):
     clone.write("one/source", "new")
     clone.write("two/source", "new")
-    assert clone.slow("--changed", "HEAD") == ["two", "one"]
+    assert clone.slow("--changed", "HEAD") == NAMES
     assert "deferred" not in capsys.readouterr().out
     clone.record.write_text('one = { commit = "0123456", minutes = 17.1, result = "passed" }')
     assert clone.slow("--changed", "HEAD") == ["two"]
     assert capsys.readouterr().out.splitlines()[-3:] == [
         "== deferred: 17.1 min beyond the budget of 20 min",
-        "one               17.1 min  [lists one/source, as 1 of 2]",
+        "one                 17.1 min  [one/source]",
         "To run them: .ci/slow one",
     ]
     for budget in ("20.1m", "1h", "all"):
@@ -244,14 +297,6 @@ def test_a_change_of_no_line_selects_too(clone, change):
     assert clone.slow("--changed", "HEAD") == ["one"]
 
 
-def test_a_deleted_module_selects_the_parts_that_still_import_it(clone):
-    clone.write("tests/slow/two/test_it.py", "from spec import gone")
-    clone.write("spec/gone.py")
-    clone.commit()
-    clone.git("rm", "spec/gone.py")
-    assert clone.slow("--changed", "HEAD")[-1] == "two"
-
-
 @pytest.mark.expensive
 def test_the_printed_command_runs_exactly_the_deferred_shards(clone, capsys):
     clone.write(".ci/parts.toml", TABLE.format("one") + "shards = 3")
@@ -271,7 +316,7 @@ def test_the_printed_command_runs_exactly_the_deferred_shards(clone, capsys):
 
 def add_background_part(clone, command):
     """Add the part ``back``, whose command is not stubbed; and make ``one`` a benchmark."""
-    back = f"[back]\nwhat = ''\nbackground = true\ncommands = ['{command}']\n"
+    back = f"[back]\nwhat = ''\ngate = true\nbackground = true\ncommands = ['{command}']\n"
     tables = TABLE.format("one") + "benchmark = true\n" + back + TABLE.format("two")
     clone.write(".ci/parts.toml", tables)
     clone.commit()
@@ -294,11 +339,11 @@ def test_a_background_part_runs_beside_the_checks_and_before_the_benchmarks(
 def test_an_interruption_ends_the_background_part(clone):
     pipe, processes = add_background_part(clone, "echo $$ > .git/pipe; exec sleep 600"), []
 
-    def interrupt():
+    def interrupt_when_begun():
         processes.append(int(pipe.read_text()))
         raise KeyboardInterrupt
 
-    clone.slow(two=interrupt, code=130)
+    clone.slow(two=interrupt_when_begun, code=130)
     assert clone.recorded() == {"back": "unfinished", "two": "unfinished"}
     assert not psutil.pid_exists(*processes)
 

@@ -1,9 +1,10 @@
 """The program ``.ci/slow``. It needs only the standard library, so it runs in a fresh clone.
 
-A *part* is a group of slow checks that runs as a unit.
+A *part* is a group of slow checks that runs as a unit. The *gate* is the parts that must pass on
+the source of a release; the others run in *rotation*.
 
 - `parts` reads the table of parts, and `record` keeps the result and the duration of each.
-- `changes` finds the files that differ from a commit; `normal_form` lets it ignore comments.
-- `distance` measures how near a part is to a file, and `planning` chooses parts by that.
+- `changes` asks git which files differ from a commit.
+- `planning` chooses the parts for a change or a night, and `gate` decides on a release.
 - `running` runs parts, and `cli` is the command line.
 """

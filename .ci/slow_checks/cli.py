@@ -1,29 +1,27 @@
 """Run the checks that take too long for every commit. They are the parts in parts.toml.
 
 The parts run in a virtual environment of their own, so a fresh clone will do. A part that fails
-does not stop the others. --release and named parts record their results in results.toml.
-Exit codes: 0 all have passed, 1 one has failed, 2 usage or a damaged file, 130 interrupted.
+does not stop the others. Except with --changed, the results are recorded in results.toml.
+Exit codes: 0 all have passed, 1 one has failed or the gate is not passed, 2 usage or a damaged
+file, 130 interrupted.
 """
 
 from __future__ import annotations
 
 import argparse
 import re
-import sys
 from collections.abc import Sequence
-from datetime import date
 from math import inf
 from pathlib import Path
 
-from slow_checks.changes import GitError, merge_base, project_files
-from slow_checks.distance import Dependencies
-from slow_checks.parts import PARTS, DamagedFileError, Part, read_parts
-from slow_checks.planning import BUDGET, Planner, next_piece, nights, within_budget
-from slow_checks.record import Record
+from slow_checks.changes import GitError, changed_files, merge_base
+from slow_checks.gate import has_passed, obstacles, record_pass
+from slow_checks.parts import DamagedFileError, Part, read_parts
+from slow_checks.planning import CHANGE_MINUTES, NIGHT_MINUTES, affected, nights, within_budget
+from slow_checks.record import RECORD, Record
 from slow_checks.running import run
 
 PROGRAM = ".ci/slow"
-_PRODUCT = ("raft_ref/", "spec/", "model_check/")
 
 
 class UsageError(Exception):
@@ -36,10 +34,13 @@ def main(root: Path, arguments: Sequence[str]) -> int:
     given = parser.parse_args(arguments)
     if given.parts and (given.release or given.changed is not None or given.nightly is not None):
         parser.error("give parts or a tier, not both")
-    if given.budget is not None and given.changed is None and not given.release:
-        parser.error("--budget needs --changed or --release")
+    if given.parts and given.budget is not None:
+        parser.error("--budget needs --changed, --nightly or --release")
+    if given.changed is not None:
+        check = _check_change
+    else:
+        check = _check_parts if given.parts or given.nightly is not None else _check_release
     try:
-        check = _check_tier if given.changed is None else _check_change
         return 0 if check(root, read_parts(root), Record(root), given) else 1
     except UsageError as error:
         parser.error(str(error))
@@ -58,27 +59,27 @@ def _parser() -> argparse.ArgumentParser:
         nargs="?",
         const="origin/main",
         metavar="BASE",
-        help="the parts nearest to the changes since BASE (default: origin/main)",
+        help="the parts whose sources have changed since BASE (default: origin/main)",
     )
     tier.add_argument(
         "--nightly",
         nargs="?",
-        const=date.today().toordinal(),
+        const=0,
         type=int,
         metavar="NIGHT",
-        help="about an hour of parts, in rotation (default: by the date)",
+        help="the parts of the rotation that have waited longest; or those due in NIGHT nights",
     )
     tier.add_argument(
         "--release",
         action="store_true",
-        help="all parts, except those whose recorded pass still holds; the default",
+        help="the gate, except the parts that have passed on this source; the default",
     )
     parser.add_argument(
         "--budget",
         type=_parse_minutes,
         metavar="TIME",
-        help="the most to select, such as 45m, 2h or all "
-        f"(default: {BUDGET}m for --changed, all for --release)",
+        help=f"the most to select, such as 45m, 2h or all (default: {CHANGE_MINUTES}m for "
+        f"--changed, {NIGHT_MINUTES}m for --nightly, all for --release)",
     )
     parser.add_argument(
         "--list", action="store_true", help="show the chosen parts and why, and run nothing"
@@ -96,14 +97,14 @@ def _parse_minutes(text: str) -> float:
 
 def _check_change(root: Path, parts: list[Part], record: Record, given: argparse.Namespace) -> bool:
     """Print and run the parts for ``--changed``, and return whether all have passed."""
-    checks = [part for part in parts if not part.benchmark]
     try:
-        reasons = Planner(root, record).affected(checks, merge_base(root, given.changed))
+        files = changed_files(root, merge_base(root, given.changed))
     except GitError:
         raise UsageError(
             f"cannot compare with {given.changed}; name a commit: --changed BASE"
         ) from None
-    budget = BUDGET if given.budget is None else given.budget
+    reasons = affected([part for part in parts if not part.benchmark], files, record)
+    budget = CHANGE_MINUTES if given.budget is None else given.budget
     chosen = within_budget(reasons, budget, record)
     for part in chosen:
         _print_row(part.name, _cost([part], record), f"{part.what} [{reasons[part]}]")
@@ -113,53 +114,70 @@ def _check_change(root: Path, parts: list[Part], record: Record, given: argparse
         print(f"\n== deferred: {_cost(deferred, record)} beyond the budget of {budget:g} min")
         for part in deferred:
             _print_row(part.name, _cost([part], record), f"[{reasons[part]}]")
-        print("To run them:", PROGRAM, *_shortest_names(deferred))
+        print("To run them:", PROGRAM, *(part.name for part in deferred))
     return passed
 
 
-def _check_tier(root: Path, parts: list[Part], record: Record, given: argparse.Namespace) -> bool:
-    """Print and run a night, a release or the named parts, and return whether all have passed."""
-    is_night = given.nightly is not None
-    if is_night:
-        rotation = nights([part for part in parts if not part.benchmark], record)
-        parts = rotation[given.nightly % len(rotation)]
-    elif given.parts:
-        parts = [part for name in given.parts for part in _parts_named(name, parts)]
-    planner = Planner(root, record)
-    states = {part: planner.state(part) for part in parts}
-    due = [part for part, (is_due, _) in states.items() if is_due or is_night or given.parts]
-    chosen = due if given.budget is None else next_piece(due, given.budget, record)
+def _check_parts(root: Path, parts: list[Part], record: Record, given: argparse.Namespace) -> bool:
+    """Print and run the named parts or those of a night, and return whether all have passed."""
+    if given.parts:
+        chosen = [part for name in given.parts for part in _parts_named(name, parts)]
+    else:
+        budget = NIGHT_MINUTES if given.budget is None else given.budget
+        rotation = [*nights([part for part in parts if not part.gate], budget, record)]
+        chosen = rotation[given.nightly % len(rotation)] if rotation else []
+    for part in chosen:
+        _print_row(part.name, _cost([part], record), _described(part, record))
+    _print_row("in all", _cost(chosen, record))
+    return given.list or not chosen or run(root, chosen, record)
+
+
+def _check_release(
+    root: Path, parts: list[Part], record: Record, given: argparse.Namespace
+) -> bool:
+    """Print and run the rest of the gate, and return whether the source may be released."""
+    gate = [part for part in parts if part.gate]
+    if not gate:
+        raise UsageError("no part is in the gate")
+    due = [part for part in gate if not has_passed(root, record, part.name)]
+    # A part that has failed comes last, or it could take the budget of every piece.
+    fitting = within_budget(
+        sorted(due, key=lambda part: record.has_failed(part.name)),
+        inf if given.budget is None else given.budget,
+        record,
+    )
+    chosen = [part for part in due if part in fitting]
     if due and not chosen:
         raise UsageError(f"no remaining part fits into {given.budget:g} min; raise --budget")
-    for part, (_, reason) in states.items():
+    for part in gate:
         cost = _cost([part], record) if part in chosen else "deferred" if part in due else "done"
-        _print_row(part.name, cost, f"{part.what} [{reason}]")
+        _print_row(part.name, cost, _described(part, record))
     _print_row("in all", _cost(chosen, record))
-    if given.list and not (is_night or given.parts):
-        _warn_of_gaps(root, [part for part in parts if not part.benchmark], record)
-    passed = given.list or not chosen or run(root, chosen, None if is_night else record)
-    if deferred := [part for part in due if part not in chosen]:
-        print(f"\n== the release is not complete: {_cost(deferred, record)} are deferred")
-        print("To continue, repeat the command.")
-    return passed
+    if given.list:
+        print("\n== in rotation")
+        for part in parts:
+            if not part.gate:
+                _print_row(part.name, _cost([part], record), _described(part, record))
+        return True
+    _require_clean_commit(root)
+    if chosen:
+        run(root, chosen, record)
+    record.reload()
+    if reasons := [*obstacles(root, parts, record)]:
+        print("\n== the gate is not passed", *reasons, sep="\n")
+        return False
+    print(f"\n== the gate is passed at {record_pass(root, parts, record)}; commit {RECORD}")
+    return True
 
 
-def _warn_of_gaps(root: Path, parts: Sequence[Part], record: Record) -> None:
-    """Name the parts that ``--changed`` always defers, and the files that no part lists."""
-    for part in parts:
-        if record.minutes(part) > BUDGET:
-            excess = f"{part.name} takes {_cost([part], record)}, over the budget of {BUDGET:g}"
-            print(f"warning: {excess}; give it more shards in {PARTS}", file=sys.stderr)
+def _require_clean_commit(root: Path) -> None:
+    """Refuse a run of the gate whose results could not be recorded."""
     try:
-        files = project_files(root)
-    except GitError:  # without a clone, there is no --changed either
-        return
-    dependencies = Dependencies(root, files)
-    whole = Part("all", "", sources=[*{path for part in parts for path in part.sources}])
-    for file in files:
-        is_product = file.startswith(_PRODUCT) and not file.endswith("py.typed")
-        if is_product and dependencies.distance(whole, file) is None:
-            print(f"warning: no part lists {file}; add it to sources in {PARTS}", file=sys.stderr)
+        files = changed_files(root, "HEAD")
+    except GitError:
+        raise UsageError("the gate runs on a commit, so it needs git and a clone") from None
+    if files:
+        raise UsageError(f"the gate runs on a commit: commit or remove {', '.join(files)}")
 
 
 def _parts_named(name: str, parts: Sequence[Part]) -> list[Part]:
@@ -168,18 +186,16 @@ def _parts_named(name: str, parts: Sequence[Part]) -> list[Part]:
     raise UsageError(f"no part {name}; there are: {' '.join(part.name for part in parts)}")
 
 
-def _shortest_names(parts: Sequence[Part]) -> list[str]:
-    """The arguments that run ``parts``. The name of a table stands for all its shards."""
-    tables = [part.table for part in parts]
-    names = (part.table if tables.count(part.table) == part.shards else part.name for part in parts)
-    return list(dict.fromkeys(names))
+def _described(part: Part, record: Record) -> str:
+    entry = record.entries.get(part.name)
+    return f"{part.what} [{f'{entry.result} at {entry.commit}' if entry else 'no recorded run'}]"
 
 
 def _cost(parts: Sequence[Part], record: Record) -> str:
     """The planned time of ``parts``, with a ``~`` if it includes an estimate."""
-    is_estimate = any(record.measured(part) is None for part in parts)
+    is_estimate = any(record.measured(part.name) is None for part in parts)
     return f"{'~' if is_estimate else ''}{record.total(parts):.1f} min"
 
 
 def _print_row(name: str, cost: str, remark: str = "") -> None:
-    print(f"{name:16}{cost:>10}  {remark}".rstrip())
+    print(f"{name:18}{cost:>10}  {remark}".rstrip())

@@ -22,12 +22,14 @@ class Part:
     table: str
     what: str
     estimate: float | None = None
+    gate: bool = False
     sources: Sequence[str] = ()
     debian: Sequence[str] = ()
     extras: Sequence[str] = ()
     setup: Sequence[str] = ()
     commands: Sequence[str] = ()
     serial: bool = False
+    own_environment: bool = False
     background: bool = False
     benchmark: bool = False
     shards: int = 1

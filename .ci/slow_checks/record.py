@@ -7,6 +7,7 @@ import re
 import tomllib
 from collections.abc import Iterable
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from pathlib import Path
 
 from slow_checks.parts import DamagedFileError, Part
@@ -27,6 +28,8 @@ class Entry:
     result: str
     minutes: float | None
     """The duration of the part's last pass, if any. Other runs may have ended early."""
+    at: str = ""
+    """The time of the run, in ISO 8601. Without one, the run counts as the oldest."""
 
 
 class Record:
@@ -37,25 +40,36 @@ class Record:
         self.entries = self._read()
         """The last run of each part, by name."""
 
-    def measured(self, part: Part) -> float | None:
-        """The minutes of the last pass of ``part``, if one is recorded."""
-        return self.entries[part.name].minutes if part.name in self.entries else None
+    def reload(self) -> None:
+        """Read the file again, since another process may have recorded other parts."""
+        self.entries = self._read()
+
+    def has_failed(self, name: str) -> bool:
+        """Whether the last complete run of a part has failed."""
+        return name in self.entries and self.entries[name].result == "failed"
+
+    def measured(self, name: str) -> float | None:
+        """The minutes of the last pass of a part, if one is recorded."""
+        return self.entries[name].minutes if name in self.entries else None
 
     def minutes(self, part: Part) -> float:
         """The minutes to plan for ``part``: measured if possible, or else estimated."""
-        measured = self.measured(part)
+        measured = self.measured(part.name)
         return (part.estimate or ASSUMED_MINUTES) if measured is None else measured
 
     def total(self, parts: Iterable[Part]) -> float:
         """The minutes to plan for all of ``parts``, to a tenth like the record's."""
         return round(sum(map(self.minutes, parts)), 1)
 
-    def write(self, part: Part, commit: str, result: str, minutes: float = 0) -> None:
-        """Replace the line of ``part``. An interruption leaves the old record or the new one."""
-        self.entries = self._read()  # another process may have recorded other parts
-        of_last_pass = minutes if result == "passed" else self.measured(part)
-        self.entries[part.name] = Entry(commit, result, of_last_pass)
-        lines = [_HEADING, *(_line(name, entry) for name, entry in sorted(self.entries.items()))]
+    def write(self, name: str, commit: str, result: str, minutes: float = 0) -> None:
+        """Replace the line of a part. An interruption leaves the old record or the new one."""
+        self.reload()
+        if result == "unfinished" and self.has_failed(name):  # only a pass clears a failure
+            return
+        of_last_pass = minutes if result == "passed" else self.measured(name)
+        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        self.entries[name] = Entry(commit, result, of_last_pass, now)
+        lines = [_HEADING, *(_line(*each) for each in sorted(self.entries.items()))]
         draft = Path(f"{self._path}.{os.getpid()}")
         draft.write_text("\n".join(lines) + "\n", "utf-8")
         draft.replace(self._path)
@@ -68,13 +82,14 @@ class Record:
             return {}
         except (OSError, ValueError) as error:
             raise DamagedFileError(
-                f"{RECORD} is damaged: {error}. Repair it, or delete it to run all parts again."
+                f"{RECORD} is damaged: {error}. Repair it, or restore it with git."
             ) from error
 
 
 def _line(name: str, entry: Entry) -> str:
     minutes = "" if entry.minutes is None else f"minutes = {entry.minutes:5.1f}, "
-    return f'{name:13} = {{ commit = "{entry.commit}", {minutes}result = "{entry.result}" }}'
+    at = f', at = "{entry.at}"' if entry.at else ""
+    return f'{name:13} = {{ commit = "{entry.commit}", {minutes}result = "{entry.result}"{at} }}'
 
 
 def _entry(name: str, fields: object) -> Entry:
@@ -84,11 +99,11 @@ def _entry(name: str, fields: object) -> Entry:
             "result": str("passed" | "failed" | "unfinished" as result),
             **others,
         } if re.fullmatch(r"[0-9a-f]{7,64}", commit):
-            minutes = others.get("minutes")
+            minutes, at = others.get("minutes"), str(others.get("at", ""))
             if isinstance(minutes, int | float) and minutes >= 0:
-                return Entry(commit, result, minutes)
+                return Entry(commit, result, minutes, at)
             if minutes is None and result != "passed":
-                return Entry(commit, result, None)
+                return Entry(commit, result, None, at)
     raise ValueError(
         f"{name} needs a commit's hash, minutes, and the result passed, failed or unfinished"
     )

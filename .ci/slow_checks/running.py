@@ -75,15 +75,17 @@ class _Runner:
             if part.benchmark:
                 self._run_in_foreground(part)
 
-    def passes(self, command: str) -> bool:
+    def passes(self, command: str, *, in_venv: bool = True) -> bool:
         """Run a shell command, and return whether it has succeeded."""
         print(f"$ {command}", flush=True)
-        return subprocess.call(["bash", "-c", command], cwd=self._root, env=self._environment) == 0
+        environment = self._environment if in_venv else None
+        return subprocess.call(["bash", "-c", command], cwd=self._root, env=environment) == 0
 
     def _run_in_foreground(self, part: Part) -> None:
         print(f"\n== {part.name}: {part.what}", flush=True)
         commit, began = self._begin(part), time.monotonic()
-        failed = [step for step in part.steps(self._root) if not self.passes(step)]
+        steps = part.steps(self._root)
+        failed = [step for step in steps if not self.passes(step, in_venv=not part.own_environment)]
         self._finish(part, commit, failed, time.monotonic() - began)
 
     def _run_in_background(self, part: Part) -> str:
@@ -127,7 +129,7 @@ class _Runner:
             return None
         with self._recording:
             if commit := clean_commit(self._root, "HEAD"):
-                self._record.write(part, commit, "unfinished")
+                self._record.write(part.name, commit, "unfinished")
             else:
                 print(f"{part.name} is not recorded: the working tree is not a clean commit.")
         return commit
@@ -138,13 +140,13 @@ class _Runner:
         result = f"FAILED: {failed[0]}" if failed else "passed"
         with self._recording:
             if self._record and commit and clean_commit(self._root, commit):
-                self._record.write(part, commit, "failed" if failed else "passed", minutes)
+                self._record.write(part.name, commit, "failed" if failed else "passed", minutes)
                 if part.estimate is not None and not failed:
                     result += f" (this replaces its estimate in {PARTS})"
             elif self._record:
                 reason = "files changed meanwhile" if commit else "no clean commit"
                 result += f" (not recorded: {reason})"
-            self.lines[part] = f"{part.name:16}{minutes:5.1f} min  {result}"
+            self.lines[part] = f"{part.name:18}{minutes:5.1f} min  {result}"
             self.all_passed &= not failed
 
 

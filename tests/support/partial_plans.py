@@ -18,8 +18,8 @@ def use_only(monkeypatch, choose):
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
 
 
-def exit_codes_of_timed_searches(monkeypatch, *arguments):
-    """Return the exit codes on five seeds of the lasting faults of ``quick``, and of a few random
+def exit_codes_of_timed_searches(monkeypatch, *arguments, seeds=5):
+    """Return the exit codes on some seeds of the lasting faults of ``quick``, and of a few random
     runs for the timer rules."""
 
     def timed(plan):
@@ -30,4 +30,4 @@ def exit_codes_of_timed_searches(monkeypatch, *arguments):
 
     use_only(monkeypatch, timed)
     conform = "conform", "--depth=quick", "--workers=1"
-    return {run([*conform, f"--seed={seed}", *arguments]) for seed in range(5)}
+    return {run([*conform, f"--seed={seed}", *arguments]) for seed in range(seeds)}

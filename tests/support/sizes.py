@@ -1,7 +1,7 @@
 """The sizes of the tests' random samples, and of their searches that the proof covers.
 
-A release uses the smaller size, except in the slow part ``samples``. The documentation's figures
-are those of the full size, which the environment variable ``RAFT_REF_FULL_SIZE=1`` chooses.
+The slow parts use the smaller size, except ``samples`` and ``soundness_full``. The documentation's
+figures are those of the full size, which the environment variable ``RAFT_REF_FULL_SIZE=1`` chooses.
 """
 
 from __future__ import annotations

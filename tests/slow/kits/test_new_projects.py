@@ -6,8 +6,7 @@ import pytest
 
 from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.main import run
-from model_check.targets.projects.scaffold.plan import ON_KIT
-from tests.integration.kits.conftest import set_up
+from tests.integration.kits.conftest import CHECKOUTS, set_up
 from tests.integration.packaging.shell import succeed
 from tests.support.projects import commit, git
 
@@ -23,7 +22,7 @@ def test_a_project_builds_and_leaves_the_checkout_clean(language, tmp_path, monk
     assert succeed("git status --porcelain", tmp_path) == ""
 
 
-@pytest.mark.parametrize("language", ON_KIT)
+@pytest.mark.parametrize("language", CHECKOUTS)
 def test_a_template_conforms_in_a_fresh_clone(language, tmp_path, monkeypatch):
     set_up(language, tmp_path)
     shutil.rmtree(tmp_path / ".raft-ref")

@@ -1,10 +1,11 @@
-"""The default trials of `tests.detection.soundness`, as tests that shards can divide."""
+"""The default trials of `tests.detection.soundness`, as tests."""
 
 import pytest
 
 from tests.detection.soundness import CONTROLS, FIRST_SEED, TOTAL_STEPS, judged, plan
+from tests.support.sizes import sized
 
-TRIALS = plan(TOTAL_STEPS, FIRST_SEED, [None, *CONTROLS])
+TRIALS = plan(sized(TOTAL_STEPS // 2, full=TOTAL_STEPS), FIRST_SEED, [None, *CONTROLS])
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,23 @@
+"""A correct Raft on each kit conforms at ``--depth quick``."""
+
+import sys
+
+import pytest
+
+from tests.integration.packaging.shell import succeed
+from tests.slow.installed.projects import new_project
+from tests.support.peers import PEERS
+
+QUICK = [sys.executable, "-m", "model_check", "conform", "--depth=quick", "--workers=1"]
+
+
+@pytest.mark.parametrize("language", ["go", "go --threads", "python", "rust"])
+def test_the_example_of_adapter_new_conforms(language, tmp_path):
+    new_project(f"--lang {language}", tmp_path)
+    assert succeed(QUICK, tmp_path).startswith("conforms")
+
+
+@pytest.mark.parametrize("peer", ["asyncio_raft", "threaded_raft"])
+def test_a_raft_on_the_python_kit_conforms(peer, tmp_path):
+    adapter = sys.executable, PEERS / peer / "adapter.py", "Calls"
+    assert succeed([*QUICK, "--step-timeout=120", "--", *adapter], tmp_path).startswith("conforms")
