@@ -1,5 +1,6 @@
 """A checkout in each language, set up by ``adapter new``; and the variants of its adapter."""
 
+import re
 import shutil
 from contextlib import chdir
 from pathlib import Path
@@ -31,11 +32,14 @@ EDITS = {
         "\nimport ": '\nimport _ "example.com/mine/v3/internal/core"\nimport ',
     },
     "rust": {
-        "mod example;": "mod example; mod designs; mod variants; pub use mine::core;",
+        "mod example;": "mod example; mod designs; mod disks; mod snapshots; mod variants; "
+        "pub use mine::core;",
         "kit::run::<Node>()": 'if variants::has("designs") { kit::run::<designs::Node>() } '
+        'else if variants::has("disks") { kit::run::<disks::Node>() } '
         "else { kit::run::<Node>() }",
         'Library::new("example in Rust")': "variants::library()",
         ".flush(Self::flush)": "",
+        ".disk_faults([WriteErrors, SyncErrors, ReadErrors, ReorderedWrites])": "",
         "raft: Raft,": "raft: Raft, elapsed: u64,",
         "Self { host, raft }": "Self { host, raft, elapsed: 0 }",
         "self.raft.step(": "self.elapsed = 0; self.raft.step(",
@@ -74,9 +78,10 @@ def variants(language, tmp_path_factory):
     adapter.write_text(text, "utf-8")
     for source in Path(__file__).parent.glob(f"*{adapter.suffix}"):
         shutil.copy(source, adapter.parent)
-    if language == "rust":  # the designs read and change the log
+    if language == "rust":
         example = adapter.with_stem("example")
-        example.write_text(example.read_text("utf-8").replace("    log: ", "    pub log: ", 1))
+        text = re.sub(r"    (matched: |fn commit_to|fn enter_term|fn position)", r"    pub \1", example.read_text("utf-8"))
+        example.write_text(text, "utf-8")
     project = find_project(root)
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")  # the runs are short

@@ -1,5 +1,6 @@
 """A kit's disk fails as the adapter allows. A faulty reaction is found, and a legal one passes."""
 
+import re
 from itertools import cycle
 
 import pytest
@@ -255,10 +256,10 @@ def test_only_a_minority_is_damaged(play):
 @pytest.mark.parametrize(
     ("words", "steps", "remedy"),
     [
-        ("write-errors no-log", "timeout 1", "give Library.Log"),
-        ("never-restarts", f"{LED}; crash 1", "set Library.DiskFaults"),
+        ("write-errors no-log", "timeout 1", "give Library(.Log|::log)"),
+        ("never-restarts", f"{LED}; crash 1", "set Library(.DiskFaults|::disk_faults)"),
     ],
 )
 def test_misuse_names_the_remedy(play, words, steps, remedy):
     code, text = play(f"disks {words}", steps)
-    assert (code, remedy in text) == (3, True), text
+    assert (code, bool(re.search(remedy, text))) == (3, True), text

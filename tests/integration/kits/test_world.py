@@ -87,9 +87,7 @@ TORN_SPLICE = (
 """S1 overwrites its entry 2, and crashes before it deletes entry 3. So it has the terms 1 2 1."""
 
 
-def test_a_torn_splice_is_reported_at_the_restart(play, language):
-    if language != "go":
-        pytest.skip("only the variants in Go have this store")
+def test_a_torn_splice_is_reported_at_the_restart(play):
     code, text = play("state overwrite-then-truncate sync send apply", TORN_SPLICE)
     assert (code, text.startswith("violates: LogMatching ")) == (1, True), text
 

@@ -4,12 +4,14 @@ use super::example::{Append, Body, Config, Message, Position, Ready};
 use super::{kit, Entry, Features, Library, Node, Role, Settings};
 use std::mem::take;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::OnceLock;
 
 /// The command that leaves only server 2.
 const REMOVAL: &[u8] = b"removal";
 
 pub fn has(word: &str) -> bool {
-    std::env::args().any(|each| each == word)
+    static WORDS: OnceLock<Vec<String>> = OnceLock::new();
+    WORDS.get_or_init(|| std::env::args().collect()).iter().any(|each| each == word)
 }
 
 pub fn library() -> Library<Node> {
@@ -100,6 +102,14 @@ fn perform(node: &Node, call: &str, ready: &mut Ready) {
             perform(node, "state", ready);
         }),
         "entries" => host.save_entries(take(&mut ready.entries)),
+        "overwrite-then-truncate" if !ready.entries.is_empty() => {
+            let last = ready.entries[ready.entries.len() - 1].index;
+            for entry in take(&mut ready.entries) {
+                host.put_entries([entry]);
+                host.sync();
+            }
+            host.truncate(last);
+        }
         "rewrite-log" if !ready.entries.is_empty() => {
             let kept = host.disk().entries(..ready.entries[0].index).to_vec();
             host.truncate(0);

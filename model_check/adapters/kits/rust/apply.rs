@@ -1,11 +1,12 @@
 //! The apply thread, and the snapshots of its state machine. The machine keeps no commands, since
 //! raft-ref checks them as they are applied.
 
+use crate::disk::Save;
 use crate::protocol::Applied;
 use crate::server::Server;
 use crate::world::{Callback, World};
 use crate::{Host, Node, Snapshot};
-use std::collections::VecDeque;
+use std::{collections::VecDeque, mem};
 
 /// A snapshot or a batch of entries, with the work that waits for it.
 pub struct Task<N: Node> {
@@ -57,28 +58,63 @@ impl<N: Node> Host<N> {
 
     /// Applies an entry, and returns whether it has changed the members.
     fn apply_entry(&self, node: Option<&mut N>, entry: &N::Entry) -> bool {
-        if let Some((applied, node)) = self.setup.library.applied.zip(node) {
+        let applied = self.setup.library.applied.zip(node);
+        let is_durable = self.setup.library.durable_machine;
+        // A durable state machine has the entry even if the server stops in `applied`.
+        let early = is_durable.then(|| self.world().take_entry(entry));
+        if let Some((applied, node)) = applied {
+            let mut world = self.world();
+            let was_applying = mem::replace(&mut world.is_applying, is_durable);
+            world.is_write_open |= is_durable;
+            drop(world);
             applied(node, entry);
+            let mut world = self.world();
+            world.is_applying = was_applying;
+            world.is_write_open &= world.joins_writes();
         }
         let mut world = self.world();
-        let mut members = world.machine.members.clone();
-        let described = N::describe_entry(entry, &members);
-        world.answer_client(&described);
-        let (at, entry) = (described.at, described.report(&mut members));
-        let is_change = entry.members.is_some();
-        world.out.applied.push(Applied { index: at.index, entry });
+        let next = early.unwrap_or_else(|| world.take_entry(entry));
+        let is_change = next.members != world.machine.members;
         if is_change {
-            world.lasting.learners |= world.added_learners(&members);
-            if self.setup.features.may_lose_reads && members.is_sole_voter(self.id()) {
+            world.lasting.learners |= world.added_learners(&next.members);
+            if self.setup.features.may_lose_reads && next.members.is_sole_voter(self.id()) {
                 world.reads.remove_unconfirmed(); // no reply will confirm them
             }
         }
-        world.advance_machine(Snapshot::new(at.index, at.term, members));
+        world.advance_machine(next);
         is_change
     }
 }
 
 impl<N: Node> World<N> {
+    /// Reports an entry as applied, and returns the state machine after it.
+    fn take_entry(&mut self, entry: &N::Entry) -> Snapshot {
+        let mut members = self.machine.members.clone();
+        let described = N::describe_entry(entry, &members);
+        self.answer_client(&described);
+        let (at, entry) = (described.at, described.report(&mut members));
+        self.out.applied.push(Applied { index: at.index, entry });
+        let is_snapshot = self.machine.index == self.saved.snapshot.index;
+        if at.index == 1 && is_snapshot && !self.setup.library.durable_machine {
+            self.recovery.resumed_at = None; // the library replays its whole log instead
+        }
+        let next = Snapshot::new(at.index, at.term, members);
+        self.save_machine(&next);
+        next
+    }
+
+    /// Writes a durable state machine.
+    pub fn save_machine(&mut self, machine: &Snapshot) {
+        if self.setup.library.durable_machine {
+            self.save(vec![Save::Machine(machine.clone())]);
+        }
+    }
+
+    /// Returns whether a snapshot that is loaded now is where a durable state machine resumes.
+    pub fn is_resuming(&self) -> bool {
+        self.is_starting && self.setup.library.durable_machine && self.out.applied.is_empty()
+    }
+
     pub fn advance_machine(&mut self, next: Snapshot) {
         let (id, stops) = (self.setup.id, self.setup.features.stops_when_removed);
         self.lasting.is_removed |= stops && self.machine.members.has(id) && !next.members.has(id);
@@ -147,10 +183,8 @@ impl<N: Node> Server<N> {
     pub fn compact(&mut self, index: u64) {
         let is_saved = self.log().base() == self.host.disk().base();
         let snapshot = self.world().snapshot_for(index).filter(|_| is_saved);
-        if let (Some(compact), Some(snapshot), Some(node)) =
-            (self.library().compact, snapshot, &mut self.node)
-        {
-            compact(node, snapshot, index);
+        if let (Some(compact), Some(snapshot)) = (self.library().compact, snapshot) {
+            self.act_racing(false, |node| compact(node, snapshot, index));
         }
     }
 }

@@ -1,8 +1,9 @@
 //! The content of a disk at one moment.
 
 use crate::log_view::{Describe, LogView};
-use crate::{Id, Position, Snapshot};
+use crate::{Damage, Id, Members, Position, Snapshot, Store};
 use std::ops::{Bound, RangeBounds};
+use std::sync::Arc;
 
 /// The persistent state of a server whose log entries have the type `E`.
 #[derive(Clone, Debug)]
@@ -15,18 +16,60 @@ pub struct Disk<E> {
     pub snapshot: Snapshot,
     /// The bytes of the last [`crate::Host::save_data`].
     pub data: Vec<u8>,
+    /// The record that cannot be read, with a [`crate::DiskFault`] that does such damage.
+    pub damage: Option<Damage>,
+    /// The durable state machine.
+    pub(crate) machine: Option<Snapshot>,
     entries: Vec<E>,
     pub(crate) view: LogView,
 }
 
-/// A change of a disk.
+/// The part of a disk that raft-ref sees.
+#[derive(Clone)]
+pub(crate) struct Stage {
+    pub term: u64,
+    pub vote: Option<Id>,
+    pub log: LogView,
+}
+
+/// A change of one store.
 pub(crate) enum Save<E> {
-    State { term: u64, vote: Option<Id>, commit: u64 },
+    State {
+        term: u64,
+        vote: Option<Id>,
+        commit: u64,
+    },
+    /// Raises the commit index.
+    Commit(u64),
     Entries(Vec<E>),
     Truncation(u64),
+    /// Discards the entries up to this one.
+    Compaction(Position),
+    /// Replaces the log by an empty one after this entry.
+    EmptyLog(Position, Members),
+    /// Replaces the log by that of another disk.
+    Log(Arc<Disk<E>>),
     Snapshot(Snapshot),
-    Compaction(Snapshot, u64),
+    Machine(Snapshot),
     Data(Vec<u8>),
+}
+
+impl<E> Save<E> {
+    /// Returns the changes that put a snapshot in place of the whole log.
+    pub fn installing(snapshot: Snapshot) -> [Self; 2] {
+        [Self::EmptyLog(snapshot.last(), snapshot.members.clone()), Self::Snapshot(snapshot)]
+    }
+
+    pub fn store(&self) -> Store {
+        match self {
+            Self::State { .. } | Self::Commit(_) => Store::State,
+            Self::Entries(_) | Self::Truncation(_) | Self::Compaction(_) => Store::Log,
+            Self::EmptyLog(..) | Self::Log(_) => Store::Log,
+            Self::Snapshot(_) => Store::Snapshot,
+            Self::Machine(_) => Store::Machine,
+            Self::Data(_) => Store::Data,
+        }
+    }
 }
 
 impl<E: Clone> Disk<E> {
@@ -38,6 +81,11 @@ impl<E: Clone> Disk<E> {
     /// Returns the index of the last entry, or of the base if there are no entries.
     pub fn last_index(&self) -> u64 {
         self.view.last_index()
+    }
+
+    /// Returns the last entry that the state machine holds at a start.
+    pub fn applied(&self) -> u64 {
+        self.machine_at_start().index
     }
 
     /// Returns the term of an entry or of the base.
@@ -73,14 +121,38 @@ impl<E: Clone> Disk<E> {
     pub(crate) fn new(snapshot: Snapshot) -> Self {
         let view = LogView::after(snapshot.last(), snapshot.members.clone());
         let (term, commit) = (snapshot.term, snapshot.index);
-        Self { term, vote: None, commit, snapshot, data: Vec::new(), entries: Vec::new(), view }
+        let (data, entries) = (Vec::new(), Vec::new());
+        Self {
+            term,
+            vote: None,
+            commit,
+            snapshot,
+            data,
+            damage: None,
+            machine: None,
+            entries,
+            view,
+        }
     }
 
-    pub(crate) fn change(&mut self, save: &Save<E>, describe: Describe<E>) {
+    pub(crate) fn machine_at_start(&self) -> &Snapshot {
+        self.machine.as_ref().unwrap_or(&self.snapshot)
+    }
+
+    pub(crate) fn stage(&self) -> Stage {
+        Stage { term: self.term, vote: self.vote, log: self.view.clone() }
+    }
+
+    pub(crate) fn change(&mut self, saves: &[Save<E>], describe: Describe<E>) {
+        saves.iter().for_each(|save| self.change_store(save, describe));
+    }
+
+    fn change_store(&mut self, save: &Save<E>, describe: Describe<E>) {
         match save {
             &Save::State { term, vote, commit } => {
                 (self.term, self.vote, self.commit) = (term, vote, commit)
             }
+            &Save::Commit(index) => self.commit = self.commit.max(index),
             Save::Entries(entries) => {
                 let added = self.view.write(entries, describe);
                 self.entries.truncate(self.count_up_to(u64::MAX) - added.len());
@@ -90,28 +162,21 @@ impl<E: Clone> Disk<E> {
                 self.view.truncate(index);
                 self.entries.truncate(self.count_up_to(index));
             }
-            Save::Snapshot(snapshot) => {
-                self.view = LogView::after(snapshot.last(), snapshot.members.clone());
-                (self.snapshot, self.entries) = (snapshot.clone(), Vec::new());
+            &Save::Compaction(base) => {
+                self.entries.drain(..self.count_up_to(base.index));
+                self.view = LogView::after(base, self.view.members_at(base.index).clone());
+                self.view.write(&self.entries, describe);
             }
-            Save::Compaction(snapshot, index) => {
-                self.discard(snapshot, *index, describe);
-                (self.snapshot, self.commit) = (snapshot.clone(), self.commit.max(snapshot.index));
+            Save::EmptyLog(base, members) => {
+                (self.view, self.entries) = (LogView::after(*base, members.clone()), Vec::new())
             }
+            Save::Log(other) => {
+                (self.view, self.damage) = (other.view.clone(), other.damage);
+                self.entries.clone_from(&other.entries);
+            }
+            Save::Snapshot(snapshot) => self.snapshot.clone_from(snapshot),
+            Save::Machine(machine) => self.machine = Some(machine.clone()),
             Save::Data(data) => self.data.clone_from(data),
-        }
-    }
-
-    fn discard(&mut self, snapshot: &Snapshot, index: u64, describe: Describe<E>) {
-        let last = self.last_index();
-        assert!(index <= last, "the log is compacted up to entry {index}, but ends at {last}");
-        if let Some(term) = self.term_at(index) {
-            // A leader's snapshot may contradict the log.
-            let term = if index == snapshot.index { snapshot.term } else { term };
-            self.entries.drain(..self.count_up_to(index));
-            let members = self.view.members_at(index).clone();
-            self.view = LogView::after(Position { index, term }, members);
-            self.view.write(&self.entries, describe);
         }
     }
 }

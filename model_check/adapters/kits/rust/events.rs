@@ -1,5 +1,6 @@
 //! The calls and faults for which raft-ref has no standard event. Saved runs contain their names.
 
+use crate::disk_events::DiskEvent;
 use crate::protocol::{adapter_error, CustomEvent, Event, ListedEvent};
 use crate::server::Server;
 use crate::setup::Setup;
@@ -23,7 +24,8 @@ const TICK: &str = CustomEvent::TICK.name;
 const SHUTDOWN: &str = "Shutdown";
 
 /// Returns the events that the library's functions and features allow.
-pub fn declarations<N: Node>(Setup { library, features, .. }: &Setup<N>) -> Vec<CustomEvent> {
+pub fn declarations<N: Node>(setup: &Setup<N>) -> Vec<CustomEvent> {
+    let Setup { library, features, disk_events, .. } = setup;
     let new = CustomEvent::new;
     let at_server = |name, about| CustomEvent { argument: Some("server"), ..new(name, about) };
     let like = |like, name, about| CustomEvent { like: Some(like), ..new(name, about) };
@@ -87,6 +89,7 @@ pub fn declarations<N: Node>(Setup { library, features, .. }: &Setup<N>) -> Vec<
     }
     events.extend(library.advance_clock.map(|_| CustomEvent::TICK));
     events.extend(library.calls.iter().map(|call| call.event));
+    events.extend(disk_events.iter().map(|(event, _)| event));
     events
 }
 
@@ -95,6 +98,9 @@ impl<N: Node> Server<N> {
         let library = self.library();
         if let Some(call) = library.calls.iter().find(|call| call.event.name == name) {
             return self.call(Some(call.run), argument);
+        }
+        if let Some(DiskEvent::CompleteWrite) = self.host.setup.disk_event(name) {
+            return self.world().complete_out_of_order(argument as usize);
         }
         match (name, like) {
             (CAMPAIGN, _) => self.campaign(library.campaign),
@@ -139,13 +145,14 @@ impl<N: Node> Server<N> {
 impl<N: Node> World<N> {
     /// Returns the events that the application owes.
     pub fn due_events(&self) -> Vec<ListedEvent> {
-        let is_due = self.lasting.is_removed && !self.is_shut_down;
-        Vec::from_iter(is_due.then_some(ListedEvent { name: SHUTDOWN, argument: 0 }))
+        let is_due = self.lasting.is_removed && !self.is_shut_down && !self.is_stopped();
+        let shutdown = is_due.then_some(ListedEvent { name: SHUTDOWN, argument: 0 });
+        self.due_after_fault().into_iter().chain(shutdown).collect()
     }
 
     /// Returns the events that matter in this state.
     pub fn offered_events(&self) -> Vec<ListedEvent> {
-        let mut events = Vec::new();
+        let mut events = Vec::from_iter(self.offered_completions());
         for &argument in &self.snapshots_to {
             events.extend(
                 [SNAPSHOT_SENT, SNAPSHOT_FAILED].map(|name| ListedEvent { name, argument }),

@@ -32,15 +32,19 @@ impl<N: Node> Hash for World<N> {
         (self.out.applied.len(), self.out.messages.len()).hash(hasher);
         for disk in [&self.durable, &self.saved] {
             (disk.term, disk.vote, disk.commit, &disk.snapshot, &disk.data).hash(hasher);
+            (disk.damage, &disk.machine).hash(hasher);
         }
+        (self.ordered, self.recovery.stale, self.recovery.hole).hash(hasher);
+        let last = self.saved.last_index(); // behind a hole, no write shows it
+        self.recovery.hole.map(|_| (last, self.saved.term_at(last))).hash(hasher);
         for write in &self.writes {
-            (write.is_pause, &write.callbacks).hash(hasher);
+            (write.is_pause, write.from, write.follows, &write.callbacks).hash(hasher);
             for save in &write.saves {
                 match save {
-                    Save::State { commit, .. } => commit.hash(hasher),
-                    Save::Snapshot(it) | Save::Compaction(it, _) => it.hash(hasher),
+                    Save::State { commit, .. } | Save::Commit(commit) => commit.hash(hasher),
+                    Save::Snapshot(it) | Save::Machine(it) => it.hash(hasher),
                     Save::Data(data) => data.hash(hasher),
-                    Save::Entries(_) | Save::Truncation(_) => {}
+                    _ => {} // the state shows the log
                 }
             }
         }

@@ -7,7 +7,7 @@ use crate::setup::Setup;
 use crate::world::{last_of, Callback, World};
 use crate::{Answer, Disk, Id, Node, Snapshot, Suffrage};
 #[cfg(doc)]
-use crate::{Features, Library};
+use crate::{DiskFault, Features, Library};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fmt, mem};
@@ -15,9 +15,9 @@ use std::{fmt, mem};
 /// The world of one server. Call it in the most daring order that the library's documentation
 /// allows: each wait that you add hides the bugs that it prevents.
 ///
-/// Each save is a write of its own. Writes become durable in order, but at any later time, so a
-/// crash can come before and between them. `send` and `apply` do not wait for them, except after
-/// `sync`.
+/// Each save is a write of its own. Writes become durable at any later time, so a crash can come
+/// before and between them; in order, unless the library has [`DiskFault::ReorderedWrites`]. `send`
+/// and `apply` do not wait for them, except after `sync`.
 ///
 /// A clone is a handle to the same world, and is `Send` and `Sync` if the entries are. After a
 /// crash, old handles have no effect, so a `Drop` of the library saves nothing.
@@ -39,21 +39,23 @@ impl<N: Node> Host<N> {
     }
 
     /// Returns the state machine: its last applied entry, and the members as of that entry. After a
-    /// restart, it is the disk's snapshot.
+    /// restart, it is the disk's snapshot, unless it is durable.
     pub fn machine(&self) -> Snapshot {
         self.world().machine.clone()
     }
 
-    /// Says, in `start`, that a durable state machine has applied the entries up to `index`. Keep
-    /// that index with `save_data`.
+    /// Says, in `start`, that a durable state machine has applied the entries up to `index`. The
+    /// kit takes the index on trust; with [`Library::durable_machine`], it ignores the call.
     pub fn resume(&self, index: u64) {
         let mut world = self.world();
-        if index > world.machine.index {
+        if index > world.machine.index && !self.setup.library.durable_machine {
             let Some(term) = world.saved.term_at(index) else {
                 panic!("the state machine has applied entry {index}, which the log lacks");
             };
             let members = world.saved.view.members_at(index).clone();
             world.advance_machine(Snapshot::new(index, term, members));
+            world.recovery.resumed_at =
+                (!self.setup.library.disk_faults.is_empty()).then_some(index);
         }
     }
 
@@ -80,52 +82,55 @@ impl<N: Node> Host<N> {
     /// Writes the term, the vote and the commit index, which is 0 if the library stores none. A
     /// vote of 0 counts as `None`.
     pub fn save_state(&self, term: u64, vote: impl Into<Option<Id>>, commit: u64) {
-        let (vote, mut world) = (vote.into().filter(|&id| id != 0), self.world());
-        if (term, vote) != (world.saved.term, world.saved.vote) {
-            world.save(Save::State { term, vote, commit });
-        } else if commit != world.saved.commit {
-            world.save_quietly(Save::State { term, vote, commit });
-        }
+        let vote = vote.into().filter(|&id| id != 0);
+        self.world().save_state(term, vote, commit);
     }
 
     /// Writes consecutive entries in place of all entries from the first of them on. A crash may
     /// keep only some.
     pub fn save_entries(&self, entries: impl IntoIterator<Item = N::Entry>) {
-        let (entries, mut world) = (Vec::from_iter(entries), self.world());
-        let half = &entries[..entries.len() / 2];
-        if self.setup.splits_writes && last_of::<N>(half).is_some_and(|it| !world.saved.holds(it)) {
-            world.save(Save::Entries(half.to_vec()));
-        }
-        if !entries.is_empty() {
-            world.save(Save::Entries(entries));
-        }
+        let entries = Vec::from_iter(entries);
+        self.world().save_entries(entries, false);
+    }
+
+    /// Is `save_entries` for a store of keys: it overwrites these entries, and keeps all later
+    /// entries. Delete those with `truncate`, where the library does.
+    pub fn put_entries(&self, entries: impl IntoIterator<Item = N::Entry>) {
+        let entries = Vec::from_iter(entries);
+        self.world().save_entries(entries, true);
     }
 
     /// Deletes the entries after `index`.
     pub fn truncate(&self, index: u64) {
-        if index < self.disk().last_index() {
-            self.world().save(Save::Truncation(index));
-        }
+        self.world().truncate(index);
     }
 
     /// Writes a leader's snapshot in place of the whole log; to keep the entries after it, use
     /// `save_compaction`. Also call `restore`.
     pub fn save_snapshot(&self, snapshot: Snapshot) {
-        self.world().save(Save::Snapshot(snapshot));
+        self.world().save_snapshot(snapshot);
     }
 
     /// Writes a snapshot whose last entry is in the log, and discards the entries up to `index`. It
-    /// raises the stored commit index to the snapshot.
+    /// raises the stored commit index to the snapshot. If the library takes two steps, first pass
+    /// the index of [`Disk::base`], and then the snapshot [`Disk::snapshot`]. That first step can
+    /// also store a leader's snapshot before `save_snapshot` cuts the log.
     pub fn save_compaction(&self, snapshot: Snapshot, index: u64) {
         if self.setup.library.compact.is_none() {
             adapter_error("the library compacts its log: give it a `compact`, which may be empty");
         }
-        self.world().save_compaction(snapshot, index);
+        let mut world = self.world();
+        if world.admits_save() {
+            world.save_compaction(snapshot, index);
+        }
     }
 
     /// Replaces [`Disk::data`], which has what else the library stores.
     pub fn save_data(&self, data: Vec<u8>) {
-        self.world().save_quietly(Save::Data(data));
+        let mut world = self.world();
+        if world.admits_save() {
+            world.save_quietly(Save::Data(data));
+        }
     }
 
     /// Makes one write of the saves in the function. Use it only if the library requires such a
@@ -134,7 +139,7 @@ impl<N: Node> Host<N> {
         let was_atomic = mem::replace(&mut self.world().is_atomic, true);
         let (result, mut world) = (saves(), self.world());
         world.is_atomic = was_atomic;
-        world.is_write_open &= was_atomic || !self.setup.splits_writes;
+        world.is_write_open &= world.joins_writes();
         result
     }
 
@@ -187,6 +192,9 @@ impl<N: Node> Host<N> {
 
     /// Passes a leader's snapshot to the apply thread, which applies earlier entries first.
     pub fn restore(&self, snapshot: Snapshot) {
+        if self.world().is_resuming() {
+            return self.restore_now(snapshot);
+        }
         self.world().tasks.push_back(Task::new(Some(snapshot), Vec::new()));
         self.apply_at_once();
     }
@@ -196,7 +204,12 @@ impl<N: Node> Host<N> {
     /// threads. It does not call [`crate::Library::restored`].
     pub fn restore_now(&self, snapshot: Snapshot) {
         let mut world = self.world();
-        world.out.restored = Some(snapshot.last());
+        if world.is_resuming() {
+            world.recovery.resumed_at = Some(snapshot.index);
+        } else {
+            world.out.restored = Some(snapshot.last());
+        }
+        world.save_machine(&snapshot);
         world.advance_machine(snapshot);
     }
 

@@ -13,9 +13,30 @@
 //! | collects its work in a `Ready`, a queue or a channel | pass it on in [`Library::flush`] |
 //! | calls its storage, transport or state machine itself | give each a clone of the [`Host`] |
 //! | has its own apply queue | give [`Library::backlog`] and [`Library::apply_next`] |
+//! | has a state machine that survives a crash | give [`Library::durable_machine`] |
 //! | has private timers | use [`Host::tick_until_it_acts`] |
 //! | takes `self` by value | keep it in a [`Slot`] |
 //! | sends to its peers in the order of a `HashMap` | do nothing: the kit sorts by receiver |
+//!
+//! List the faults of the storage in [`Library::disk_faults`], and hand each error to the library:
+//!
+//! ```ignore
+//! fn append(&mut self, entries: Vec<Entry>) -> io::Result<()> {
+//!     self.host.try_write(|| self.host.save_entries(entries))?;
+//!     self.host.try_sync_stores([Store::Log])
+//! }
+//! ```
+//!
+//! - Errors come from [`Host::try_write`], [`Host::try_sync`] and [`Host::try_read`]. The server
+//!   may go on, or stop with [`Host::stop`] or a panic.
+//! - With [`DiskFault::ReorderedWrites`], only a sync, [`Host::barrier`] and [`Host::atomically`]
+//!   order the writes to different stores. A log of keys overwrites by [`Host::put_entries`].
+//! - If the library claims to survive [`Damage`], pass it [`Disk::damage`] in `start`.
+//! - If a server that goes on must make progress again, give [`Library::recovers_from_errors`] or
+//!   [`Library::repairs_damage`].
+//! - Call [`Host::restore`] only if the library has loaded the snapshot. Where the snapshot and the
+//!   log are separate files, save them in the two steps of [`Host::save_compaction`].
+//! - A fault of your own, as a [`Call`], can use [`Host::disk_error`] and [`Host::mark_damaged`].
 //!
 //! Unlike in the kit for Go, no rule checks that an election timeout resets its own timer. A panic
 //! while a new server bootstraps makes the search inconclusive, and is no finding.
@@ -36,8 +57,11 @@ compile_error!("the kit catches the library's panics: build with a profile that 
 mod apply;
 mod clients;
 mod codec;
+mod damage;
 mod description;
 mod disk;
+mod disk_events;
+mod errors;
 mod events;
 mod fingerprint;
 mod host;
@@ -47,23 +71,29 @@ mod members;
 mod messages;
 pub mod protocol;
 mod reads;
+mod saves;
 mod server;
 mod settings;
 mod setup;
 mod slot;
+mod stop;
+mod stores;
 mod timers;
 mod world;
 mod writes;
 
 pub use codec::{from_json, to_json};
+pub use damage::Damage;
 pub use description::{Entry, Kind, Message, Snapshot, Status};
 pub use disk::Disk;
+pub use errors::DiskFault;
 pub use host::Host;
 pub use library::{Call, Features, Library, Proposal, Unflushed};
 pub use members::{Change, Suffrage};
 pub use protocol::{Answer, Harm, Id, Members, Position, Promise, Role};
 pub use settings::{Setting, Settings};
 pub use slot::Slot;
+pub use stores::Store;
 pub use timers::Timer;
 
 /// Parts of the kit for adapters that implement [`protocol::Server`] themselves.
@@ -75,6 +105,7 @@ pub mod parts {
 
 /// One running server. It must be deterministic, and no thread may influence it. A panic counts as
 /// a crash of the library, so `unwrap` each error that the library should never return.
+/// After an error of the disk, it counts as a [stop](Host::stop).
 pub trait Node: Sized + 'static {
     /// The library's message. If that names no receiver, use a pair such as `(Id, Message)`.
     type Message;

@@ -1,9 +1,9 @@
 //! The optional functions and the features of a library.
 
 use crate::protocol::CustomEvent;
+use crate::{Change, DiskFault, Id, Members, Node, Position, Promise, Snapshot};
 #[cfg(doc)]
-use crate::Host;
-use crate::{Change, Id, Members, Node, Promise, Snapshot};
+use crate::{Disk, Host};
 
 /// The optional functions of a node. Giving a function declares its feature.
 ///
@@ -19,6 +19,11 @@ pub struct Library<N: Node> {
     pub(crate) name: &'static str,
     pub(crate) stop: Option<fn(&mut N)>,
     pub(crate) last_index: Option<fn(&N) -> u64>,
+    pub(crate) disk_faults: Vec<DiskFault>,
+    pub(crate) log: Option<fn(&N) -> (Position, Vec<N::Entry>)>,
+    pub(crate) durable_machine: bool,
+    pub(crate) recovers_from_errors: bool,
+    pub(crate) repairs_damage: bool,
     pub(crate) backlog: Option<fn(&N) -> usize>,
     pub(crate) apply_next: Option<fn(&mut N)>,
     pub(crate) change_learner: Option<fn(&mut N, Change)>,
@@ -54,6 +59,11 @@ impl<N: Node> Library<N> {
             name,
             stop: None,
             last_index: None,
+            disk_faults: Vec::new(),
+            log: None,
+            durable_machine: false,
+            recovers_from_errors: false,
+            repairs_damage: false,
             backlog: None,
             apply_next: None,
             change_learner: None,
@@ -106,6 +116,38 @@ impl<N: Node> Library<N> {
     /// its disk until later entries replace them.
     pub fn last_index(self, last_index: fn(&N) -> u64) -> Self {
         Self { last_index: Some(last_index), ..self }
+    }
+
+    /// Adds the faults that the storage can have: errors where its interface returns them, each
+    /// order that it does not rule out, and the damage that the library claims to survive.
+    pub fn disk_faults(mut self, faults: impl IntoIterator<Item = DiskFault>) -> Self {
+        self.disk_faults.extend(faults);
+        self
+    }
+
+    /// Shows the entry before the entries in memory, and those entries; those of [`Host::disk`] if
+    /// the library keeps no copy. After an error, the kit cannot tell them from the disk. Errors of
+    /// writes and syncs need this function or `unflushed`.
+    pub fn log(self, log: fn(&N) -> (Position, Vec<N::Entry>)) -> Self {
+        Self { log: Some(log), ..self }
+    }
+
+    /// Says that the state machine survives a crash. Each entry that is applied is then a write,
+    /// which the saves in `applied` join, and [`Disk::applied`] shows what a crash has left. The
+    /// library must go on with the next entry, or call [`Host::restore`] in `start`.
+    pub fn durable_machine(self) -> Self {
+        Self { durable_machine: true, ..self }
+    }
+
+    /// Says that a server that does not stop at an error of its disk works again once the disk
+    /// does. Otherwise it may stay silent, and raft-ref restarts it before it demands progress.
+    pub fn recovers_from_errors(self) -> Self {
+        Self { recovers_from_errors: true, ..self }
+    }
+
+    /// Says that a server that starts despite [`crate::Damage`] catches up with a leader.
+    pub fn repairs_damage(self) -> Self {
+        Self { repairs_damage: true, ..self }
     }
 
     /// Counts the items in the library's own apply queue, which takes the place of the kit's.
@@ -252,6 +294,19 @@ impl<N: Node> Library<N> {
 
     pub(crate) fn has_membership(&self) -> bool {
         self.change.is_some() || self.joint.is_some()
+    }
+
+    pub(crate) fn has(&self, fault: DiskFault) -> bool {
+        self.disk_faults.contains(&fault)
+    }
+
+    pub(crate) fn has_any(&self, faults: &[DiskFault]) -> bool {
+        faults.iter().any(|&fault| self.has(fault))
+    }
+
+    /// Returns whether there is a fault after which a server may stop.
+    pub(crate) fn can_stop(&self) -> bool {
+        !self.disk_faults.is_empty() || !self.calls.is_empty()
     }
 }
 

@@ -25,6 +25,13 @@ pub struct Outgoing<E> {
     reported: Option<protocol::Message>,
 }
 
+impl<E> Outgoing<E> {
+    /// Returns whether an earlier event has made the message.
+    pub fn is_reported(&self) -> bool {
+        self.reported.is_some()
+    }
+}
+
 /// Numbers a leader's requests. A reply names the last round that its sender has received, which
 /// shows whether it was sent after a read began.
 #[derive(Default, Hash)]
@@ -76,8 +83,12 @@ impl<N: Node> World<N> {
         if *to == self.setup.id {
             return self.call_after(writes, Callback::Message(outgoing.bytes));
         }
-        if let Some(commit) = kind.leader_commit().filter(|_| writes == self.blocking) {
-            self.reveal(*term, commit);
+        match kind.leader_commit() {
+            Some(commit) if writes == self.blocking => self.reveal(*term, commit),
+            Some(commit) => {
+                self.recovery.revealed_commit = self.recovery.revealed_commit.max(commit)
+            }
+            None => {}
         }
         match writes.checked_sub(1) {
             Some(last) => self.writes[last].messages.push(outgoing),

@@ -1,7 +1,9 @@
 //! One server as raft-ref sees it: its starts and its shutdown, its events, and its state.
 
-use crate::protocol::{self, About, Effects, Event, Init, State};
+use crate::disk_events::DiskEvent;
+use crate::protocol::{self, About, DiskHealth, Effects, Event, Init, State};
 use crate::setup::{self, Cluster, Setup};
+use crate::stop::Memory;
 use crate::world::{Callback, Lasting, World};
 use crate::{Disk, Features, Host, Id, Library, Members, Node, Position, Role};
 use crate::{Snapshot, Status, Timer, Unflushed};
@@ -12,10 +14,12 @@ use std::{mem, rc::Rc};
 const MAX_IDLE_CALLS: usize = 50_000;
 /// The number of messages at which a batch ends, so that bursts stay cheap.
 const MAX_UNFLUSHED: usize = 64;
+/// The text of a livelock, which is no stop even after an error.
+pub const NEVER_RESTS: &str = "the server never comes to rest";
 
 /// A node with its host.
 pub struct Server<N: Node> {
-    /// `None` until a server with `Features::starts_on_join` has joined.
+    /// `None` until a server with `Features::starts_on_join` has joined, and after a stop.
     pub node: Option<N>,
     pub host: Host<N>,
     config: Rc<N::Config>,
@@ -52,38 +56,46 @@ impl<N: Node> protocol::Server for Server<N> {
             server.begin(origin);
             *self = server;
         }
-        let runs = self.node.is_some() || matches!(event, Event::Deliver { .. });
-        if runs && (matches!(event, Event::Restart) || !self.world().is_shut_down) {
-            let elapsed = self.watch_timer(&event);
-            match event {
-                Event::Restart => self.restart(),
-                Event::Persist => self.persist(),
-                Event::ApplyTurn => {
-                    while self.world().apply_is_blocked() {
-                        self.world().complete_write();
-                    }
-                    self.take_apply_turn()
-                }
-                input => self.dispatch(input),
+        let mut world = self.world();
+        let applied = world.machine.index;
+        world.recovery.resumed_at = world.recovery.resumed_at.filter(|&index| index == applied);
+        world.recovery.reason = None;
+        let (is_stopped, is_shut_down) = (world.is_stopped(), world.is_shut_down);
+        drop(world);
+        let has_joined = self.node.is_some() || is_stopped;
+        let disk_event = match &event {
+            Event::Custom { name, argument, .. } => {
+                self.host.setup.disk_event(name).zip(Some(*argument))
             }
-            self.settle();
-            let effect = self.timer_effect(elapsed);
-            self.world().out.election_timer = effect;
+            _ => None,
+        };
+        match (event, disk_event) {
+            (event, _) if !has_joined && !matches!(event, Event::Deliver { .. }) => {}
+            (Event::Restart, _) => self.restart(),
+            (_, Some((DiskEvent::Crash(crash), argument))) => {
+                self.world().prepare_crash(crash, argument);
+                self.restart();
+            }
+            (_, Some((DiskEvent::Health(change), argument))) => {
+                self.world().change_health(change, argument)
+            }
+            (Event::Persist, _) if is_stopped => _ = self.world().complete_write(),
+            _ if is_stopped || is_shut_down => {}
+            (event, _) => self.until_stop(|server| server.run(event)),
         }
         self.finish_event();
         mem::take(&mut self.world().out)
     }
 
     fn state(&self) -> State {
-        let (status, log, library, node) =
-            (self.status(), self.log(), self.library(), self.node.as_ref());
+        let (Memory { status, log, members }, library) = (self.memory(), self.library());
+        let node = self.node.as_ref();
         let transferee = library.transfer.and_then(|(_, transferee)| transferee(node?));
-        let members = library
-            .members
-            .map(|members| node.map_or_else(|| self.host.machine().members, members));
+        let members =
+            library.members.map(|_| members.unwrap_or_else(|| self.host.machine().members));
         let (backlog, flushed) = (self.backlog(), self.flushed_log());
         let world = self.world();
-        let disk = world.setup.has_slow_disk.then(|| world.report_disk(status, &flushed));
+        let disk = world.setup.shows_disk().then(|| world.report_disk(status, &flushed));
         State {
             stored: log.report(status.term, status.vote, library.has_membership()),
             role: status.role,
@@ -97,12 +109,26 @@ impl<N: Node> protocol::Server for Server<N> {
             },
             members: members.unwrap_or_default(),
             backlog,
-            shut_down: world.is_shut_down,
+            shut_down: world.is_shut_down || world.is_stopped(),
             skips_pre_vote: world.setup.skips_pre_vote,
             due: world.due_events(),
             offered: world.offered_events(),
             ..State::default()
         }
+    }
+
+    fn disk_health(&self) -> DiskHealth {
+        let world = self.world();
+        DiskHealth {
+            disk_error: world.recovery.has_error,
+            fault_armed: world.lasting.health.faults.iter().any(|fault| fault.armed.is_some()),
+            damaged_from: world.lasting.health.damaged_from,
+            resumed_at: world.recovery.resumed_at,
+        }
+    }
+
+    fn event_notes(&self) -> Vec<String> {
+        self.world().recovery.reason.iter().map(|reason| format!("stops: {reason}")).collect()
     }
 
     fn fingerprint(&self) -> String {
@@ -116,20 +142,19 @@ impl<N: Node> protocol::Server for Server<N> {
 
 /// Panics if this number of calls without progress counts as a livelock.
 fn require_rest(calls: usize) {
-    assert!(
-        calls < MAX_IDLE_CALLS,
-        "the server never comes to rest: it still has work after {calls} calls"
-    );
+    assert!(calls < MAX_IDLE_CALLS, "{NEVER_RESTS}: it still has work after {calls} calls");
 }
 
 /// Returns the disk of a server whose log begins after `origin`.
 fn first_disk<N: Node>(setup: &Setup<N>, origin: Position, has_members: bool) -> Disk<N::Entry> {
     let members = Members::new(&setup.voters, [], []);
-    Disk::new(match origin.index {
+    let mut disk = Disk::new(match origin.index {
         0 if has_members => Snapshot::new(0, 0, members),
         0 => Snapshot::default(),
         index => Snapshot::new(index, origin.term, members),
-    })
+    });
+    disk.machine = setup.library.durable_machine.then(|| disk.snapshot.clone());
+    disk
 }
 
 impl<N: Node> Server<N> {
@@ -142,6 +167,16 @@ impl<N: Node> Server<N> {
     ) -> Self {
         let host = Host::new(World::new(setup.clone(), disk, lasting));
         Self { node: None, host, config: config.clone(), failed_origin: None }
+    }
+
+    /// Returns this server in another world, and without a node.
+    pub fn with_world(&self, world: World<N>) -> Self {
+        Self {
+            node: None,
+            host: Host::new(world),
+            config: self.config.clone(),
+            failed_origin: None,
+        }
     }
 
     /// Returns a new server, whose node has started unless it waits to join.
@@ -166,7 +201,8 @@ impl<N: Node> Server<N> {
         if origin.term > self.world().durable.term {
             self.host.save_state(origin.term, None, self.host.disk().commit);
             self.world().complete_write();
-            self.restart();
+            self.crash();
+            self.start(false);
             self.finish_work();
         }
         self.finish_event();
@@ -201,16 +237,23 @@ impl<N: Node> Server<N> {
         self.library().unflushed.and_then(|show| self.node.as_ref().map(show)).unwrap_or_default()
     }
 
-    /// Lets the node act. Only then can a compaction race with it, and not while it is observed.
+    /// Lets the node act. Only then can a call fail or a compaction race with it, and not while the
+    /// node is observed.
     pub fn act<T>(&mut self, action: impl FnOnce(&mut N) -> T) -> T {
-        let allow_races = |may_race| {
-            if self.host.setup.features.concurrent_compaction {
-                self.host.world().may_race = may_race;
+        self.act_racing(self.features().concurrent_compaction, action)
+    }
+
+    pub fn act_racing<T>(&mut self, may_race: bool, action: impl FnOnce(&mut N) -> T) -> T {
+        let is_watched = may_race || self.library().can_stop();
+        let set_acting = |is_acting| {
+            if is_watched {
+                let mut world = self.host.world();
+                (world.is_acting, world.may_race) = (is_acting, is_acting && may_race);
             }
         };
-        allow_races(true);
+        set_acting(true);
         let result = action(self.node.as_mut().expect("the server has joined"));
-        allow_races(false);
+        set_acting(false);
         result
     }
 
@@ -222,18 +265,62 @@ impl<N: Node> Server<N> {
     }
 
     fn start(&mut self, is_new: bool) {
-        self.world().is_new = is_new;
+        let set_starting = |is_starting| {
+            let mut world = self.host.world();
+            (world.is_starting, world.is_acting) = (is_starting, is_starting);
+            world.is_new = is_starting && is_new;
+        };
+        set_starting(true);
         self.node = Some(N::start(self.host.clone(), &self.config));
-        self.world().is_new = false;
+        set_starting(false);
     }
 
-    /// Crashes the server, and starts a node in a new world with the durable state.
-    fn restart(&mut self) {
+    /// Drops the node, and moves the server to a new world with the durable state.
+    fn crash(&mut self) {
         let old = self.world();
-        let new = Self::on(old.durable.clone(), &old.setup, &self.config, old.lasting);
+        let new = self.with_world(World::new(old.setup.clone(), old.durable.clone(), old.lasting));
         drop(old);
         *self = new;
-        self.start(false);
+    }
+
+    /// Starts a server again, after a crash or a stop.
+    fn restart(&mut self) {
+        let can_stop = self.library().can_stop();
+        let commit = if can_stop { self.durable_commit() } else { 0 };
+        self.crash();
+        let mut world = self.world();
+        world.out.election_timer = "unknown";
+        world.recovery.commit_at_crash = commit;
+        // raft-ref takes the base of the log for the state machine, unless it is told otherwise.
+        let (held, library) = (world.machine.index, self.library());
+        let is_apart = !library.disk_faults.is_empty() && held != world.durable.base().index;
+        world.recovery.resumed_at = (library.durable_machine || is_apart).then_some(held);
+        drop(world);
+        self.until_stop(|server| {
+            server.start(false);
+            if can_stop {
+                server.note_memory();
+            }
+            server.settle();
+        });
+    }
+
+    /// Handles an event at a running server.
+    fn run(&mut self, event: Event) {
+        let elapsed = self.watch_timer(&event);
+        match event {
+            Event::Persist => self.persist(),
+            Event::ApplyTurn => {
+                while self.world().apply_is_blocked() {
+                    self.world().complete_write();
+                }
+                self.take_apply_turn()
+            }
+            input => self.dispatch(input),
+        }
+        self.settle();
+        let effect = self.timer_effect(elapsed);
+        self.world().out.election_timer = effect;
     }
 
     /// Starts a server to which the cluster has sent its first message.
@@ -268,9 +355,7 @@ impl<N: Node> Server<N> {
 
     /// Handles an event that a server takes only after its sync.
     fn dispatch(&mut self, event: Event) {
-        while self.world().blocking > 0 {
-            self.world().complete_write();
-        }
+        self.world().complete_sync();
         match event {
             Event::Deliver { from, payload } => self.deliver(from, &payload),
             Event::Propose { command } => self.propose(command),
@@ -343,8 +428,13 @@ impl<N: Node> Server<N> {
     /// Calls `flush`, and returns whether it had work, even if it does not say so.
     fn flush(&mut self, flush: fn(&mut N) -> bool) -> bool {
         let work = |world: &World<N>| (world.actions, world.tasks.len(), world.callbacks.len());
-        let before = work(&self.world());
-        self.act(flush) || work(&self.world()) != before
+        let (before, errors) = {
+            let world = self.world();
+            (work(&world), world.recovery.errors)
+        };
+        let (has_work, world) = (self.act(flush), self.world());
+        // After an error, it may put off its retry.
+        has_work || work(&world) != before && world.recovery.errors == errors
     }
 
     /// Ends a wait that must not outlast the event, and returns whether there was one.
@@ -369,12 +459,16 @@ impl<N: Node> Server<N> {
 
     /// Collects the outputs of an event.
     fn finish_event(&self) {
-        let (status, log, (_, _, unflushed)) = (self.status(), self.log(), self.unflushed());
+        let stopped = self.world().recovery.stopped.clone().map(|it| (it.status, it.log));
+        let (status, log) = stopped.unwrap_or_else(|| (self.status(), self.log()));
+        let (_, _, unflushed) = self.unflushed();
         let world = &mut *self.world();
         world.is_write_open = false;
         world.has_synced = false;
-        world.has_revealed_term &= !world.writes.is_empty();
-        world.has_revealed_commit &= !world.writes.is_empty();
+        (world.is_first_event, world.recovery.errors) = (false, 0);
+        let may_be_ahead = !world.writes.is_empty() || world.recovery.has_error;
+        world.has_revealed_term &= may_be_ahead;
+        world.has_revealed_commit &= may_be_ahead;
         world.rounds.track(status.term);
         world.finish_messages(unflushed, &log);
         world.sort_answers();
@@ -386,6 +480,9 @@ impl<N: Node> Drop for Server<N> {
     /// Stops the node, and frees the waiting closures, since one that holds a host would keep its
     /// world alive.
     fn drop(&mut self) {
+        let mut world = self.world();
+        (world.is_acting, world.is_atomic) = (false, false); // a panic may have left them set
+        drop(world);
         // A second panic would abort the process.
         let stop = self.library().stop.filter(|_| !std::thread::panicking());
         if let (Some(stop), Some(node)) = (stop, &mut self.node) {
@@ -393,7 +490,7 @@ impl<N: Node> Drop for Server<N> {
         }
         self.node = None;
         let mut world = self.world();
-        world.blocking = 0;
+        (world.blocking, world.ordered) = (0, 0);
         let _dropped_after_the_lock = (
             mem::take(&mut world.writes),
             mem::take(&mut world.tasks),

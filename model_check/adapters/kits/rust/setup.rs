@@ -1,8 +1,10 @@
 //! The handshake: what an adapter declares to raft-ref follows from its functions and features.
 
+use crate::disk_events::{self, DiskEvent};
 use crate::messages::{FORWARDED, TERMLESS_HEARTBEAT};
-use crate::protocol::{About, Init};
+use crate::protocol::{About, CustomEvent, Init};
 use crate::settings::WIDE_LIMITS;
+use crate::DiskFault::{BadRecords, SyncErrors, TornRecords, WriteErrors};
 use crate::{events, Features, Id, Library, Node, Settings};
 use std::{collections::BTreeSet, rc::Rc, sync::Arc};
 
@@ -15,6 +17,7 @@ pub struct Setup<N: Node> {
     pub voters: BTreeSet<Id>,
     pub library: Library<N>,
     pub features: Features,
+    pub disk_events: Vec<(CustomEvent, DiskEvent)>,
     pub skips_pre_vote: bool,
     pub has_slow_disk: bool,
     pub splits_writes: bool,
@@ -89,6 +92,7 @@ impl<N: Node> Setup<N> {
         Self {
             id: settings.id,
             voters,
+            disk_events: disk_events::declared(&library),
             library,
             features,
             skips_pre_vote: false,
@@ -100,12 +104,28 @@ impl<N: Node> Setup<N> {
         }
     }
 
+    pub fn disk_event(&self, name: &str) -> Option<DiskEvent> {
+        self.disk_events.iter().find(|(event, _)| event.name == name).map(|&(_, event)| event)
+    }
+
+    /// Returns whether the disk can differ from the memory.
+    pub fn shows_disk(&self) -> bool {
+        self.has_slow_disk
+            || self.library.has_any(&[WriteErrors, SyncErrors, TornRecords, BadRecords])
+    }
+
     /// Refuses functions that cannot work as they are given.
     fn check_functions(&self) -> Result<(), String> {
         if self.library.unflushed.is_some() && self.library.flush.is_none() {
             return Err("the Library has `unflushed`, but no `flush`: add that function".into());
         }
         let library = &self.library;
+        let shows_log = library.log.is_some() || library.unflushed.is_some();
+        if library.has_any(&[WriteErrors, SyncErrors]) && !shows_log {
+            return Err("after a failed write or sync, the disk does not show the log in memory: \
+                        give Library::log"
+                .into());
+        }
         if library.backlog.is_some() != library.apply_next.is_some() {
             return Err("the Library has only one of `backlog` and `apply_next`: give both".into());
         }
@@ -144,7 +164,10 @@ impl<N: Node> Setup<N> {
         declare(true, "", "applied redirect answers no_unknown_fetches decode");
         declare(library.fingerprint.is_none(), "", "partial_fingerprints");
         declare(!features.new_clusters_only, "", "initial_snapshot");
-        declare(self.has_slow_disk, "", "disk sole_voter_waits");
+        declare(self.shows_disk(), "", "disk sole_voter_waits");
+        declare(!library.disk_faults.is_empty(), "", "restored");
+        declare(library.recovers_from_errors, "", "recovers_from_errors");
+        declare(library.repairs_damage, "", "repairs_damage");
         declare(self.splits_writes, "", "split_writes");
         declare(self.has_slow_apply, "", "apply_turn");
         declare(library.swap_elapsed.is_some(), "", "election_timer");

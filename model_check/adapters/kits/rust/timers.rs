@@ -3,6 +3,7 @@
 use crate::protocol::Event;
 use crate::server::Server;
 use crate::{Host, Node};
+use std::mem;
 
 /// A timeout. The kit fires each timer only in the roles that have it.
 ///
@@ -33,8 +34,11 @@ impl<N: Node> Host<N> {
     pub fn tick_until_it_acts(&self, node: &mut N, limit: usize, mut tick: impl FnMut(&mut N)) {
         let library = &self.setup.library;
         let observe = |node: &N| {
+            let was_acting = mem::take(&mut self.world().is_acting);
             let unsent = library.unflushed.map(|unflushed| unflushed(node).2.len());
-            (unsent, node.status(), self.world().actions)
+            let (status, mut world) = (node.status(), self.world());
+            world.is_acting = was_acting;
+            (unsent, status, world.actions, world.recovery.errors)
         };
         let before = observe(node);
         for _ in 0..limit {
@@ -57,8 +61,8 @@ impl<N: Node> Server<N> {
 
     /// Returns the elapsed time before an event, or `None` if a reset cannot be observed.
     pub fn watch_timer(&mut self, event: &Event) -> Option<u64> {
-        use Event::{ContactLost, Custom, ElectionTimeout, Restart};
-        if matches!(event, ElectionTimeout | ContactLost | Restart | Custom { .. }) {
+        use Event::{ContactLost, Custom, ElectionTimeout};
+        if matches!(event, ElectionTimeout | ContactLost | Custom { .. }) {
             return None; // the node itself may set the counter
         }
         let before = self.swap_elapsed(0)?;

@@ -3,10 +3,12 @@
 use crate::apply::Task;
 use crate::clients::Client;
 use crate::disk::Save;
+use crate::errors::Health;
 use crate::messages::{Outgoing, Rounds};
 use crate::parts::{LogView, Reads};
 use crate::protocol::Effects;
 use crate::setup::Setup;
+use crate::stop::Recovery;
 use crate::writes::Write;
 use crate::{Disk, Id, Members, Node, Position, Snapshot};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -21,6 +23,7 @@ pub struct Lasting {
     pub learners: u64,
     pub joined_as_learner: bool,
     pub is_removed: bool,
+    pub health: Health,
 }
 
 /// Work for the node that has waited for the disk or the apply thread.
@@ -35,6 +38,11 @@ pub struct World<N: Node> {
     pub setup: Arc<Setup<N>>,
     pub lasting: Lasting,
     pub is_new: bool,
+    /// Whether this event has started the server, and whether `Node::start` is still running.
+    pub is_first_event: bool,
+    pub is_starting: bool,
+    /// Whether the node acts, and is not just observed, so that its calls may fail.
+    pub is_acting: bool,
     pub is_shut_down: bool,
     pub out: Effects,
     /// Counts the saves and the sends, to show whether a tick has done anything.
@@ -47,9 +55,13 @@ pub struct World<N: Node> {
     pub writes: VecDeque<Write<N>>,
     /// The number of the oldest writes, for which a sync waits.
     pub blocking: usize,
+    /// The number of the oldest writes, which a barrier puts before all later writes.
+    pub ordered: usize,
     /// Whether the next save joins the last write.
     pub is_write_open: bool,
     pub is_atomic: bool,
+    /// Whether saves join the write of a durable state machine.
+    pub is_applying: bool,
     /// Whether a term or a commit has got out before its write; see `runs_ahead`.
     pub has_revealed_term: bool,
     pub has_revealed_commit: bool,
@@ -76,6 +88,7 @@ pub struct World<N: Node> {
     pub clients: VecDeque<Client>,
     pub reads: Reads,
     pub rounds: Rounds,
+    pub recovery: Recovery,
 }
 
 impl<N: Node> World<N> {
@@ -84,17 +97,23 @@ impl<N: Node> World<N> {
             setup,
             lasting,
             is_new: false,
+            is_first_event: true,
+            is_starting: false,
+            is_acting: false,
             is_shut_down: false,
             out: Effects::default(),
             actions: 0,
-            machine: durable.snapshot.clone(),
+            machine: durable.machine_at_start().clone(),
+            recovery: Recovery { hole: durable.damage.map(|it| it.index), ..Recovery::default() },
             saved: durable.clone().into(),
             durable,
             quiet: Vec::new(),
             writes: VecDeque::new(),
             blocking: 0,
+            ordered: 0,
             is_write_open: false,
             is_atomic: false,
+            is_applying: false,
             has_revealed_term: false,
             has_revealed_commit: false,
             has_synced: false,

@@ -4,14 +4,15 @@
 //! messages after the sync stay with the write, and the write completes before the next event. So a
 //! crash in between looks from outside exactly like a crash during the sync.
 
-use crate::disk::Save;
+use crate::disk::{Save, Stage};
 use crate::messages::{report_all, Outgoing};
 use crate::parts::LogView;
 use crate::protocol::{self, adapter_error, BrokenPromise, PendingWrite};
 use crate::server::Server;
+use crate::stores::{set_of, Stores};
 use crate::world::{last_of, Callback, World};
-use crate::{Harm, Id, Node, Promise, Role, Snapshot, Status};
-use std::{mem, sync::Arc};
+use crate::{DiskFault, Harm, Node, Promise, Role, Status, Store};
+use std::mem;
 
 pub const DURABLE_LEADER: Promise = Promise {
     name: "durable-leader",
@@ -28,59 +29,93 @@ const MAX_WRITES: usize = 8;
 pub struct Write<N: Node> {
     pub saves: Vec<Save<N::Entry>>,
     /// The term, the vote and the log after the write.
-    after: (u64, Option<Id>, LogView),
+    pub after: Stage,
+    /// The first entry that it changes.
+    pub from: Option<u64>,
+    /// The number of the oldest writes, which it follows whatever their stores.
+    pub follows: usize,
     pub messages: Vec<Outgoing<N::Entry>>,
     pub callbacks: Vec<Callback<N>>,
     /// Whether the write changes nothing, and the kit calls no `flush` before its end.
     pub is_pause: bool,
 }
 
+impl<N: Node> Write<N> {
+    pub fn stores(&self) -> Stores {
+        set_of(self.saves.iter().map(Save::store))
+    }
+
+    pub fn changes(&self, store: Store) -> bool {
+        store.is_in(self.stores())
+    }
+
+    pub fn changes_vote(&self) -> bool {
+        self.saves.iter().any(|save| matches!(save, Save::State { .. }))
+    }
+
+    pub fn is_awaited(&self) -> bool {
+        !self.messages.is_empty() || !self.callbacks.is_empty()
+    }
+}
+
 impl<N: Node> World<N> {
     pub fn begin_write(&mut self, is_pause: bool) {
-        if self.setup.splits_writes && !self.is_atomic && !is_pause {
+        if self.setup.splits_writes && !self.is_atomic && !is_pause || !self.may_be_quiet() {
             self.complete_quiet_saves(); // so that a crash can come between them and this write
         }
         self.writes.push_back(Write {
             saves: mem::take(&mut self.quiet),
-            after: (self.saved.term, self.saved.vote, self.saved.view.clone()),
+            after: self.writes.back().map_or_else(|| self.durable.stage(), |it| it.after.clone()),
+            from: None,
+            follows: 0,
             messages: Vec::new(),
             callbacks: Vec::new(),
             is_pause,
         });
     }
 
-    /// Queues a change of the disk.
-    pub fn save(&mut self, save: Save<N::Entry>) {
-        Arc::make_mut(&mut self.saved).change(&save, N::describe_entry);
+    /// Adds saves to the queue, as one write. `saved` has them already.
+    pub fn queue(&mut self, saves: impl IntoIterator<Item = Save<N::Entry>>, from: Option<u64>) {
         let is_full = self.writes.len() >= MAX_WRITES && self.writes.len() > self.blocking;
         if self.writes.is_empty() || !self.is_write_open && !is_full {
             self.begin_write(false);
         }
-        let write = self.writes.back_mut().expect("a write has begun");
-        write.saves.push(save);
-        write.after = (self.saved.term, self.saved.vote, self.saved.view.clone());
-        self.is_write_open = self.is_atomic || !self.setup.splits_writes;
+        let earlier = self.writes.len() - 1;
+        let write = &mut self.writes[earlier];
+        for save in saves {
+            match save {
+                Save::State { term, vote, .. } => {
+                    (write.after.term, write.after.vote) = (term, vote)
+                }
+                _ if save.store() == Store::Log => write.after.log = self.saved.view.clone(),
+                _ => {}
+            }
+            if !matches!(save, Save::Commit(_)) {
+                self.recovery.stale &= !set_of([save.store()]);
+            }
+            write.saves.push(save);
+        }
+        if !self.setup.library.disk_faults.is_empty() {
+            write.from = write.from.into_iter().chain(from).min();
+            write.follows = self.blocking.max(self.ordered).min(earlier);
+        }
+        self.is_write_open = self.joins_writes();
         self.actions += 1;
     }
 
-    /// Saves a change that raft-ref cannot see. At an idle disk it needs no step of its own: it
-    /// becomes durable with the next write, or when something waits for it.
-    pub fn save_quietly(&mut self, save: Save<N::Entry>) {
-        if self.writes.is_empty() {
-            Arc::make_mut(&mut self.saved).change(&save, N::describe_entry);
-            self.quiet.push(save);
-        } else {
-            self.save(save);
-        }
+    /// Returns whether the next save may join the last.
+    pub fn joins_writes(&self) -> bool {
+        self.is_atomic || self.is_applying || !self.setup.splits_writes && !self.may_lose_parts()
     }
 
-    pub fn save_compaction(&mut self, snapshot: Snapshot, index: u64) {
-        self.before_compaction.get_or_insert_with(|| self.saved.view.clone());
-        let is_idle = self.writes.is_empty() && !self.is_atomic;
-        self.save(Save::Compaction(snapshot, index));
-        if is_idle {
-            self.complete_write(); // a crash before this write equals a crash before the event
-        }
+    /// Returns whether no fault could tell a save at an idle disk from a durable save.
+    pub fn may_be_quiet(&self) -> bool {
+        !self.may_lose_parts() && !self.setup.library.durable_machine && !self.is_stale()
+    }
+
+    /// Returns whether a fault may keep some saves of an event, and lose others.
+    fn may_lose_parts(&self) -> bool {
+        self.setup.library.has(DiskFault::ReorderedWrites) || self.lasting.health.sync_may_fail()
     }
 
     /// Ends the last write, since something is going to wait for it. Returns the number of writes.
@@ -94,9 +129,8 @@ impl<N: Node> World<N> {
     }
 
     fn complete_quiet_saves(&mut self) {
-        for save in self.quiet.drain(..) {
-            self.durable.change(&save, N::describe_entry);
-        }
+        self.durable.change(&self.quiet, N::describe_entry);
+        self.quiet.clear();
     }
 
     /// Queues a callback behind this number of writes.
@@ -112,13 +146,21 @@ impl<N: Node> World<N> {
     /// whether there was a write.
     pub fn complete_write(&mut self) -> bool {
         let Some(write) = self.writes.pop_front() else { return false };
-        for save in &write.saves {
-            self.durable.change(save, N::describe_entry);
+        self.durable.change(&write.saves, N::describe_entry);
+        let counts = self.writes.iter_mut().map(|later| &mut later.follows);
+        for oldest in counts.chain([&mut self.blocking, &mut self.ordered]) {
+            *oldest = oldest.saturating_sub(1);
         }
-        self.blocking = self.blocking.saturating_sub(1);
         self.leaving.extend(write.messages);
         self.callbacks.extend(write.callbacks);
         true
+    }
+
+    /// Completes the writes for which a sync waits.
+    pub fn complete_sync(&mut self) {
+        while self.blocking > 0 {
+            self.complete_write();
+        }
     }
 
     /// Lets the work of the next events gather in one batch.
@@ -149,24 +191,36 @@ impl<N: Node> World<N> {
     pub fn reveal(&mut self, term: u64, commit: u64) {
         let (synced_term, log) = match self.blocking.checked_sub(1).map(|it| &self.writes[it].after)
         {
-            Some((term, _, log)) => (*term, log),
+            Some(Stage { term, log, .. }) => (*term, log),
             None => (self.durable.term, &self.durable.view),
         };
+        self.recovery.revealed_commit = self.recovery.revealed_commit.max(commit);
         self.has_revealed_term |= term > synced_term;
         self.has_revealed_commit |= commit > log.last_index();
+    }
+
+    /// Returns whether the disk holds the entries up to a commit index for good. A failed write may
+    /// have left entries that its retry deletes first, so these count only once they are revealed.
+    fn is_stored(&self, commit: u64) -> bool {
+        let is_settled = !self.recovery.has_error || commit <= self.recovery.shown.status.commit;
+        let keeps = |write: &Write<N>| commit <= write.after.log.last_index();
+        commit <= self.durable.last_index()
+            && (is_settled
+                || commit <= self.recovery.revealed_commit && self.writes.iter().all(keeps))
     }
 
     /// Returns whether the library has a term, a vote or a log that it has yet to flush.
     pub fn has_unflushed_state(&self, status: Status, log: &LogView) -> bool {
         let is_saved = (status.term, status.vote) == (self.saved.term, self.saved.vote);
-        self.setup.library.unflushed.is_some() && !(is_saved && log.ends_like(&self.saved.view))
+        let is_batching = self.setup.library.unflushed.is_some() && !self.is_stopped();
+        is_batching && !(is_saved && log.ends_like(&self.saved.view))
     }
 
     /// Returns the durable state and the outstanding writes. The work that the library has not
     /// flushed counts as one more write.
     pub fn report_disk(&self, status: Status, log: &LogView) -> protocol::Disk {
         let has_members = self.setup.library.has_membership();
-        let report = |(term, vote, log): &(_, _, LogView), messages| PendingWrite {
+        let report = |Stage { term, vote, log }: &Stage, messages| PendingWrite {
             durable: log.report(*term, *vote, has_members),
             messages: report_all(messages),
         };
@@ -174,7 +228,8 @@ impl<N: Node> World<N> {
             Vec::from_iter(self.writes.iter().map(|it| report(&it.after, &it.messages)));
         let waits = !writes.is_empty() || self.awaits_apply();
         if waits && (!self.unflushed.is_empty() || self.has_unflushed_state(status, log)) {
-            writes.push(report(&(status.term, status.vote, log.clone()), &self.unflushed));
+            let flushed = Stage { term: status.term, vote: status.vote, log: log.clone() };
+            writes.push(report(&flushed, &self.unflushed));
         }
         let durable = self.durable.view.report(self.durable.term, self.durable.vote, has_members);
         protocol::Disk { durable, writes }
@@ -189,7 +244,7 @@ impl<N: Node> Server<N> {
         let (status, world, id) = (self.status(), self.world(), self.host.id());
         let durable = &world.durable;
         let is_elected = status.term <= durable.term && status.vote == durable.vote;
-        let is_committed = status.commit <= durable.last_index();
+        let is_committed = world.is_stored(status.commit);
         let can_be_shown =
             world.has_revealed_commit || is_committed && (is_elected || world.has_revealed_term);
         if status.role != Role::Leader || can_be_shown {
@@ -207,6 +262,12 @@ impl<N: Node> Server<N> {
 
     /// Returns the log as the library sees it.
     pub fn log(&self) -> LogView {
+        if let (Some(log), Some(node)) = (self.library().log, &self.node) {
+            if self.world().recovery.has_error {
+                let (base, entries) = log(node);
+                return self.world().log_in_memory(base, &entries);
+            }
+        }
         let mut log = self.flushed_log();
         if let (Some(last_index), Some(node)) = (self.library().last_index, &self.node) {
             log.truncate(last_index(node));
