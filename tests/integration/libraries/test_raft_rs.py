@@ -37,6 +37,7 @@ def test_an_unknown_switch_is_named() -> None:
         ("reads-at-a-demoted-leader", "violates: LinearizableReads"),
         ("old-snapshot-meets-a-request", "violates: LeaderCompleteness"),
         ("batch-after-an-empty-append", "violates: LeaderCompleteness"),
+        ("unavailable-term", "violates: LeaderCompleteness"),
         ("change-after-snapshot", "violates: MEMBERS-APPLIED"),
         ("entries-without-commit-index", "violates: LeaderCompleteness"),
         ("empty-change", "config is already joint"),
@@ -94,10 +95,30 @@ def test_an_acknowledgement_may_leave_while_its_copy_waits_for_a_later_term() ->
     assert code == 0, text
 
 
+STAYS_BEHIND = "request 1; settle; expect last 2 = 1"
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        f"timeout 1; settle; custom 2 raft.read_error 2; {STAYS_BEHIND}",
+        f"timeout 1; settle; custom 2 raft.reads_fail; crash 2; {STAYS_BEHIND}",
+        "servers 1; manual writes; timeout 1; write 1; request 1; request 1; "
+        "custom 1 raft.complete_write 1; expect commit 1 = 3; write 1",
+    ],
+)
+def test_a_fault_of_the_disk_takes_effect_and_does_no_harm(steps: str, tmp_path: Path) -> None:
+    options = "option settings=default; option slow_disk=true; option async_ready=true"
+    run = f"{options}; {steps}; heal workload command"
+    (path := tmp_path / "run.txt").write_text(run.replace("; ", "\n"))
+    code, text = replayed(path)
+    assert code == 0, text
+
+
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
         (cargo.work / "adapter/adapter.rs").write_text("fn main() {}")  # or Cargo compiles it, too
-        assert "17 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+        assert "18 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
 
 
 def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:

@@ -237,6 +237,68 @@ fn an_old_snapshot_discards_a_committed_entry() {
     assert!(cluster.loses_entry(written));
 }
 
+/// A storage that cannot give the term of one entry.
+struct UnavailableTerm(MemStorage, u64);
+
+impl Storage for UnavailableTerm {
+    fn term(&self, index: u64) -> raft::Result<u64> {
+        if index == self.1 {
+            return Err(raft::StorageError::Unavailable.into());
+        }
+        self.0.term(index)
+    }
+
+    fn initial_state(&self) -> raft::Result<RaftState> {
+        self.0.initial_state()
+    }
+
+    fn entries(
+        &self,
+        low: u64,
+        high: u64,
+        max_size: impl Into<Option<u64>>,
+        context: raft::GetEntriesContext,
+    ) -> raft::Result<Vec<Entry>> {
+        self.0.entries(low, high, max_size, context)
+    }
+
+    fn first_index(&self) -> raft::Result<u64> {
+        self.0.first_index()
+    }
+
+    fn last_index(&self) -> raft::Result<u64> {
+        self.0.last_index()
+    }
+
+    fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
+        self.0.snapshot(request_index, to)
+    }
+}
+
+#[test]
+fn an_unavailable_term_discards_a_committed_entry() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.node(1).skip_bcast_commit(true);
+    cluster.node(1).propose(vec![], b"first".to_vec()).unwrap();
+    cluster.process_readies(1);
+    let copy = cluster.in_flight.iter().find(|m| m.to == 2).unwrap().clone();
+    cluster.deliver_from(1);
+    let written = cluster.write(1, &[1, 2]);
+    cluster.process_readies(3);
+    cluster.in_flight.clear();
+
+    let storage = cluster.node(2).store().clone();
+    let failing = UnavailableTerm(storage.clone(), written - 1);
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    let mut node = RawNode::new(&Config::new(2), failing, &logger).unwrap();
+    node.step(copy).unwrap();
+    let ready = node.ready();
+    storage.wl().append(ready.entries()).unwrap();
+    *cluster.node(2) = start(2, storage);
+    assert!(cluster.loses_entry(written));
+}
+
 #[test]
 fn a_batch_commits_an_entry_that_only_the_leader_has() {
     let mut cluster = Cluster::new(&[1, 2, 3], &[]);

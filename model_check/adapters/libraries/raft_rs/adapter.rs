@@ -28,6 +28,7 @@ mod model_node;
 mod model_replication;
 mod models;
 mod odd_requests;
+mod read_errors;
 mod reads;
 mod ready;
 mod settings;
@@ -41,6 +42,7 @@ use raft::eraftpb::{self, MessageType::*};
 use raft::{Config, Progress, RawNode, StateRole, INVALID_ID};
 use raft_ref_kit::parts::LogView;
 use raft_ref_kit::protocol::{self, *};
+use read_errors::{Armed, ReadErrors};
 use reads::PendingReads;
 use settings::{Settings, ELECTION_TICKS};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -87,8 +89,13 @@ struct Peer {
     uncommitted_bytes: usize,
     /// Whether time passes tick by tick, so that the counters of the timers must stay exact.
     has_real_ticks: bool,
+    /// Whether the node has panicked, or has failed to start, after an error of its storage.
+    is_stopped: bool,
+    /// The index that the state machine held at the last restart, until it moves on.
+    resumed_at: Option<u64>,
     /// The outputs of the current event.
     effects: Effects,
+    notes: Vec<String>,
 }
 
 impl Server for Peer {
@@ -102,41 +109,27 @@ impl Server for Peer {
 
     fn new(id: Id, settings: &Rc<Settings>, snapshot: Position) -> Self {
         let members = Members { voters: settings.voters.clone(), ..Members::default() };
-        Self::start(id, settings, Image::initial(snapshot, members), snapshot.index)
+        let disk = Image::initial(snapshot, members);
+        Self::start(id, settings, disk, snapshot.index, ReadErrors::default())
     }
 
     fn handle(&mut self, event: Event) -> Effects {
         promises::take_broken(); // left by an event that has panicked
-        let (term, leads) = (self.node.raft.term, self.leads());
+        self.notes.clear();
+        self.resumed_at = self.resumed_at.filter(|&index| index == self.node.store().applied);
         match event {
-            Event::ElectionTimeout if !leads => self.election_timeout(),
-            Event::ContactLost if !leads => self.node.raft.election_elapsed = ELECTION_TICKS,
-            Event::HeartbeatTimeout if leads => self.heartbeat(),
-            Event::QuorumCheck | Event::TransferTimeout if leads => self.leader_timeout(),
-            Event::LeaseExpired { round } if leads => self.expire_lease(round),
-            Event::Transfer { target } => {
-                self.call(Call::Transfer(target), |node| node.transfer_leader(target))
-            }
-            Event::Change { members } if leads => self.change(&members),
-            Event::Propose { command } => self.propose(command),
-            Event::Read { read } => self.read(read),
-            Event::Deliver { payload, .. } => self.deliver(&payload),
-            Event::Compact { index } => self.compact(index),
-            Event::Persist if self.writes.is_empty() => _ = self.process_ready(),
-            Event::Persist => self.complete_write(),
-            Event::ApplyTurn => self.apply_next(),
+            Event::Custom { name, argument, .. } if self.read_errors().arm(&name, argument) => {}
+            Event::Custom { name, .. } if name == read_errors::START => self.restart(),
             Event::Restart => self.restart(),
-            Event::Custom { name, argument, .. } => self.handle_custom(&name, argument),
-            _ => {}
+            Event::Persist if self.is_stopped => _ = self.store_oldest_write(),
+            _ if self.is_stopped => {}
+            _ => self.until_stop(|peer| peer.dispatch(event)),
         }
-        if self.node.raft.term != term {
-            (self.round, self.expired_round, self.checked_round) = (0, 0, 0);
-        }
-        self.process_readies();
-        self.check_indexes();
-        self.check_status();
+        // The library promises nothing once its storage has failed.
         self.effects.broken = promises::take_broken();
-        self.effects.read_ready = self.reads.answer(self.node.store().applied, &self.node.raft);
+        if self.read_errors().has_error() {
+            self.effects.broken.clear();
+        }
         std::mem::take(&mut self.effects)
     }
 
@@ -152,7 +145,7 @@ impl Server for Peer {
             messages: write.messages.clone(),
         });
         let stored = report(&self.in_memory(), &raft.hard_state());
-        let batch = self.is_batching().then(|| PendingWrite {
+        let batch = (!self.is_stopped && self.is_batching()).then(|| PendingWrite {
             durable: stored.clone(),
             messages: messages::by_receiver(self.unsent.iter().map(|(_, m)| m.clone())),
         });
@@ -177,11 +170,20 @@ impl Server for Peer {
             },
             members: self.members(),
             backlog: self.backlog.len(),
+            shut_down: self.is_stopped,
             skips_pre_vote: self.settings.has("pre_vote") && !raft.pre_vote,
             due: self.due_events(),
             offered: self.offered_events(),
             ..State::default()
         }
+    }
+
+    fn disk_health(&self) -> DiskHealth {
+        self.health()
+    }
+
+    fn event_notes(&self) -> Vec<String> {
+        self.notes.clone()
     }
 
     fn fingerprint(&self) -> String {
@@ -190,8 +192,51 @@ impl Server for Peer {
 }
 
 impl Peer {
+    /// Handles an event at a running server.
+    fn dispatch(&mut self, event: Event) {
+        let (term, leads) = (self.node.raft.term, self.leads());
+        match event {
+            Event::ElectionTimeout if !leads => self.election_timeout(),
+            Event::ContactLost if !leads => self.node.raft.election_elapsed = ELECTION_TICKS,
+            Event::HeartbeatTimeout if leads => self.heartbeat(),
+            Event::QuorumCheck | Event::TransferTimeout if leads => self.leader_timeout(),
+            Event::LeaseExpired { round } if leads => self.expire_lease(round),
+            Event::Transfer { target } => {
+                self.call(Call::Transfer(target), |node| node.transfer_leader(target))
+            }
+            Event::Change { members } if leads => self.change(&members),
+            Event::Propose { command } => self.propose(command),
+            Event::Read { read } => self.read(read),
+            Event::Deliver { payload, .. } => self.deliver(&payload),
+            Event::Compact { index } => self.compact(index),
+            Event::Persist if self.writes.is_empty() => _ = self.process_ready(),
+            Event::Persist => self.complete_write(),
+            Event::ApplyTurn => self.apply_next(),
+            Event::Custom { name, argument, .. } => self.handle_custom(&name, argument),
+            _ => {}
+        }
+        if self.node.raft.term != term {
+            (self.round, self.expired_round, self.checked_round) = (0, 0, 0);
+        }
+        self.finish_event();
+    }
+
+    /// Does the work that the node has for the application, and checks the node.
+    fn finish_event(&mut self) {
+        self.process_readies();
+        self.check_indexes();
+        self.check_status();
+        self.effects.read_ready = self.reads.answer(self.node.store().applied, &self.node.raft);
+    }
+
     /// Starts a server from the content of a disk, with its state machine at the index `applied`.
-    fn start(id: Id, settings: &Rc<Settings>, durable: Image, applied: u64) -> Self {
+    fn start(
+        id: Id,
+        settings: &Rc<Settings>,
+        durable: Image,
+        applied: u64,
+        errors: ReadErrors,
+    ) -> Self {
         let (application, wanted) = (&settings.application, settings.config(id));
         let mut config = wanted.clone();
         if application.state_machine != "volatile" {
@@ -207,8 +252,12 @@ impl Peer {
             } = Config::default();
             config.check_quorum = settings.has("lease_reads");
         }
-        let node = Store::load(durable.clone(), applied, settings.has("auto_leave"))
-            .and_then(|store| new_node(&config, store));
+        let node = Store::load(durable.clone(), applied, settings.has("auto_leave")).and_then(
+            |mut store| {
+                store.read_errors = errors.clone();
+                errors.during(|| new_node(&config, store))
+            },
+        );
         let mut node = node.expect("a server that starts from its disk");
         if application.setters {
             node.set_priority(wanted.priority);
@@ -239,7 +288,10 @@ impl Peer {
             probed: BTreeMap::new(),
             uncommitted_bytes: 0,
             has_real_ticks: false,
+            is_stopped: false,
+            resumed_at: None,
             effects: Effects::default(),
+            notes: Vec::new(),
         }
     }
 
@@ -247,12 +299,24 @@ impl Peer {
     /// durable commit index, as the library demands.
     fn restart(&mut self) {
         let snapshot = self.durable.log_view.base().index;
-        let applied = match self.settings.application.state_machine {
-            "volatile" => snapshot,
-            _ => self.node.store().applied.min(self.durable.hard_state.commit).max(snapshot),
+        let kept = self.node.store().applied.min(self.durable.hard_state.commit).max(snapshot);
+        let resumed_at = (self.settings.application.state_machine != "volatile").then_some(kept);
+        let start = |peer: &mut Self, errors: ReadErrors| {
+            let (id, disk) = (peer.node.raft.id, peer.durable.clone());
+            let started =
+                Self::start(id, &peer.settings, disk, resumed_at.unwrap_or(snapshot), errors);
+            *peer = Self { reads: peer.reads.after_restart(), resumed_at, ..started };
         };
-        let started = Self::start(self.node.raft.id, &self.settings, self.durable.clone(), applied);
-        *self = Self { reads: self.reads.after_restart(), ..started };
+        // If a start fails, the node from a start without errors shows the disk.
+        let armed = self.read_errors().armed();
+        start(self, ReadErrors::default());
+        self.node.mut_store().read_errors = ReadErrors::new(armed);
+        self.until_stop(|peer| {
+            if armed != Armed::default() {
+                start(peer, peer.read_errors().clone());
+            }
+            peer.finish_event();
+        });
     }
 
     fn config(&self) -> &Config {

@@ -105,7 +105,7 @@ impl Peer {
     /// Runs `action` on the node, and checks it as a call of the given kind.
     pub fn call<T>(&mut self, call: Call, action: impl FnOnce(&mut RawNode<Store>) -> T) -> T {
         let before = self.begin_call();
-        let result = action(&mut self.node);
+        let result = self.with_read_errors(action);
         let messages = std::mem::take(&mut self.node.raft.msgs);
         self.end_call(call, before, &messages);
         self.node.raft.msgs = messages;

@@ -68,7 +68,7 @@ impl Peer {
         let waiting = [unstable.entries.len(), raft.msgs.len(), raft.read_states.len()];
         let (hard_state, soft_state) = (raft.hard_state(), raft.soft_state());
 
-        let ready = self.node.ready();
+        let ready = self.with_read_errors(RawNode::ready);
         require_eq!(MUST_SYNC, ready.must_sync(), needs_sync, "must_sync()");
         let changed = Some(&hard_state).filter(|&new| *new != self.handed.hard_state);
         require_eq!(READY_STATES, ready.hs(), changed, "hs()");

@@ -5,12 +5,14 @@ use crate::calls::Call;
 use crate::members::single_change;
 use crate::odd_requests::{self, REDUNDANT_CHANGES, TRANSITIONS};
 use crate::protocol::{CustomEvent, Id, ListedEvent, Role};
+use crate::read_errors::{DISK_RECOVERS, READS_FAIL, READ_ERROR, START, TERM_UNAVAILABLE};
 use crate::{models, settings::Settings, Peer};
 use raft::eraftpb::MessageType::*;
 use raft::{prelude::*, Error, GetEntriesContext, ProgressState, INVALID_ID};
 
 /// An id that no server has.
 pub const NON_MEMBER: Id = 99;
+const COMPLETE_WRITE: &str = "raft.complete_write";
 const LEADER: &[Role] = &[Role::Leader];
 
 /// Returns the events for a cluster with these settings.
@@ -55,6 +57,19 @@ pub fn declared(settings: &Settings) -> Vec<CustomEvent> {
             CustomEvent { arms: true, ..at_leader(race) },
         ]);
     }
+    let arming = |event| CustomEvent { arms: true, ..event };
+    let unavailable = "Storage::term returns Unavailable after that number of calls";
+    events.extend([
+        arming(up_to(8, event(READ_ERROR, "a later read fails"))),
+        arming(event(READS_FAIL, "every read fails")),
+        arming(seldom(up_to(2, event(TERM_UNAVAILABLE, unavailable)))),
+        listed(event(DISK_RECOVERS, "the disk works again")),
+        listed(CustomEvent {
+            like: Some("restart"),
+            ..event(START, "the server is started again")
+        }),
+        listed(up_to(0, event(COMPLETE_WRITE, "a Ready is reported before older ones"))),
+    ]);
     events
 }
 
@@ -85,6 +100,7 @@ impl Peer {
             "report_snapshot_finish" => self.report_snapshot(argument, SnapshotStatus::Finish),
             "report_snapshot_failure" => self.report_snapshot(argument, SnapshotStatus::Failure),
             "compaction_race" => self.node.store().faults.borrow_mut().is_racing = true,
+            COMPLETE_WRITE => self.complete_out_of_order(argument as usize),
             _ => {}
         }
     }
@@ -97,16 +113,24 @@ impl Peer {
             ("reopen_windows", self.window == Some(0)),
             ("disable_group_commit", self.groups.is_some()),
         ];
-        let due = events.into_iter().filter(|&(_, is_due)| is_due);
-        due.map(|(name, _)| ListedEvent { name, argument: 0 }).collect()
+        let due = events.into_iter().filter(|&(_, is_due)| is_due && !self.is_stopped);
+        let due = due.map(|(name, _)| ListedEvent { name, argument: 0 });
+        self.due_after_error().into_iter().chain(due).collect()
     }
 
-    /// Returns the reports about the snapshots that are in flight.
+    /// Returns the reports about the snapshots that are in flight, and about writes out of order.
     pub fn offered_events(&self) -> Vec<ListedEvent> {
+        if self.is_stopped {
+            return Vec::new();
+        }
         let names = ["report_snapshot_finish", "report_snapshot_failure"];
         let receivers = self.followers(|progress| progress.state == ProgressState::Snapshot);
         let receivers = receivers.into_iter().filter(|_| self.settings.has("snapshots"));
-        receivers.flat_map(|argument| names.map(|name| ListedEvent { name, argument })).collect()
+        let reports =
+            receivers.flat_map(|argument| names.map(|name| ListedEvent { name, argument }));
+        let early =
+            self.early_completions().map(|argument| ListedEvent { name: COMPLETE_WRITE, argument });
+        reports.chain(early).collect()
     }
 
     pub fn report_unreachable(&mut self, id: Id) {

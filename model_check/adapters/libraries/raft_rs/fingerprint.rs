@@ -35,7 +35,7 @@ impl Peer {
         (raft.promotable(), raft.pending_request_snapshot, self.window, &self.groups).hash(hasher);
         (&self.handed, raft.election_elapsed < ELECTION_TICKS).hash(hasher);
         self.has_real_ticks.then_some(raft.election_elapsed).hash(hasher);
-        raft.store().faults.borrow().hash(hasher);
+        (&*raft.store().faults.borrow(), self.read_errors().armed()).hash(hasher);
         for (id, appends) in self.in_flight.iter().filter(|(_, appends)| !appends.is_empty()) {
             (id, appends.len(), appends.front()).hash(hasher);
         }

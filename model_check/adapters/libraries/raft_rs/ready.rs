@@ -88,8 +88,8 @@ impl Peer {
             self.apply_entries(usize::MAX);
         }
         let before = self.begin_call();
-        let mut light =
-            if as_guide { self.node.advance(ready) } else { self.node.advance_append(ready) };
+        let advance = if as_guide { RawNode::advance } else { RawNode::advance_append };
+        let mut light = self.with_read_errors(|node| advance(node, ready));
         self.end_call(Call::Other, before, light.messages());
         self.check_light_ready(&light);
         if let Some(commit) = light.commit_index() {
@@ -127,7 +127,7 @@ impl Peer {
         write.snapshot = position_of(ready.snapshot()).or(write.snapshot);
         write.ready = Some(ready.number());
         self.writes.push_back(write);
-        self.node.advance_append_async(ready);
+        self.with_read_errors(|node| node.advance_append_async(ready));
         if is_complete {
             self.complete_write();
         }
@@ -150,11 +150,36 @@ impl Peer {
         Write::default()
     }
 
+    /// Makes the oldest write durable, and returns it.
+    pub fn store_oldest_write(&mut self) -> Option<Write> {
+        let mut write = self.writes.pop_front()?;
+        std::mem::swap(&mut self.durable, &mut write.image);
+        self.store_commit_index();
+        Some(write)
+    }
+
+    /// Returns the places of the writes whose `Ready` can be reported before an older one.
+    pub fn early_completions(&self) -> impl Iterator<Item = u64> + '_ {
+        let readies = (0..).zip(&self.writes).filter(|(_, write)| write.ready.is_some());
+        readies.skip(1).map(|(place, _)| place)
+    }
+
+    /// Completes the writes up to one, but tells the node only of that one. The older writes stay
+    /// in the queue for their calls of `on_persist_ready`.
+    pub fn complete_out_of_order(&mut self, place: usize) {
+        let Some(mut chosen) = self.writes.remove(place) else { return };
+        for older in self.writes.range_mut(..place).rev() {
+            chosen.messages.splice(..0, older.messages.drain(..));
+            chosen.snapshot = chosen.snapshot.or(older.snapshot.take());
+            older.image = chosen.image.clone();
+        }
+        self.writes.push_front(chosen);
+        self.complete_write();
+    }
+
     /// Makes the oldest write durable, sends the messages that waited for it, and tells the node.
     pub fn complete_write(&mut self) {
-        let Some(write) = self.writes.pop_front() else { return };
-        self.durable = write.image;
-        self.store_commit_index();
+        let Some(write) = self.store_oldest_write() else { return };
         self.effects.messages.extend(write.messages);
         if let Some(number) = write.ready {
             self.call(Call::Other, |node| node.on_persist_ready(number));
@@ -208,6 +233,9 @@ impl Peer {
     fn apply(&mut self, entry: &Entry) {
         let index = entry.index;
         self.node.mut_store().applied = index;
+        // The state machine has the entry even if the node stops while it takes a change.
+        let described = describe_entry(entry, || self.node.store().log_view.clone());
+        self.effects.applied.push(Applied { index, entry: described });
         if is_change(entry) {
             let result = self.apply_change(entry).map(|state| members::of(&state));
             require_eq!(CHANGES, result, Ok(self.members()), "the result of change {index}");
@@ -221,8 +249,6 @@ impl Peer {
             }
             self.configure_members();
         }
-        let entry = describe_entry(entry, || self.node.store().log_view.clone());
-        self.effects.applied.push(Applied { index, entry });
     }
 
     fn apply_change(&mut self, entry: &Entry) -> raft::Result<ConfState> {

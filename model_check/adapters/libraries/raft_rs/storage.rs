@@ -6,6 +6,7 @@
 //! that is reported to raft-ref.
 
 use crate::protocol::{self, Members, Position};
+use crate::read_errors::{Read, ReadErrors};
 use crate::{faults::Faults, members};
 use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
 use raft_ref_kit::parts::LogView;
@@ -116,6 +117,7 @@ pub struct Store {
     pub entries: SharedEntries,
     auto_leave: bool,
     pub faults: RefCell<Faults>,
+    pub read_errors: ReadErrors,
 }
 
 impl Store {
@@ -129,8 +131,9 @@ impl Store {
         }
         memory.wl().append(&entries.read())?;
         memory.wl().set_hardstate(hard_state);
-        let faults = RefCell::default();
-        let mut store = Self { memory, applied, log_view, entries, auto_leave, faults };
+        let (faults, read_errors) = Default::default();
+        let mut store =
+            Self { memory, applied, log_view, entries, auto_leave, faults, read_errors };
         store.read_back(base.index + 1)?;
         Ok(store)
     }
@@ -194,10 +197,24 @@ impl Store {
     fn conf_state(&self) -> ConfState {
         members::conf_state(self.log_view.members_at(self.applied), self.auto_leave)
     }
+
+    fn first(&self) -> u64 {
+        self.log_view.base().index.max(self.faults.borrow().compacted) + 1
+    }
+
+    fn term_at(&self, index: u64) -> Result<u64> {
+        // The term of the last discarded entry stays.
+        let is_gone = index + 1 < self.first();
+        if is_gone || self.faults.borrow_mut().is_compacted_first(index + 1, self.applied) {
+            return Err(StorageError::Compacted.into());
+        }
+        self.memory.term(index)
+    }
 }
 
 impl Storage for Store {
     fn initial_state(&self) -> Result<RaftState> {
+        self.read_errors.check(Read::Other)?;
         Ok(RaftState { conf_state: self.conf_state(), ..self.memory.initial_state()? })
     }
 
@@ -208,7 +225,8 @@ impl Storage for Store {
         max_size: impl Into<Option<u64>>,
         context: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
-        if low < self.first_index()? {
+        self.read_errors.check(Read::Other)?;
+        if low < self.first() {
             return Err(StorageError::Compacted.into());
         }
         let context = self.faults.borrow_mut().before_fetch(low, self.applied, context);
@@ -216,26 +234,25 @@ impl Storage for Store {
     }
 
     fn term(&self, index: u64) -> Result<u64> {
-        // The term of the last discarded entry stays.
-        let is_gone = index + 1 < self.first_index()?;
-        if is_gone || self.faults.borrow_mut().is_compacted_first(index + 1, self.applied) {
-            return Err(StorageError::Compacted.into());
-        }
-        self.memory.term(index)
+        self.read_errors.check(Read::Term)?;
+        self.term_at(index)
     }
 
     fn first_index(&self) -> Result<u64> {
-        Ok(self.log_view.base().index.max(self.faults.borrow().compacted) + 1)
+        self.read_errors.check(Read::FirstIndex)?;
+        Ok(self.first())
     }
 
     fn last_index(&self) -> Result<u64> {
+        self.read_errors.check(Read::LastIndex)?;
         self.memory.last_index()
     }
 
     /// Returns a snapshot of the current state machine, or that of the last compaction. The older
     /// one must name the receiver, which would refuse it otherwise.
     fn snapshot(&self, request_index: u64, to: u64) -> Result<Snapshot> {
-        let (index, needed) = (self.applied, request_index.max(self.first_index()? - 1));
+        self.read_errors.check(Read::Other)?;
+        let (index, needed) = (self.applied, request_index.max(self.first() - 1));
         let base = self.log_view.base();
         let base_members = self.log_view.members_at(base.index);
         let is_stored = self.faults.borrow().snapshot_source == "stored";
@@ -245,7 +262,7 @@ impl Storage for Store {
         if index < needed || self.faults.borrow_mut().delays_snapshot(to) {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
-        Ok(snapshot(Position { index, term: self.term(index)? }, self.conf_state()))
+        Ok(snapshot(Position { index, term: self.term_at(index)? }, self.conf_state()))
     }
 }
 
