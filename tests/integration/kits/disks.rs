@@ -160,7 +160,10 @@ impl Node {
     }
 
     fn write(&self, ready: &Ready) {
-        let (host, commit) = (&self.host, self.host.disk().commit);
+        let host = &self.host;
+        // A failed attempt may have stored a commit index for entries that this one deletes.
+        let kept = ready.entries.first().map_or(u64::MAX, |first| first.index - 1);
+        let commit = host.disk().commit.min(kept);
         host.save_state(ready.term, ready.vote, commit);
         if !has("unordered-term") {
             host.barrier();
