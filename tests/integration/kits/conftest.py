@@ -80,8 +80,8 @@ def variants(language, tmp_path_factory):
         shutil.copy(source, adapter.parent)
     if language == "rust":
         example = adapter.with_stem("example")
-        text = re.sub(r"    (matched: |fn commit_to|fn enter_term|fn position)", r"    pub \1", example.read_text("utf-8"))
-        example.write_text(text, "utf-8")
+        private = "    (matched: |fn commit_to|fn enter_term|fn position)"
+        example.write_text(re.sub(private, r"    pub \1", example.read_text("utf-8")), "utf-8")
     project = find_project(root)
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")  # the runs are short
