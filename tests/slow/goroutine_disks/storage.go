@@ -88,9 +88,7 @@ func (n *Node) store(what string, from int) bool {
 	return false
 }
 
-func (n *Node) mayAcknowledge() bool {
-	return !(abstains && has("never-commits")) && (unstored == 0 || n.store("entry", unstored))
-}
+func (n *Node) mayAcknowledge() bool { return unstored == 0 || n.store("entry", unstored) }
 
 func (n *Node) save(from int) (err error) {
 	data, _ := json.Marshal(record{n.term, n.votedFor, from, n.log[from:]})
@@ -294,6 +292,9 @@ func (n *Node) resume() {
 }
 
 func (n *Node) storeMachine(index int) {
+	for abstains && has("never-applies") {
+		n.committed.Wait()
+	}
 	if has("machine") {
 		must(replace("machine", machine{index, n.values}))
 	}

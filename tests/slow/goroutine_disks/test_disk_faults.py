@@ -34,7 +34,7 @@ FAULTY = {
     "snapshots cuts-anyway": "snapshot",
     "damage cuts-at-bad-record": "gets bad bytes",
     "damage abstains forgets-damage": "gets bad bytes",
-    "damage abstains never-commits repairs": "gets bad bytes",
+    "damage abstains never-applies repairs": "gets bad bytes",
     "damage one-file bad-is-missing": "gets bad bytes",
     "damage keeps-torn-record cuts-at-bad-record": "raft.log",
     "machine repeats-last": "after its state machine has resumed",

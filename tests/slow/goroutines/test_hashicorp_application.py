@@ -84,3 +84,11 @@ def test_with_the_default_log_it_conforms_and_repeats(quick):
     assert {"reads", "applied entries", "state machines"} <= result.scope.checks.keys()
     assert result.scope.repeated > 5
     assert not result.scope.differences
+
+
+def test_errors_of_its_files_do_no_harm(harness, tmp_path, monkeypatch):
+    monkeypatch.setenv("DISK_ERRORS", "1")
+    runs = [run_and_check(harness, it, tmp_path, frozenset()) for it in islice(seeds_from(0), 40)]
+    assert not any(run.findings or run.inconclusive_reason for run in runs)
+    for call in ("write", "sync", "read"):
+        assert any(run.reached.get(f"runs with {call} error") for run in runs)
