@@ -16,7 +16,7 @@ import psutil
 from rich.table import Table
 
 from model_check.adapters.kits import GOROUTINES
-from model_check.bench.installations import BenchFailed, python_of, timed
+from model_check.bench.installations import BenchFailed, TimedProcess, python_of, timed
 from model_check.present.json.report import Duration, ReportPart
 
 GO_EXAMPLE = "go"
@@ -107,6 +107,16 @@ def _cost(words: Sequence[str]) -> tuple[float, int]:
     """Return the processor seconds and the peak memory of a check."""
     if "--" not in words:
         timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
+    done, peak = timed_check(words)
+    return round(done.processor_seconds, 1), peak
+
+
+def timed_check(words: Sequence[str]) -> tuple[TimedProcess, int]:
+    """Run a check, and return it with the peak memory of all its processes, in bytes.
+
+    Raises:
+        BenchFailed: if it ends without a verdict.
+    """
     with ThreadPoolExecutor(1) as pool:
         check, peak = pool.submit(timed, words), 0
         while not wait([check], POLL).done:
@@ -118,7 +128,7 @@ def _cost(words: Sequence[str]) -> tuple[float, int]:
             f"{' '.join(words)} gave no verdict (exit code {done.exit_code}: {done.complaint}); "
             "run it alone to see why"
         )
-    return round(done.processor_seconds, 1), peak
+    return done, peak
 
 
 def _memory_of_children() -> int:

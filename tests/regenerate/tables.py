@@ -30,6 +30,7 @@ from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
 from tests.compatibility.surface import API
 from tests.detection import consequences
+from tests.figures import pages as figures
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.recorded_searches import SEARCHES
@@ -236,6 +237,7 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
         for name in ("etcd-raft", "raft-rs")
     },
     "searches": searches,
+    **figures.TABLES,
 }
 
 
@@ -256,6 +258,6 @@ def regenerated(text: str) -> str:
 
 
 def files() -> Files:
-    """The pages, with their tables as they are now."""
+    """The pages, with their tables and quoted figures as they are now."""
     for page in DOCS:
-        yield page, regenerated(page.read_text("utf-8"))
+        yield page, figures.with_current_figures(page, regenerated(page.read_text("utf-8")))

@@ -1,0 +1,100 @@
+"""``python -m tests.figures`` stores each figure at once, resumes, and keeps the pages true."""
+
+import re
+import shutil
+
+import click
+import pytest
+from click.testing import CliRunner
+
+from model_check.bench.installations import BenchFailed
+from tests.figures import __main__ as command
+from tests.figures import pages, record, steps
+from tests.support.markdown import DOCS, README, name_of
+from tests.support.paths import ROOT
+
+
+@pytest.fixture
+def measured(tmp_path, monkeypatch):
+    """The names of the steps that have run. They measure nothing, and write to a copy."""
+    monkeypatch.setattr(record, "PATH", shutil.copy(record.PATH, tmp_path / "figures.json"))
+    monkeypatch.setattr(record, "source_digest", lambda: "source")
+    monkeypatch.setattr(command, "write_pages", lambda: None)
+    names = []
+    for name, step in steps.STEPS.items():
+
+        def measure(_, name=name):
+            names.append(name)
+            return {"found": int(name != "bugs/f639636"), "processor_seconds": 3}
+
+        if not step.is_summary:
+            monkeypatch.setitem(steps.STEPS, name, step._replace(measure=measure))
+    return names
+
+
+def run(arguments):
+    return CliRunner().invoke(command.main, arguments).exit_code
+
+
+def raising(error):
+    def measure(_):
+        raise error
+
+    return steps.Step("", measure)
+
+
+def test_a_run_resumes_and_only_a_new_source_or_again_repeats_a_figure(measured, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setitem(steps.STEPS, "core/default", raising(KeyboardInterrupt))
+        assert (run("core"), measured) == (1, ["core/quick"])
+    assert (run("core"), measured[1:]) == (0, ["core/default"])
+    assert (run("--again core/quick"), measured[2:]) == (0, ["core/quick"])
+    monkeypatch.setattr(record, "source_digest", lambda: "changed")
+    assert (run("core"), measured[3:]) == (0, ["core/quick", "core/default"])
+    figure = record.read()["core/default"]
+    assert (figure.release, figure.machine, figure.note) == (record.release(), record.machine(), "")
+
+
+@pytest.mark.expensive
+def test_a_rate_is_replaced_only_when_all_its_bugs_are_measured(measured, monkeypatch):
+    before = record.read()
+    with monkeypatch.context() as patch:
+        patch.setitem(steps.STEPS, "bugs/8c95a3f", raising(BenchFailed("not built")))
+        assert (run("bugs"), len(measured)) == (1, 29)
+    assert record.read()["bugs/rate"] == before["bugs/rate"]
+    assert (run("bugs"), measured[29:]) == (0, ["bugs/8c95a3f"])
+    page = ROOT / "docs/reference/detection.md"
+    row = f"| 29 of 30 | 14 of 15 | `bench bugs --seed 0` | {record.release()} |"
+    assert row in pages.with_current_figures(page, page.read_text("utf-8"))
+    assert record.read()["bugs/time"].values == {"found": 9, "median_processor_seconds": 3}
+
+
+def test_the_sample_is_that_of_the_blind_rate_which_no_step_replaces():
+    blind = {name: each for name, each in record.read().items() if name.startswith("blind/")}
+    assert not blind.keys() & steps.STEPS.keys()
+    sizes = {name: each.values["bugs"] for name, each in blind.items()}
+    libraries = [f"blind/{library}" for library, _ in steps.SAMPLE]
+    assert sizes == {name: libraries.count(name) for name in libraries}
+
+
+def test_an_unknown_group_is_a_usage_error(measured):
+    assert (run("core nonsense"), measured) == (2, [])
+
+
+@pytest.mark.expensive
+def test_the_headlines_of_the_readme_are_current_and_none_goes_unchecked():
+    text = README.read_text("utf-8")
+    wrong = re.sub(r"\[found \d+\]", "[found 1000]", text)
+    assert wrong != text
+    assert pages.with_current_figures(README, wrong) == text, "run python -m tests.regenerate"
+    with pytest.raises(click.ClickException, match="has no figure like"):
+        pages.with_current_figures(README, text.replace("[found ", "[saw "))
+
+
+def test_only_the_page_on_compatibility_names_the_commits_of_releases():
+    home = ROOT / "docs/reference/compatibility.md"
+    commits = re.findall(r"^\| `([0-9a-f]{7})` \| \d", home.read_text("utf-8"), re.M)
+    assert commits
+    texts = {page: page.read_text("utf-8") for page in (*DOCS, *ROOT.glob("spec/**/*.md"))}
+    naming = [name_of(page) for page, text in texts.items() if any(it in text for it in commits)]
+    assert naming == [name_of(home)]
