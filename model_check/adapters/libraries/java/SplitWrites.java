@@ -50,9 +50,10 @@ final class SplitWrites<S> {
     }
   }
 
-  /** Makes the thread wait for all writes so far. */
-  void flush() {
-    awaited = ordered = writes.size();
+  /** Makes the thread wait for all writes so far, or for those that a failed flush completes. */
+  void flush(DiskFaults.Effect effect) {
+    awaited += effect.of(writes.size() - awaited);
+    ordered = Math.max(ordered, awaited);
   }
 
   /** Makes the thread wait for the writes of {@link #addAhead}. */

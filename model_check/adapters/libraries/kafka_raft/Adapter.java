@@ -1,6 +1,7 @@
 import java.io.IOException;
 import java.util.List;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.raft.EpochState;
 import org.apache.kafka.raft.QuorumState;
 
 /**
@@ -64,30 +65,43 @@ final class Adapter implements Protocol.Server {
   }
 
   private void step(Protocol.Event event) {
+    if (host.faults.takes(event)) return;
     if ((event.like == null ? event : event.like).type.equals("restart")) {
       restart(event);
     } else if (event.type.equals("persist")) {
       host.persist();
-    } else if (driver.client.isRunning()) {
+    } else if (driver.isRunning()) {
       host.finishFlush();
-      host.out.electionTimer = timers.effectOnElectionTimer(() -> dispatch(event));
+      untilStop(() -> host.out.electionTimer = timers.effectOnElectionTimer(() -> dispatch(event)));
     }
     if (!host.settings.slowDisk) host.log.finishFlush();
-    if (!driver.hasPolled() || !driver.client.isRunning()) return;
+    if (!driver.hasPolled() || !driver.isRunning()) return;
     admin.afterStep();
     checks.afterStep();
     timers.afterStep();
   }
 
+  /** Runs a part of a step, which ends early if an error of the disk stops the process. */
+  private void untilStop(Runnable part) {
+    try {
+      part.run();
+    } catch (Driver.Stop stop) {
+      host.finishFlush(); // the thread has waited for these writes before the error
+      admin.afterStep();
+    }
+  }
+
   private void restart(Protocol.Event event) {
-    if (OwnEvent.close.name().equals(event.name)) {
-      timers.endShutdown();
-      driver.close();
+    if (OwnEvent.close.name().equals(event.name) && !driver.hasStopped()) {
+      untilStop(() -> {
+        timers.endShutdown();
+        driver.close();
+      });
     }
     host.hasSecondListener ^= OwnEvent.changeListeners.name().equals(event.name);
     host.recover();
     start();
-    driver.run();
+    if (!driver.hasStopped()) untilStop(driver::run);
     host.out.restored = null; // a restart implies it
   }
 
@@ -163,18 +177,28 @@ final class Adapter implements Protocol.Server {
 
   @Override
   public Protocol.State state() {
-    QuorumState quorum = driver.quorum;
-    String role = quorum.isLeader() ? "leader" : quorum.isCandidate() ? "candidate"
-        : quorum.isProspective() ? "pre_candidate" : "follower";
-    var stored = host.view(driver.role().election(), host.log, host.log.entries());
-    var state = new Protocol.State(stored, role, host.log.committed());
-    if (host.settings.membership) state.members = host.members(driver.voters().voterIds());
+    EpochState role = driver.role();
+    MemoryLog log = host.log;
+    var stored = host.view(role == null ? host.election() : role.election(), log, log.entries());
+    var state = new Protocol.State(stored, role == null ? "follower" : roleName(), log.committed());
+    if (host.settings.membership) {
+      // A stop can fall between a write and the library's reading of the voters in it.
+      state.members =
+          host.members(driver.hasStopped() ? log.votersAt(log.end()) : driver.voters().voterIds());
+    }
     if (host.settings.slowDisk) state.disk = host.disk();
-    state.shutDown = !driver.client.isRunning();
+    state.shutDown = !driver.isRunning();
     state.backlog = state.shutDown ? 0 : driver.machine.backlog();
     if (driver.isStopping()) state.due = List.of(OwnEvent.close.listed());
-    else listWork(state);
+    else if (!driver.hasStopped()) listWork(state);
+    host.faults.describe(state, driver.hasStopped());
     return state;
+  }
+
+  private String roleName() {
+    QuorumState quorum = driver.quorum;
+    return quorum.isLeader() ? "leader" : quorum.isCandidate() ? "candidate"
+        : quorum.isProspective() ? "pre_candidate" : "follower";
   }
 
   private void listWork(Protocol.State state) {
@@ -197,6 +221,7 @@ final class Adapter implements Protocol.Server {
 
   @Override
   public String fingerprint() {
+    if (driver.hasStopped()) return new Fingerprint(driver).of(host, driver.role());
     return new Fingerprint(driver).of(host, driver, driver.role(), timers, appends, admin, checks,
         Internals.listenerContext(driver.client, driver.machine),
         driver.ticks.haveBegun() ? driver.clock.remainingWaits() : null);

@@ -59,11 +59,7 @@ final class Admin {
   }
 
   private List<Integer> committedVoters() {
-    MemoryLog log = driver.host.log;
-    for (long index = log.committed(); log.entry(index) != null; index--) {
-      if (log.entry(index).members() != null) return log.entry(index).members().voters();
-    }
-    return log.votersIn(log.base());
+    return driver.host.log.votersAt(driver.host.log.committed());
   }
 
   List<Protocol.OpenCall> openCalls() {

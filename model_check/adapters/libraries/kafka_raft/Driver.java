@@ -15,7 +15,8 @@ import org.apache.kafka.raft.internals.StringSerde;
 
 /**
  * One process with a KafkaRaftClient. Like KafkaRaftClientDriver, it only calls poll in a loop, and
- * an exception from there is fatal. Where Kafka's thread would sleep, the step ends.
+ * an exception from there is fatal: a stop if the disk has failed, and otherwise a crash. Where
+ * Kafka's thread would sleep, the step ends.
  */
 final class Driver {
   static final int SHUTDOWN_TIMEOUT_MS = 5000;
@@ -37,7 +38,13 @@ final class Driver {
   private final KRaftControlRecordStateMachine controlRecords;
   private Machine secondListener;
   private CompletableFuture<Void> shutdown, earlierShutdown;
-  private boolean hasPolled;
+  private boolean hasPolled, hasStopped;
+  private transient int errorsBeforePoll;
+
+  /** Ends the step in which the process has stopped. */
+  static final class Stop extends RuntimeException {
+    private static final long serialVersionUID = 1;
+  }
 
   /** Chooses the bootstrap servers in turn, and notes when a timeout is drawn. */
   private static final class Choices extends Ticks {
@@ -82,22 +89,33 @@ final class Driver {
         ticks, config);
     machine = new Machine(this, true);
     client.register(machine);
-    client.initialize(settings.staticVoters, host, metrics, ignored -> {});
+    stopOnError(() -> client.initialize(settings.staticVoters, host, metrics, ignored -> {}));
     quorum = Internals.quorum(client);
     requests = Internals.requests(client);
     controlRecords = Internals.controlRecords(client);
   }
 
-  /** Polls until the thread would sleep. */
+  private void stopOnError(Runnable call) {
+    try {
+      call.run();
+    } catch (RuntimeException thrown) {
+      if (!host.faults.hasError() || thrown instanceof Protocol.Failure) throw thrown;
+      hasStopped = true;
+    }
+  }
+
+  /** Polls until the thread would sleep. Other threads act on the outputs of a poll that fails. */
   void run() {
     hasPolled = true;
     network.beginRun();
     for (int idle = 0; idle < IDLE_POLLS && client.isRunning();) {
-      client.poll();
+      errorsBeforePoll = host.faults.errors();
+      stopOnError(client::poll);
       network.sendAll();
       if (host.settings.slowPolls) endBackoffs();
       if (!host.settings.slowListener) machine.runAll();
       if (secondListener != null) secondListener.runAll();
+      if (hasStopped) throw new Stop();
       if (inbox.hasWoken() || inbox.hasWork()) idle = 0;
       else if (inbox.timeoutMs() > 0) return;
       else idle++;
@@ -147,7 +165,8 @@ final class Driver {
 
   void close() {
     Promise.SHUTS_DOWN.check(shutdown == null || shutdown.isDone(), "its timeout does not end it");
-    client.close();
+    stopOnError(client::close);
+    if (hasStopped) throw new Stop();
     host.log.finishFlush();
     Promise.SECOND_SHUTDOWN.check(earlierShutdown == null || earlierShutdown.isDone(),
         "the first future is still open after close");
@@ -177,12 +196,26 @@ final class Driver {
     return hasPolled;
   }
 
+  /** Returns whether an error of the disk has ended the process, perhaps during its start. */
+  boolean hasStopped() {
+    return hasStopped;
+  }
+
+  boolean isRunning() {
+    return !hasStopped && client.isRunning();
+  }
+
+  boolean hadDiskErrorInPoll() {
+    return host.faults.errors() > errorsBeforePoll;
+  }
+
   boolean isStopping() {
     return shutdown != null;
   }
 
+  /** Returns the library's state object; null if the start has failed before there was one. */
   EpochState role() {
-    return Internals.role(quorum);
+    return quorum == null ? null : Internals.role(quorum);
   }
 
   VoterSet voters() {

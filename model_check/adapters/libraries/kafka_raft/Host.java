@@ -13,13 +13,28 @@ import org.apache.kafka.server.common.OffsetAndEpoch;
 import org.apache.kafka.snapshot.RecordsSnapshotWriter;
 
 /** The parts of a server that outlive its process: its identity, log and quorum-state file. */
-final class Host implements QuorumStateStore {
+final class Host implements QuorumStateStore, MemoryLog.Files {
   private static final int LAST_INITIAL_EPOCH = Integer.MAX_VALUE - 100_000;
 
-  private record Files(ElectionState election, MemoryLog log) {}
+  /** The content of the disk. The latest snapshot is a file of its own, and may be null. */
+  private record Content(ElectionState election, MemoryLog log, MemorySnapshot snapshot) {
+    Content with(ElectionState written) {
+      return new Content(written, log, snapshot);
+    }
+
+    Content with(MemoryLog written) {
+      return new Content(election, written.with(snapshot), snapshot);
+    }
+
+    Content with(MemorySnapshot frozen) {
+      boolean isLater = snapshot == null || frozen.snapshotId().compareTo(snapshot.snapshotId()) > 0;
+      return new Content(election, log.with(frozen), isLater ? frozen : snapshot);
+    }
+  }
 
   final int id;
   final transient Settings settings;
+  final DiskFaults faults = new DiskFaults();
   MemoryLog log;
   /** The outputs of the current event. */
   transient Protocol.Outputs out = new Protocol.Outputs();
@@ -28,7 +43,7 @@ final class Host implements QuorumStateStore {
   int nextCorrelationId;
   private ElectionState election;
   /** It gets writes only with the setting split_writes. */
-  private final SplitWrites<Files> files;
+  private final SplitWrites<Content> files;
 
   /** Formats the disk as kafka-storage does, or fills it with the snapshot of an old cluster. */
   Host(int id, Settings settings, Protocol.Position start) {
@@ -36,28 +51,50 @@ final class Host implements QuorumStateStore {
     this.id = id;
     this.settings = settings;
     log = new MemoryLog(settings.membership);
+    log.faults = faults;
     int epoch = (int) start.term();
     if (epoch > 0) election = ElectionState.withUnknownLeader(epoch, Set.of());
     if (start.index() > 0) writeSnapshot(new OffsetAndEpoch(start.index(), epoch));
     else if (settings.isDynamic && isInitialVoter()) writeSnapshot(new OffsetAndEpoch(0, 0));
-    files = new SplitWrites<>(settings.splitWrites ? new Files(election, log.reopened()) : null);
+    files = new SplitWrites<>(
+        settings.splitWrites ? new Content(election, log.reopened(), null) : null);
     recover();
   }
 
   /** Opens the files after a crash. */
   void recover() {
+    faults.onStart();
     if (!settings.splitWrites) {
       log.recover();
       return;
     }
-    Files durable = files.crash();
+    Content durable = files.crash();
     election = durable.election;
     log = durable.log.reopened();
-    log.onFlush = files::flush;
-    log.onWrite = () -> {
-      MemoryLog written = log.reopened();
-      files.add(before -> new Files(before.election, written));
-    };
+    log.faults = faults;
+    log.files = this;
+  }
+
+  @Override
+  public void onWrite() {
+    MemoryLog written = log.reopened();
+    files.add(before -> before.with(written));
+  }
+
+  @Override
+  public void onFlush(DiskFaults.Effect effect) {
+    files.flush(effect);
+  }
+
+  @Override
+  public void onFreeze(MemorySnapshot snapshot) {
+    if (settings.snapshotOvertakes) {
+      files.addAhead(before -> before.with(snapshot));
+      files.flushAhead();
+    } else {
+      files.add(before -> before.with(snapshot));
+      files.flush(DiskFaults.Effect.ALL);
+    }
   }
 
   /** Completes the oldest outstanding write. */
@@ -100,19 +137,31 @@ final class Host implements QuorumStateStore {
 
   @Override
   public Optional<ElectionState> readElectionState() {
+    if (election != null) faults.callUnchecked(DiskFaults.Call.READ);
     return Optional.ofNullable(election);
   }
 
-  /** Keeps only the fields that the file has in this version. */
+  /**
+   * Keeps only the fields that the file has in this version. The file is replaced atomically. Only
+   * with split writes can raft-ref see a file that is ahead of the memory, after an error.
+   */
   @Override
   public void writeElectionState(ElectionState state, KRaftVersion version) {
     log.finishFlush();
     var data = state.toQuorumStateData(version.quorumStateVersion());
     ElectionState written = ElectionState.fromQuorumStateData(data);
+    faults.callUnchecked(DiskFaults.Call.WRITE); // of the temporary file
+    faults.callUnchecked(DiskFaults.Call.SYNC, effect -> {
+      if (effect != DiskFaults.Effect.ALL || !settings.splitWrites) return;
+      files.addAhead(before -> before.with(written));
+      files.flushAhead();
+    });
     election = written;
-    if (!settings.splitWrites) return;
-    files.addAhead(before -> new Files(written, before.log));
-    files.flushAhead();
+  }
+
+  /** Returns the election state that the process has last read or written; null without a file. */
+  ElectionState election() {
+    return election;
   }
 
   @Override

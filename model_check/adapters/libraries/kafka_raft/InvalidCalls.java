@@ -37,7 +37,7 @@ class InvalidCalls {
   }
 
   void makeAll() {
-    if (driver.isStopping()) return;
+    if (!hasKnownAnswers()) return;
     EpochState before = driver.role();
     callWithWrongEpochs();
     sendFromOtherCluster();
@@ -46,6 +46,11 @@ class InvalidCalls {
         Addresses.CLUSTER, epoch, stranger, Addresses.keyOnNewDisk(id), epoch, log.end(), true));
     if (driver.quorum.isLeader()) sendToLeader();
     Promise.REFUSES.check(driver.role() == before, "it becomes %s", driver.role().name());
+  }
+
+  /** Returns whether no shutdown and no failed read can change the answers. */
+  boolean hasKnownAnswers() {
+    return !driver.isStopping() && !driver.host.faults.mayFail(DiskFaults.Call.READ);
   }
 
   private void callWithWrongEpochs() {

@@ -1,3 +1,4 @@
+import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -113,6 +114,15 @@ final class Machine implements RaftClient.Listener<String> {
 
   /** Takes a snapshot of the applied batches up to an index, and perhaps discards them. */
   void takeSnapshot(long index, boolean discards) {
+    try {
+      writeSnapshot(index, discards);
+    } catch (UncheckedIOException error) {
+      // The server goes on, as after an error in the library's own cleaning of the log.
+      if (!(error.getCause() instanceof DiskFaults.Injected)) throw error;
+    }
+  }
+
+  private void writeSnapshot(long index, boolean discards) {
     long limit = Math.min(applied.offset(), host.log.highWatermark().offset());
     OffsetAndEpoch end = host.log.batchEndUpTo(Math.min(index, limit));
     if (!host.settings.snapshots || end.offset() <= host.log.startOffset()) return;

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
@@ -28,9 +29,22 @@ final class MemoryLog implements RaftLog {
   /** A batch with the offsets from start to before end. */
   private record StoredBatch(long start, long end, int epoch, byte[] bytes) {}
 
+  /** The files below a log whose writes reach the disk one at a time. */
+  interface Files {
+    /** Follows each change of the records. */
+    void onWrite();
+
+    /** Lets the thread wait until the writes are durable. */
+    void onFlush(DiskFaults.Effect effect);
+
+    void onFreeze(MemorySnapshot snapshot);
+  }
+
   int openWriters;
-  /** Called after each write to a file, and when the thread waits until the files are durable. */
-  transient Runnable onWrite = () -> {}, onFlush = () -> {};
+  /** Null in a log that no process has opened. */
+  transient DiskFaults faults;
+  /** Null unless the writes are split. */
+  transient Files files;
   private final boolean withMembers;
   private final List<StoredBatch> batches = new ArrayList<>();
   private final TreeMap<OffsetAndEpoch, MemorySnapshot> snapshots = new TreeMap<>();
@@ -55,7 +69,9 @@ final class MemoryLog implements RaftLog {
 
   /** Returns the commit index. The client itself forgets it whenever it leads or resigns. */
   long committed() {
-    return Math.max(highWatermark, snapshots.isEmpty() ? 0 : snapshots.lastKey().offset());
+    // A stop can leave a fetched snapshot ahead of the log.
+    OffsetAndEpoch covered = snapshots.floorKey(batchEndUpTo(end()));
+    return Math.max(highWatermark, covered == null ? 0 : covered.offset());
   }
 
   List<Protocol.Entry> entries() {
@@ -95,8 +111,15 @@ final class MemoryLog implements RaftLog {
     if (records.sizeInBytes() == 0) throw new IllegalArgumentException("an append of no records");
     finishFlush();
     long first = end();
+    var given = new ArrayList<RecordBatch>();
+    records.batches().forEach(given::add);
+    write(effect -> append(given.subList(0, effect.of(given.size())), epoch));
+    return new LogAppendInfo(first, end() - 1);
+  }
+
+  private void append(List<RecordBatch> given, int epoch) {
     entries = new ArrayList<>(entries);
-    for (RecordBatch batch : records.batches()) {
+    for (RecordBatch batch : given) {
       if (batch.partitionLeaderEpoch() > epoch) break;
       if (batch.baseOffset() != end()) throw new IllegalStateException("an append not at the end");
       var bytes = ByteBuffer.allocate(batch.sizeInBytes());
@@ -104,9 +127,16 @@ final class MemoryLog implements RaftLog {
       batches.add(
           new StoredBatch(end(), batch.nextOffset(), batch.partitionLeaderEpoch(), bytes.array()));
       entries.addAll(Entries.of(batch, withMembers));
-      onWrite.run();
+      onWrite();
     }
-    return new LogAppendInfo(first, end() - 1);
+  }
+
+  private void write(Consumer<DiskFaults.Effect> operation) {
+    faults.callUnchecked(DiskFaults.Call.WRITE, operation);
+  }
+
+  private void onWrite() {
+    if (files != null) files.onWrite();
   }
 
   @Override
@@ -114,6 +144,7 @@ final class MemoryLog implements RaftLog {
     if (offset < base.offset() || offset > end()) {
       throw new OffsetOutOfRangeException("a read outside the log, at offset " + offset);
     }
+    faults.callUnchecked(DiskFaults.Call.READ);
     long limit = isolation == Isolation.COMMITTED ? highWatermark : end();
     int first = batches.size();
     while (first > 0 && batches.get(first - 1).end > offset) first--;
@@ -132,10 +163,17 @@ final class MemoryLog implements RaftLog {
     if (offset < highWatermark) {
       throw new IllegalArgumentException("a truncation below the high watermark");
     }
+    write(effect -> {
+      if (effect == DiskFaults.Effect.ALL) cutAt(offset);
+      else if (effect == DiskFaults.Effect.SOME) cutAt((offset + end() + 1) / 2);
+    });
+  }
+
+  private void cutAt(long offset) {
     batches.removeIf(batch -> batch.end > offset);
     entries = entries.subList(0, (int) (batchEndUpTo(offset).offset() - base.offset()));
     flushed = Math.min(flushed, end());
-    onWrite.run();
+    onWrite();
   }
 
   @Override
@@ -187,8 +225,11 @@ final class MemoryLog implements RaftLog {
    */
   @Override
   public void flush(boolean forceActiveSegment) {
-    isFlushing = true;
-    onFlush.run();
+    faults.callUnchecked(DiskFaults.Call.SYNC, effect -> {
+      if (effect == DiskFaults.Effect.ALL) isFlushing = true;
+      else flushed = batchEndUpTo(flushed + effect.of((int) (end() - flushed))).offset();
+      if (files != null) files.onFlush(effect);
+    });
   }
 
   void finishFlush() {
@@ -210,8 +251,8 @@ final class MemoryLog implements RaftLog {
     highWatermark = base.offset();
     openWriters = 0;
     isFlushing = false;
-    truncateTo(flushed);
-    truncateToLatestSnapshot();
+    cutAt(flushed);
+    if (isBehindSnapshot()) startAtLatestSnapshot();
   }
 
   /** Returns the log that a process would open if all writes so far were durable. */
@@ -225,10 +266,30 @@ final class MemoryLog implements RaftLog {
     return copy;
   }
 
+  /** Returns the log that a process would open if it also found this snapshot, which may be null. */
+  MemoryLog with(MemorySnapshot snapshot) {
+    if (snapshot == null || snapshot.snapshotId().compareTo(base) <= 0) return this;
+    if (snapshots.containsKey(snapshot.snapshotId())) return this;
+    MemoryLog copy = reopened();
+    copy.snapshots.put(snapshot.snapshotId(), snapshot);
+    copy.recover();
+    return copy;
+  }
+
+  /** Syncs and renames a snapshot's file. After an error, only the next process can find it. */
   void add(MemorySnapshot snapshot) {
+    faults.callUnchecked(DiskFaults.Call.SYNC, effect -> {
+      if (files != null && effect == DiskFaults.Effect.ALL) files.onFreeze(snapshot);
+    });
     snapshots.put(snapshot.snapshotId(), snapshot);
-    onWrite.run();
-    onFlush.run();
+  }
+
+  /** Returns the voters of the last configuration up to an index. */
+  List<Integer> votersAt(long last) {
+    for (long index = last; entry(index) != null; index--) {
+      if (entry(index).members() != null) return entry(index).members().voters();
+    }
+    return votersIn(base);
   }
 
   List<Integer> votersIn(OffsetAndEpoch id) {
@@ -248,26 +309,40 @@ final class MemoryLog implements RaftLog {
   @Override
   public Optional<RawSnapshotWriter> createNewSnapshotUnchecked(OffsetAndEpoch id) {
     if (snapshots.containsKey(id)) return Optional.empty();
+    faults.callUnchecked(DiskFaults.Call.WRITE);
     openWriters++;
     return Optional.of(new MemorySnapshot(id, this));
   }
 
   @Override
   public boolean truncateToLatestSnapshot() {
-    var end = batchEndUpTo(end());
-    if (latestSnapshotId().orElse(end).compareTo(end) <= 0) return false;
+    if (!isBehindSnapshot()) return false;
+    // Unless writes are split, the snapshot and this truncation are one write.
+    write(effect -> {
+      if (files == null || effect == DiskFaults.Effect.ALL) startAtLatestSnapshot();
+    });
+    return true;
+  }
+
+  private boolean isBehindSnapshot() {
+    return !snapshots.isEmpty() && snapshots.lastKey().compareTo(batchEndUpTo(end())) > 0;
+  }
+
+  private void startAtLatestSnapshot() {
     batches.clear();
     startAt(snapshots.lastKey(), List.of());
     highWatermark = flushed = base.offset();
-    return true;
   }
 
   @Override
   public boolean deleteBeforeSnapshot(OffsetAndEpoch id) {
     if (!snapshots.containsKey(id) || id.offset() <= base.offset()) return false;
-    batches.removeIf(batch -> batch.end <= id.offset());
-    startAt(id, entries.subList((int) (id.offset() - base.offset()), entries.size()));
-    flushed = Math.max(flushed, id.offset());
+    write(effect -> {
+      if (effect != DiskFaults.Effect.ALL) return;
+      batches.removeIf(batch -> batch.end <= id.offset());
+      startAt(id, entries.subList((int) (id.offset() - base.offset()), entries.size()));
+      flushed = Math.max(flushed, id.offset());
+    });
     return true;
   }
 
@@ -275,7 +350,7 @@ final class MemoryLog implements RaftLog {
     base = snapshot;
     entries = rest;
     snapshots.headMap(snapshot).clear();
-    onWrite.run();
+    onWrite();
   }
 
   /** Deletes nothing: the event compact stands for the end of the retention. */
@@ -286,6 +361,7 @@ final class MemoryLog implements RaftLog {
 
   @Override
   public Optional<RawSnapshotReader> readSnapshot(OffsetAndEpoch id) {
+    if (snapshots.containsKey(id)) faults.callUnchecked(DiskFaults.Call.READ);
     return Optional.ofNullable(snapshots.get(id));
   }
 

@@ -54,7 +54,10 @@ final class MemorySnapshot implements RawSnapshotWriter, RawSnapshotReader {
 
   private void write(ByteBuffer more) {
     requireWritable();
-    bytes = ByteBuffer.allocate(bytes.length + more.remaining()).put(bytes).put(more).array();
+    log.faults.callUnchecked(DiskFaults.Call.WRITE, effect -> {
+      var part = more.slice(more.position(), effect.of(more.remaining()));
+      bytes = ByteBuffer.allocate(bytes.length + part.remaining()).put(bytes).put(part).array();
+    });
   }
 
   private void requireWritable() {

@@ -162,8 +162,8 @@ final class Network extends Api.Channel {
     FetchSizes.check(data, message.request, driver.config);
     if (message.request == null) return Messages.ofRequest(data);
     Errors error = Responses.status(data).error();
-    Promise.VALID_REQUESTS.check(
-        error != Errors.UNKNOWN_SERVER_ERROR && error != Errors.INVALID_REQUEST,
+    boolean isUnexpected = error == Errors.UNKNOWN_SERVER_ERROR && !driver.hadDiskErrorInPoll();
+    Promise.VALID_REQUESTS.check(!isUnexpected && error != Errors.INVALID_REQUEST,
         "%s fails with %s", ApiKeys.forId(data.apiKey()), error);
     return Messages.ofResponse(data, message.request, driver);
   }

@@ -16,7 +16,7 @@ final class OddCalls extends InvalidCalls {
 
   @Override
   void makeAll() {
-    if (driver.isStopping()) return;
+    if (!hasKnownAnswers()) return;
     EpochState before = driver.role();
     long end = log.end();
     driver.client.register(driver.machine);

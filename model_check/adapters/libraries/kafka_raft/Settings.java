@@ -17,7 +17,7 @@ final class Settings extends Options {
   private static final int MEBIBYTE = 1 << 20;
 
   final boolean isDynamic, membership, snapshots, slowDisk, splitWrites, slowListener;
-  final boolean hasBrokers, failingConnections, slowPolls, bareErrors;
+  final boolean hasBrokers, failingConnections, slowPolls, bareErrors, snapshotOvertakes;
   private final boolean staleBootstrap;
   final VoterSet initialVoters;
   final Map<Integer, InetSocketAddress> staticVoters = new TreeMap<>();
@@ -33,8 +33,10 @@ final class Settings extends Options {
     slowListener = choice("slow_listener", 3, "the state machine lags behind its notifications");
     hasBrokers = choice("brokers", 6, "the observers are brokers, which never vote or flush")
         && cluster.voters().size() < cluster.nodes().size();
+    snapshotOvertakes =
+        choice("snapshot_overtakes", 10, "a snapshot's file overtakes the unflushed log");
     splitWrites = choice("split_writes", 5, "a server may crash after each storage operation")
-        || hasBrokers;
+        || hasBrokers || snapshotOvertakes;
     slowDisk = crashesInFlush || splitWrites;
     failingConnections =
         choice("failing_connections", 3, "an unanswered request fails before its timeout");
@@ -104,6 +106,9 @@ final class Settings extends Options {
     adapter.harmlessKinds.addAll(Messages.HARMLESS);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
     adapter.events.add(Ticks.declaration());
+    DiskFaults.declare(adapter, DiskFaults.Call.values());
+    DiskFaults.declareLastingFault(adapter);
+    adapter.reports.add("reordered_writes"); // in the runs with split_writes
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "check_quorum");
     Collections.addAll(adapter.reports,

@@ -4,6 +4,7 @@ import io.microraft.RaftNode;
 import io.microraft.RaftNodeStatus;
 import io.microraft.exception.CannotReplicateException;
 import io.microraft.exception.NotLeaderException;
+import io.microraft.exception.RaftStoreException;
 import io.microraft.impl.RaftNodeImpl;
 import io.microraft.impl.state.RaftState;
 import io.microraft.impl.task.RaftStateSummaryPublishTask;
@@ -80,7 +81,9 @@ final class Adapter implements Protocol.Server {
   private void step(Protocol.Event event) {
     RaftMessage received = event.type.equals("deliver") ? Codec.decode(event.payload) : null;
     String type = event.like == null ? event.type : event.like.type;
-    boolean hadFailed = store.hasFailed();
+    // Saved runs expect that a restart ends the lasting fault, so the store keeps that one itself.
+    if (!DiskFaults.FAILS_FOR_GOOD.equals(event.name) && store.faults.takes(event)) return;
+    boolean hadFailed = store.hasFailed() && !type.equals("restart");
     if (OwnEvent.terminate.name().equals(event.name)) terminate();
     if (OwnEvent.terminateWithCalls.name().equals(event.name)) terminateWithCalls();
     if (!type.equals("restart") && !type.equals("persist")) store.finishFlush(out.messages);
@@ -92,6 +95,7 @@ final class Adapter implements Protocol.Server {
     timers.afterEvent();
     while (!settings.slowDisk && isWriting()) persist();
     if (store.hasFailed() && !hadFailed) {
+      if (hasStopped()) store.finishFlush(out.messages); // these were sent before the error
       Promise.STORE_FAILURE.check(
           isShutDown() && reports.hasPublished(RaftNodeReportReason.FATAL_FAILURE),
           "no fatal failure is reported, and the status is %s", node.getStatus());
@@ -148,7 +152,9 @@ final class Adapter implements Protocol.Server {
     requests = new Requests(node, futures);
     queries = new Queries(node, futures);
     checks = new StepChecks(node);
-    futures.call("start", Promise.LIFECYCLE).check(node.start(), done -> {});
+    var started = node.start();
+    futures.call("start", Promise.LIFECYCLE)
+        .refusedIf(store.hasFailed(), RaftStoreException.class).check(started, done -> {});
     store.finishFlush(out.messages);
     machine.forgetInstalled();
     queries.afterEvent(null);
@@ -161,7 +167,7 @@ final class Adapter implements Protocol.Server {
       case "deliver" -> out.electionTimer = timers.effectOnElectionTimer(() -> deliver(received));
       case "custom" -> {
         if (event.name.equals(Ticks.NAME)) timers.tick(event.argument);
-        else if (event.name.equals(Settings.DISK_FAILS)) store.isBroken = true;
+        else if (event.name.equals(DiskFaults.FAILS_FOR_GOOD)) store.isBroken = true;
         else cause(OwnEvent.valueOf(event.name), event.argument);
       }
       case "propose" -> propose(event.command);
@@ -287,6 +293,11 @@ final class Adapter implements Protocol.Server {
     return RaftNodeStatus.isTerminal(node.getStatus());
   }
 
+  /** Returns whether the node has terminated after a reserved disk fault. */
+  private boolean hasStopped() {
+    return isShutDown() && store.hasFailed() && store.faults.hasError();
+  }
+
   /** Reports an applied entry. The operation is null for a membership change. */
   private void applied(long index, Object operation) {
     LogEntry entry = node.state().log().getLogEntry(index);
@@ -318,6 +329,7 @@ final class Adapter implements Protocol.Server {
     if (hasFailed && !store.isBroken) state.due = List.of(OwnEvent.replaceFailedNode.listed());
     if (!isShutDown()) listOwnEvents(state);
     state.openCalls = futures.openCalls();
+    store.faults.describe(state, hasStopped() && !store.isBroken);
     return state;
   }
 

@@ -47,7 +47,7 @@ final class Machine extends Component implements StateMachine, InternalCommitAwa
   @Override
   public void takeSnapshot(long index, Consumer<Object> consumer) {
     checkRunning("StateMachine.takeSnapshot");
-    if (failsSnapshots) throw new IllegalStateException(new TaskFailures.Injected());
+    if (failsSnapshots) throw new IllegalStateException(new DiskFaults.Injected());
     taken++;
     chunks(lastApplied, chunkCount).forEach(consumer);
   }

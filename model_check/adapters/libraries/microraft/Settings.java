@@ -12,7 +12,6 @@ import java.util.TreeMap;
  * declares. Settings are the options that raft-ref draws for each run; library.toml has the others.
  */
 final class Settings extends Options {
-  static final String DISK_FAILS = "raft.disk_fails";
   private static final RaftConfig DEFAULTS = RaftConfig.DEFAULT_RAFT_CONFIG;
   /** A limit of pending entries that leaves room in the log for any short run. */
   private static final int AMPLE_PENDING = 500;
@@ -103,9 +102,10 @@ final class Settings extends Options {
     adapter.settings.addAll(declared);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
     adapter.events.add(Ticks.declaration());
-    var diskFails = new Protocol.CustomEvent(DISK_FAILS, "the store fails from now on");
-    diskFails.listedOnly = true;
-    adapter.events.add(diskFails);
+    DiskFaults.declareLastingFault(adapter);
+    // Otherwise the flush task shares a step with the request, which no rule could judge.
+    if (slowDisk) DiskFaults.declare(adapter, DiskFaults.Call.WRITE, DiskFaults.Call.SYNC);
+    adapter.reports.add("reordered_writes"); // in the runs with separate_files
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(

@@ -23,7 +23,10 @@ import java.util.function.Consumer;
  *
  * <p>Writes go to a buffered copy of the tables. A flush makes that copy durable, and a crash loses
  * it. As in MicroRaft's SQLite store, all writes share one transaction, which each flushing method
- * commits. With split writes, there is no transaction. A call that fails has no effect.
+ * commits. With split writes, there is no transaction.
+ *
+ * <p>A failed flush drops no write, since RaftStore promises that the next flush makes all earlier
+ * changes durable.
  */
 final class Store extends Component implements RaftStore {
   static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
@@ -65,6 +68,7 @@ final class Store extends Component implements RaftStore {
     }
   }
 
+  final DiskFaults faults = new DiskFaults();
   /** The tables at the last flush, and with all writes. */
   private Tables flushed = new Tables(), buffered = flushed;
   /** The writes that have yet to reach the disk; null unless they are split. */
@@ -77,7 +81,7 @@ final class Store extends Component implements RaftStore {
    * before its snapshot, but not the term of this entry.
    */
   private Protocol.Base lastDiscarded;
-  /** The number of calls that succeed before one fails, or -1 if none will fail. */
+  /** The number of calls that succeed before the event storeFails strikes, or -1. */
   private long callsBeforeFailure = -1;
   private boolean hasFailed;
   /** Whether all calls fail, until the node is restarted. */
@@ -93,6 +97,7 @@ final class Store extends Component implements RaftStore {
   Optional<RestoredRaftState> recover() {
     reopen();
     cancelFailure();
+    faults.onStart();
     hasFailed = isBroken = false;
     Tables kept = split == null ? flushed : split.crash();
     buffered = flushed = kept;
@@ -131,7 +136,11 @@ final class Store extends Component implements RaftStore {
     for (LogEntry entry : entries) {
       Promise.STORE_APPENDS.checkEqual("the next index", entry.getIndex(), ++last);
     }
-    int size = entries.size(), parts = Math.min(size, MOST_PARTS);
+    call(DiskFaults.Call.WRITE, effect -> append(entries, effect.of(entries.size())));
+  }
+
+  private void append(List<LogEntry> entries, int size) {
+    int parts = Math.min(size, MOST_PARTS);
     for (int i = 0; i < parts; i++) {
       var part = List.copyOf(entries.subList(i * size / parts, (i + 1) * size / parts));
       writeLog(tables -> part.forEach(entry -> tables.entries.putIfAbsent(entry.getIndex(), entry)));
@@ -143,10 +152,13 @@ final class Store extends Component implements RaftStore {
     begin("RaftStore.persistSnapshotChunk");
     var order = Comparator.comparingLong(SnapshotChunk::getIndex)
         .thenComparingInt(SnapshotChunk::getSnapshotChunkIndex);
-    if (Collections.binarySearch(buffered.chunks, chunk, order) >= 0) return;
-    writeBesideLog(tables -> {
-      int place = Collections.binarySearch(tables.chunks, chunk, order);
-      if (place < 0) tables.chunks.add(-place - 1, chunk);
+    call(DiskFaults.Call.WRITE, effect -> {
+      boolean isStored = Collections.binarySearch(buffered.chunks, chunk, order) >= 0;
+      if (isStored || effect != DiskFaults.Effect.ALL) return;
+      writeBesideLog(tables -> {
+        int place = Collections.binarySearch(tables.chunks, chunk, order);
+        if (place < 0) tables.chunks.add(-place - 1, chunk);
+      });
     });
   }
 
@@ -156,7 +168,10 @@ final class Store extends Component implements RaftStore {
     int count = buffered.entries.tailMap(index, true).size();
     Promise.STORE_TRUNCATION.check(count <= mostTruncated,
         "%s entries are truncated, the bound is %s", count, mostTruncated);
-    writeLog(tables -> tables.entries.tailMap(index, true).clear());
+    call(DiskFaults.Call.WRITE, effect -> {
+      long first = index + count - effect.of(count); // from the end, so that no gap remains
+      if (effect != DiskFaults.Effect.NONE) writeLog(tables -> tables.entries.tailMap(first).clear());
+    });
   }
 
   @Override
@@ -167,10 +182,14 @@ final class Store extends Component implements RaftStore {
       if (entry.getIndex() > lastDiscarded.index()) lastDiscarded = Views.base(lastDiscarded, entry);
     }
     if (base(buffered).index() == index) lastDiscarded = base(buffered);
-    if (failsNow()) throw new TaskFailures.Injected(); // only an optimization, so not fatal
-    writeLog(tables -> {
-      tables.entries.headMap(index, true).clear();
-      tables.chunks.removeIf(chunk -> chunk.getIndex() < index);
+    // This call is only an optimization, so the node need not terminate if it fails.
+    if (failsNow()) throw new DiskFaults.Injected();
+    faults.call(DiskFaults.Call.WRITE, effect -> {
+      if (effect == DiskFaults.Effect.NONE) return;
+      writeLog(tables -> {
+        tables.entries.headMap(index, true).clear();
+        if (effect == DiskFaults.Effect.ALL) tables.chunks.removeIf(it -> it.getIndex() < index);
+      });
     });
   }
 
@@ -179,24 +198,29 @@ final class Store extends Component implements RaftStore {
     begin("RaftStore.deleteSnapshotChunks");
     Promise.STORE_CHUNKS.check(
         index != base(buffered).index(), "the latest complete snapshot, at %s, is deleted", index);
-    writeBesideLog(tables -> tables.chunks.removeIf(chunk -> chunk.getIndex() == index));
+    call(DiskFaults.Call.WRITE, effect -> {
+      if (effect == DiskFaults.Effect.NONE) return;
+      writeBesideLog(tables -> tables.chunks.removeIf(
+          chunk -> chunk.getIndex() == index && chunk.getSnapshotChunkIndex() < effect.of(count)));
+    });
   }
 
   @Override
   public void flush() throws IOException {
     begin("RaftStore.flush");
-    commit();
+    call(DiskFaults.Call.SYNC, this::commit);
   }
 
-  private void commit() {
-    flushed = buffered;
-    if (split != null) split.flush();
+  /** Makes the writes durable. Only split writes can become durable in part. */
+  private void commit(DiskFaults.Effect effect) {
+    if (effect == DiskFaults.Effect.ALL) flushed = buffered;
+    if (split != null) split.flush(effect);
   }
 
   /** Completes the oldest outstanding write, and sends the messages that have waited for it. */
   void persist(List<Protocol.Message> sent) {
     if (hasSplitWrites()) split.completeNext(sent);
-    else commit();
+    else commit(DiskFaults.Effect.ALL);
   }
 
   /** Completes the split writes for which the node's thread waits. */
@@ -257,7 +281,17 @@ final class Store extends Component implements RaftStore {
     checkRunning(method);
     if (!failsNow()) return;
     hasFailed = true;
-    throw new TaskFailures.Injected();
+    throw new DiskFaults.Injected();
+  }
+
+  /** Runs an operation that the node cannot do without. */
+  private void call(DiskFaults.Call kind, Consumer<DiskFaults.Effect> operation) throws IOException {
+    try {
+      faults.call(kind, operation);
+    } catch (DiskFaults.Injected error) {
+      hasFailed = true;
+      throw error;
+    }
   }
 
   private boolean failsNow() {
@@ -279,10 +313,14 @@ final class Store extends Component implements RaftStore {
   }
 
   /** RaftStore asks only that "the provided data" of such a call becomes durable. */
-  private void writeAndFlush(Consumer<Tables> write) {
-    writeBesideLog(write);
-    if (hasSeparateFiles) split.flushAhead();
-    else commit();
+  private void writeAndFlush(Consumer<Tables> write) throws IOException {
+    call(DiskFaults.Call.WRITE, effect -> {
+      if (effect == DiskFaults.Effect.ALL) writeBesideLog(write);
+    });
+    call(DiskFaults.Call.SYNC, effect -> {
+      if (!hasSeparateFiles) commit(effect);
+      else if (effect == DiskFaults.Effect.ALL) split.flushAhead();
+    });
   }
 
   /** Changes the buffered tables, which are copied at the first write after a flush. */

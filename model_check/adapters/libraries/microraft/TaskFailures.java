@@ -1,5 +1,4 @@
 import io.microraft.exception.RaftNodeFatalException;
-import java.io.IOException;
 import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
@@ -13,11 +12,6 @@ import java.util.logging.Logger;
 final class TaskFailures extends Handler {
   private static final Logger LIBRARY = Logger.getLogger("io.microraft");
   private static Throwable first;
-
-  /** A fault that the adapter causes on purpose. Exceptions with this cause are no crash. */
-  static final class Injected extends IOException {
-    private static final long serialVersionUID = 1;
-  }
 
   /** Routes the library's error log to this class. */
   static void install() {
@@ -52,7 +46,7 @@ final class TaskFailures extends Handler {
 
   private static void add(Throwable thrown) {
     for (Throwable cause = thrown; cause != null; cause = cause.getCause()) {
-      if (cause instanceof Injected) return;
+      if (cause instanceof DiskFaults.Injected) return; // no crash
     }
     if (first == null) first = thrown;
   }

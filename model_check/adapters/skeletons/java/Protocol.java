@@ -250,6 +250,8 @@ final class Protocol {
     Reads reads;
     Members members;
     boolean shutDown;
+    boolean diskError; // a call of the storage has failed since the start
+    boolean faultArmed; // a later call will fail once
     List<ListedEvent> due = List.of(); // work that the application owes
     List<ListedEvent> offered = List.of(); // events that matter in this state
     List<OpenCall> openCalls = List.of();
@@ -497,6 +499,8 @@ final class Protocol {
     if (provided.contains("apply_turn")) put("backlog", state.backlog);
     if (provided.contains("read")) put("reads", state.reads);
     if (state.shutDown) put("shut_down", true);
+    if (state.diskError) put("disk_error", true);
+    if (state.faultArmed) put("fault_armed", true);
     putIfAny("due", state.due);
     putIfAny("offered", state.offered);
     putIfAny("open_calls", state.openCalls);
