@@ -1,4 +1,5 @@
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.List;
@@ -34,6 +35,7 @@ final class KnownBugs {
     show("cannot-encode-a-snapshot-error", 1, 2, KnownBugs::refusedSnapshot);
     show("accepts-a-change-behind-a-change", 4, 4, KnownBugs::twoChanges);
     show("observer-retries-a-dead-leader", 3, 4, KnownBugs::lostObserver);
+    show("commits-before-the-flush", 1, 1, KnownBugs::failedFlush);
     show("observer-never-sleeps", 1, 2, KnownBugs::busyObserver);
     show("second-shutdown-drops-the-first", 1, 1, KnownBugs::twoShutdowns);
     show("differs-from-its-documentation", 1, 1, KnownBugs::details);
@@ -280,6 +282,20 @@ final class KnownBugs {
     q.at(1).remove(1);
     q.at(1).pass(3_600_000);
     return role(q, 1);
+  }
+
+  private static String failedFlush(Quorum q) throws IOException {
+    long offset = q.at(1).client.logEndOffset();
+    q.at(1).failsFlushes = true;
+    try {
+      q.at(1).write("x");
+      return "the flush does not fail";
+    } catch (UncheckedIOException fatal) {
+      if (q.at(1).client.highWatermark().orElseThrow() <= offset) return "x is not committed";
+    }
+    String committed = q.at(1).recordAt(offset);
+    q.cutPower(1);
+    return "S1 has committed " + committed + ", and now has " + q.at(1).recordAt(offset);
   }
 
   private static String refusedSnapshot(Quorum q) {

@@ -1,10 +1,14 @@
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -41,6 +45,7 @@ import org.apache.kafka.raft.Isolation;
 import org.apache.kafka.raft.KafkaRaftClient;
 import org.apache.kafka.raft.MetadataLogConfig;
 import org.apache.kafka.raft.QuorumConfig;
+import org.apache.kafka.raft.RaftLog;
 import org.apache.kafka.raft.RaftMessage;
 import org.apache.kafka.raft.RaftRequest;
 import org.apache.kafka.raft.RaftResponse;
@@ -115,6 +120,19 @@ final class Quorum {
 
   void restart(int id) throws IOException {
     at(id).log.close();
+    reopen(id);
+  }
+
+  /** Restarts a server without the bytes that it has written since its last flush. */
+  void cutPower(int id) throws IOException {
+    at(id).log.close();
+    try (var file = FileChannel.open(at(id).segment(), StandardOpenOption.WRITE)) {
+      file.truncate(at(id).flushedBytes);
+    }
+    reopen(id);
+  }
+
+  private void reopen(int id) throws IOException {
     inFlight.removeIf(message -> message.from == id || message.to == id);
     servers.put(id, new Server(id, at(id).directory));
   }
@@ -155,6 +173,8 @@ final class Quorum {
     final KafkaRaftClient<String> client;
     /** The time that passes between two polls. */
     long pollMs;
+    boolean failsFlushes;
+    private long flushedBytes;
     private final int id;
     private final Path directory;
     private long now = 1_000_000;
@@ -169,12 +189,33 @@ final class Quorum {
       log = KafkaRaftLog.createLog(
           PARTITION, Uuid.METADATA_TOPIC_ID, directory.toFile(), this, scheduler, files, id);
       client = new KafkaRaftClient<>(OptionalInt.of(id), key(id).directoryId().orElseThrow(),
-          new StringSerde(), this, log, this, this, Api.LOG_CONTEXT, true, "c",
+          new StringSerde(), this, watchedLog(), this, this, Api.LOG_CONTEXT, true, "c",
           List.of(address(bootstrapServer)), endpoints(id), VERSIONS,
           new QuorumConfig(new AbstractConfig(QuorumConfig.CONFIG_DEF, settings)));
       var store = new FileQuorumStateStore(directory.resolve("quorum-state").toFile());
       client.initialize(Map.of(), store, new Metrics(), ignored -> {});
       poll();
+    }
+
+    private Path segment() {
+      return directory.resolve("0".repeat(20) + ".log");
+    }
+
+    /** Returns the log, with a flush that may fail, and that notes what is durable. */
+    private RaftLog watchedLog() {
+      InvocationHandler handler = (proxy, method, arguments) -> {
+        if (method.getName().equals("flush")) {
+          if (failsFlushes) throw new UncheckedIOException(new IOException("fsync fails"));
+          flushedBytes = segment().toFile().length();
+        }
+        try {
+          return method.invoke(log, arguments);
+        } catch (InvocationTargetException thrown) {
+          throw thrown.getCause();
+        }
+      };
+      Class<?>[] types = {RaftLog.class};
+      return (RaftLog) Proxy.newProxyInstance(RaftLog.class.getClassLoader(), types, handler);
     }
 
     boolean leads() {

@@ -41,6 +41,7 @@ SYMPTOMS = {
     "cannot-encode-a-snapshot-error": '"this.unalignedRecords" is null',
     "accepts-a-change-behind-a-change": "commits x of epoch 1 at 6, S2 commits y of epoch 2 at 6",
     "observer-retries-a-dead-leader": "S4 is in epoch 1, with fast ones S4 is in epoch 2",
+    "commits-before-the-flush": "committed x of epoch 1, and now has a control record of epoch 2",
     "observer-never-sleeps": "5 idle polls wait 0 times",
     "second-shutdown-drops-the-first": "false, true",
     "differs-from-its-documentation": "last fetch at 1000000, IllegalArgumentException",

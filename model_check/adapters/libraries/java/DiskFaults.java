@@ -93,7 +93,7 @@ final class DiskFaults {
       faults.put(call, new Fault(event.argument / call.effects(), effect, isLong));
       return true;
     }
-    if (event.name.equals(RECOVERS)) faults.clear();
+    if (event.name.equals(RECOVERS)) recover();
     else if (event.name.equals(FAILS_FOR_GOOD)) isBroken = true;
     else return false;
     return true;
@@ -133,6 +133,10 @@ final class DiskFaults {
     }
     if (!fault.isLong) faults.remove(call);
     return fault.effect;
+  }
+
+  void recover() {
+    faults.clear();
   }
 
   void onStart() {

@@ -86,7 +86,7 @@ final class Adapter implements Protocol.Server {
     try {
       part.run();
     } catch (Driver.Stop stop) {
-      host.finishFlush(); // the thread has waited for these writes before the error
+      host.onStop();
       admin.afterStep();
     }
   }

@@ -246,6 +246,10 @@ final class MemoryLog implements RaftLog {
     return flushed == end();
   }
 
+  boolean hasUnflushedCommit() {
+    return flushed < highWatermark;
+  }
+
   /** Opens the log after a crash. */
   void recover() {
     highWatermark = base.offset();

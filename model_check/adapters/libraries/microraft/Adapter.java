@@ -152,7 +152,9 @@ final class Adapter implements Protocol.Server {
     requests = new Requests(node, futures);
     queries = new Queries(node, futures);
     checks = new StepChecks(node);
+    store.isStarting = true;
     var started = node.start();
+    store.isStarting = false;
     futures.call("start", Promise.LIFECYCLE)
         .refusedIf(store.hasFailed(), RaftStoreException.class).check(started, done -> {});
     store.finishFlush(out.messages);
@@ -177,8 +179,7 @@ final class Adapter implements Protocol.Server {
       case "compact" -> requests.takeSnapshot();
       case "transfer" -> requests.transfer(new Endpoint(event.target));
       case "election_timeout" -> {
-        // A sole voter would lead and fail within this step, unseen. SeparateNodes tries that.
-        if (node.state().votingMemberCount() == 1) store.cancelFailure();
+        if (node.state().votingMemberCount() == 1) store.cancelAllFailures();
         timers.electionTimeout();
         out.electionTimer = "unknown"; // each role has its own task
       }

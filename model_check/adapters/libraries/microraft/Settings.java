@@ -106,6 +106,7 @@ final class Settings extends Options {
     // Otherwise the flush task shares a step with the request, which no rule could judge.
     if (slowDisk) DiskFaults.declare(adapter, DiskFaults.Call.WRITE, DiskFaults.Call.SYNC);
     adapter.reports.add("reordered_writes"); // in the runs with separate_files
+    adapter.reports.add("recovers_from_errors"); // from those of truncateLogEntriesUntil
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(

@@ -86,6 +86,7 @@ final class Store extends Component implements RaftStore {
   private boolean hasFailed;
   /** Whether all calls fail, until the node is restarted. */
   boolean isBroken;
+  transient boolean isStarting;
 
   /** Splits all later writes. In separate files, they overtake those of the unflushed log. */
   void splitWrites(boolean hasSeparateFiles) {
@@ -125,6 +126,7 @@ final class Store extends Component implements RaftStore {
   @Override
   public void persistAndFlushTerm(RaftTermPersistentState term) throws IOException {
     begin("RaftStore.persistAndFlushTerm");
+    if (isStarting) cancelAllFailures(); // a sole voter elects itself
     writeAndFlush(tables -> tables.term = term);
   }
 
@@ -245,6 +247,12 @@ final class Store extends Component implements RaftStore {
 
   void cancelFailure() {
     callsBeforeFailure = -1;
+  }
+
+  /** Spares a sole voter's election: no rule could judge a part of it. SeparateNodes tries that. */
+  void cancelAllFailures() {
+    cancelFailure();
+    faults.recover();
   }
 
   boolean willFail() {
