@@ -167,6 +167,7 @@ _GRAVEST = {
     "kafka-raft": (
         "misses-voters-after-a-truncation",
         "accepts-a-change-behind-a-change",
+        "commits-before-the-flush",
         "restarts-as-a-candidate",
     ),
     "microraft": (

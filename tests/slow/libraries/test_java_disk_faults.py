@@ -92,3 +92,32 @@ def test_an_ignored_error_breaks_a_rule_of_durability(library, options, tmp_path
         assert not play(library, schedule, tmp_path).replay.findings
         findings = play(library, schedule, tmp_path, source).replay.findings
         assert rule in {finding.violation.property for finding in findings}
+
+
+def test_a_broker_may_keep_a_snapshot_and_lose_the_log_before_it(tmp_path):
+    run = (
+        "servers 3; voters 2; option settings=default; option brokers=true; "
+        "option snapshot_overtakes=true; manual writes; timeout 1; settle; write 2; write 3; settle; "
+        "custom 3 createSnapshot; write 3; crash 3; expect snapshot 3 = 3; heal"
+    )
+    played = play(KAFKA, run, tmp_path)
+    assert (played.verdict, played.replay.findings) == ("played", ()), played.reason
+
+
+def test_a_follower_of_kraft_may_stop_anywhere_in_the_transfer_of_a_snapshot(tmp_path):
+    rounds = (
+        f"request 1; settle 1 2; compact 1; lose all 1 -> 3; crash 3; custom 3 {error}; settle; "
+        "custom 3 raft.disk_recovers; crash 3; settle"
+        for error in [*ERRORS[:12:2], *ERRORS[12:15], *READ_ERRORS[:3]]
+    )
+    start = "servers 3; option settings=default; option split_writes=true; timeout 1; settle"
+    played = play(KAFKA, "; ".join([start, *rounds, "heal"]), tmp_path)
+    assert (played.verdict, played.replay.findings) == ("played", ()), played.reason
+    assert stops_in(played) == {3}
+
+
+@pytest.mark.parametrize("node", [1, 2])
+def test_kraft_makes_progress_while_one_disk_fails_for_good(node, tmp_path):
+    played = play(KAFKA, f"timeout 1; settle; heal despite failing-disk {node}", tmp_path)
+    assert (played.verdict, played.replay.findings) == ("played", ()), played.reason
+    assert stops_in(played) == {node}

@@ -171,8 +171,9 @@ final class Store extends Component implements RaftStore {
     Promise.STORE_TRUNCATION.check(count <= mostTruncated,
         "%s entries are truncated, the bound is %s", count, mostTruncated);
     call(DiskFaults.Call.WRITE, effect -> {
+      if (effect == DiskFaults.Effect.NONE) return;
       long first = index + count - effect.of(count); // from the end, so that no gap remains
-      if (effect != DiskFaults.Effect.NONE) writeLog(tables -> tables.entries.tailMap(first).clear());
+      writeLog(tables -> tables.entries.tailMap(first).clear());
     });
   }
 
