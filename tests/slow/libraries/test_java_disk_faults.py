@@ -97,8 +97,8 @@ def test_an_ignored_error_breaks_a_rule_of_durability(library, options, tmp_path
 def test_a_broker_may_keep_a_snapshot_and_lose_the_log_before_it(tmp_path):
     run = (
         "servers 3; voters 2; option settings=default; option brokers=true; "
-        "option snapshot_overtakes=true; manual writes; timeout 1; settle; write 2; write 3; settle; "
-        "custom 3 createSnapshot; write 3; crash 3; expect snapshot 3 = 3; heal"
+        "option snapshot_overtakes=true; manual writes; timeout 1; settle; write 2; write 3; "
+        "settle; custom 3 createSnapshot; write 3; crash 3; expect snapshot 3 = 3; heal"
     )
     played = play(KAFKA, run, tmp_path)
     assert (played.verdict, played.replay.findings) == ("played", ()), played.reason
