@@ -86,7 +86,10 @@ final class Adapter implements Protocol.Server {
     try {
       part.run();
     } catch (Driver.Stop stop) {
-      host.onStop();
+      host.finishFlush(); // the thread has waited for these writes before the error
+      checks.afterStop();
+      // Without a disk, the rules could not tell a loss from a sole voter's election at its restart.
+      if (!host.settings.slowDisk) host.log.sync();
       admin.afterStep();
     }
   }

@@ -109,14 +109,6 @@ final class Host implements QuorumStateStore, MemoryLog.Files {
     files.completeAwaited(out.messages);
   }
 
-  /** Completes the writes for which the thread has waited before an error stopped it. */
-  void onStop() {
-    finishFlush();
-    // Without a disk, the rules allow no loss at a sole voter, whose restart includes an election.
-    // So the next crash loses records only if that is a bug anyway.
-    if (!settings.slowDisk && !log.hasUnflushedCommit()) log.sync();
-  }
-
   /** Returns a sender whose messages leave after the writes for which the thread now waits. */
   Consumer<Protocol.Message> sender() {
     log.finishFlush();

@@ -19,6 +19,8 @@ enum Promise implements Guarantee {
       "A snapshot is read as it was written, and a bootstrap snapshot never passes as committed."),
   APPENDS("RaftClient.prepareAppend; controller.quorum.append.linger.ms",
       "A record is appended only once it is scheduled, and then within the linger time."),
+  SOLE_VOTER_FLUSHES("safety", "RaftClient.Listener.handleCommit; RaftLog.flush",
+      "A record that the only voter has committed is durable."),
   RESIGNS("RaftClient.resign and shutdown", "A leader resigns on request, and on a shutdown."),
   HANDS_OVER("KafkaRaftClient, EndQuorumEpoch; ResignedState",
       "A leader that resigns tells all voters, which then do not wait for the fetch timeout."),

@@ -129,6 +129,11 @@ final class StepChecks {
     Promise.RELEASES.check(log.openWriters <= (isLoading ? 1 : 0), "a snapshot is left open");
   }
 
+  void afterStop() {
+    Promise.SOLE_VOTER_FLUSHES.check(!driver.quorum.isOnlyVoter() || !log.hasUnflushedCommit(),
+        "it stops with %s committed records, and has not flushed the last", log.committed());
+  }
+
   private void checkHeld(FetchRequestData.FetchPartition fetch) {
     if (role instanceof LeaderState) {
       boolean isAtEnd =
