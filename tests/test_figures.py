@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from types import SimpleNamespace
 
 import click
 import pytest
@@ -75,6 +76,15 @@ def test_the_sample_is_that_of_the_blind_rate_which_no_step_replaces():
     sizes = {name: each.values["bugs"] for name, each in blind.items()}
     libraries = [f"blind/{library}" for library, _ in steps.SAMPLE]
     assert sizes == {name: libraries.count(name) for name in libraries}
+
+
+def test_a_bug_without_a_check_is_no_miss_but_an_inconclusive_check_is(monkeypatch):
+    result = SimpleNamespace(outcome="not built", details=["no Cargo"], processor_seconds=0)
+    monkeypatch.setattr(steps, "_report", lambda *_: SimpleNamespace(results=[result]))
+    with pytest.raises(BenchFailed, match="not built: no Cargo"):
+        steps.real_bug("8c95a3f", {})
+    result.outcome, result.processor_seconds = "inconclusive", 9
+    assert steps.real_bug("8c95a3f", {}) == {"found": 0, "processor_seconds": 9, "inconclusive": 1}
 
 
 def test_an_unknown_group_is_a_usage_error(measured):

@@ -133,10 +133,13 @@ def script(command: str, _: Record) -> Values:
 
 
 def real_bug(commit: str, _: Record) -> Values:
+    """One bug of the sample. An inconclusive check counts as a miss, and is marked."""
     (result,) = _report(f"{BUGS} {commit}", BugsBenchReport).results
-    if result.outcome not in ("found", "missed"):
+    if not result.processor_seconds:  # the build failed, or the check wrote no report
         raise BenchFailed(f"{result.outcome}: {'; '.join(result.details)}")
-    return {"found": int(result.outcome == "found"), "processor_seconds": result.processor_seconds}
+    mark = {"inconclusive": 1} if result.outcome == "inconclusive" else {}
+    found = int(result.outcome == "found")
+    return {"found": found, "processor_seconds": result.processor_seconds, **mark}
 
 
 def _results(current: Record) -> list[tuple[str, RealBug, Values]]:
