@@ -88,7 +88,7 @@ def test_a_bug_in_storage_is_reported_and_the_release_is_not(
         run = LIBRARIES / "openraft" / fault["run"]
     else:
         options = "option slow_disk=true\noption durable=both\n"
-        run.write_text(options + ELECTION + "\n".join([*fault["steps"], "heal"]))
+        run.write_text(options + ELECTION + "\n".join(fault["steps"]))
     assert played_on("openraft", run, faulty).verdict == "played"
     monkeypatch.setenv(VARIABLE, bug)
     found = [each.violation for each in played_on("openraft", run, faulty).replay.findings]
