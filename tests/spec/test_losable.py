@@ -8,6 +8,7 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Apply,
+    Candidate,
     Entry,
     HeartbeatTimeout,
     Leader,
@@ -208,3 +209,10 @@ def test_an_election_at_the_start_is_no_effect_of_a_failed_write(term, stored):
     assert (
         left([step(failed(state(1, 1, A)), UnknownMessage(1, "Own"))], elected) == stored.persistent
     )
+
+
+def test_a_candidacy_that_a_start_resumes_keeps_the_entries_of_its_term():
+    crashed = state(2, 1, A, Entry(2, None))
+    resumed = replace(crashed, role=Candidate(frozenset({1})))
+    steps = [step(state(2, 1, A), ack(2, 1)), step(failed(crashed))]
+    assert left(steps, resumed) == crashed.persistent

@@ -124,16 +124,17 @@ def acknowledged_at(
     nearest = step.before.persistent if known is None else _nearest_state(known, recovered)
     if storage_of(step.before).has_error and has_unreported_disk(step.before):
         losable = known or _nothing_losable(step.before.persistent)
-        nearest = _after_failed_write(losable, step.before, nearest, _before_election(step.after))
+        read = _before_election(step.after, step.before.current_term)
+        nearest = _after_failed_write(losable, step.before, nearest, read)
     if storage_of(step.after).damaged_from:
         nearest = left_by_damage(nearest, recovered, may_uncover=has_unreported_disk(step.after))
     return None if nearest == step.before.persistent else Acknowledged(nearest)
 
 
-def _before_election(started: NodeState) -> PersistentState:
+def _before_election(started: NodeState, crashed_in: Term) -> PersistentState:
     """Return the state that a server has read, without the election that it began as it started."""
     role = started.role.stopped_as if isinstance(started.role, ShutDown) else started.role
-    if not isinstance(role, Candidate | Leader):
+    if not isinstance(role, Candidate | Leader) or started.current_term <= crashed_in:
         return started.persistent
     term, log = started.current_term - 1, started.log
     return PersistentState(term, None, log.truncate_from(log.last_index_of(term) + 1))
