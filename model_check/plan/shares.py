@@ -58,7 +58,8 @@ def trimmed(
     """Return the plan for a shipped library.
 
     Their adapters check promises in each simulated step, so most of their real bugs show early.
-    ``quick`` therefore takes only ``quick_share`` of the simulated steps, and few guided steps.
+    ``quick`` therefore takes only ``quick_share`` of the simulated steps and of those that aim at
+    the disk, and few guided steps.
     ``deep`` adds only explorations of one server: its larger ones have too many states to finish.
     """
 
@@ -68,6 +69,8 @@ def trimmed(
                 return _with_less_simulation(search, quick_share)
             case GuidedRuns():
                 return _with_fewer_steps(search, _GUIDED_SHARE_OF_LIBRARIES)
+            case DiskRuns() if quick_share < 1:  # the simulated steps have these faults, too
+                return _with_fewer_steps(search, quick_share)
             case _:
                 return search
 

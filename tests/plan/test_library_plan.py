@@ -7,8 +7,9 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import likeliest_first, plan_of, with_servers
+from model_check.plan.plan import likeliest_first, plan_of, with_scenes, with_servers
 from model_check.plan.results import SearchFinding
+from model_check.plan.runs import DISKS
 from model_check.plan.search import (
     ExhaustiveSearch,
     GuidedRuns,
@@ -71,3 +72,9 @@ def test_quick_simulates_five_voters():
         it for it in trimmed(usual("quick"), "quick", 0.25) if isinstance(it, SimulatedRuns)
     )
     assert 5 in {len(search.bounds.initial_voters) for search in simulated}
+
+
+def test_a_library_takes_its_share_of_the_steps_that_aim_at_the_disk():
+    (whole,) = with_scenes((), DISKS, "quick", None)
+    (search,) = trimmed((whole,), "quick", 0.25)
+    assert search.steps == whole.steps / 4
