@@ -47,7 +47,8 @@ class DiskEvent(NamedTuple):
         """Return the rest of a sentence whose subject is the server."""
         passing, effect = divmod(number, self.effects)
         later = f", after {passing} more" if passing else ""
-        return self.text.format(number=number, effect=_EFFECTS[effect], later=later)
+        record = f"record {number + 1} from the end of its log" if number else "its last record"
+        return self.text.format(number=number, effect=_EFFECTS[effect], later=later, record=record)
 
     @property
     def declaration(self) -> str:
@@ -93,7 +94,7 @@ DISK_EVENTS = {
     ),
     "raft.bad_record": DiskEvent(
         "bad_records",
-        "crashes, and restarts with a bad record, {number} before its last",
+        "crashes, and restarts with damage to {record}",
         "number",
         "restart",
     ),

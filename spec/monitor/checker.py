@@ -179,10 +179,23 @@ def _is_exempt(rule: Rule, step: ObservedStep) -> bool:
 
 def _may_recover_commit(step: ObservedStep) -> bool:
     """Whether a restart may find a commit index that the memory never showed, since a write has
-    failed with effect. The properties still check the committed entries."""
-    before, after = step.before.state, step.after.state
-    is_unseen = step.is_restart and storage_of(before).has_error and has_unreported_disk(before)
-    return is_unseen and after.commit_index <= after.log.last_index
+    failed with effect. The properties still check the committed entries.
+
+    If the server shows its disk, it must have been entitled to that commit as leader. The commit of
+    a follower needs no exemption, since its evidence outlasts the restart.
+    """
+    server, before, after = step.before, step.before.state, step.after.state
+    if not (step.is_restart and storage_of(before).has_error):
+        return False
+    if after.commit_index > after.log.last_index:
+        return False
+    if has_unreported_disk(before):
+        return True
+    copies = {**server.evidence.match_index, server.id: server.last_written}
+    held = server.members.reached_by_quorum(copies)
+    has_led = before.voted_for == server.id and before.log.term_at(held) == before.current_term
+    is_alone = server.members.is_quorum(frozenset({server.id}))  # it may have left that term since
+    return after.commit_index <= held and (has_led or is_alone)
 
 
 def _sends_outdated(step: ObservedStep) -> bool:

@@ -4,7 +4,8 @@ One acknowledgement may commit a joint configuration, after which the leader app
 commits that, and steps down. Each of these is judged by the members in force at its moment. A
 leader that shuts down in a step, as after a failed write, also acts as leader until then. So does
 one that sends heartbeats and then fails its quorum check, and a removed server that wins an
-election and steps down at once.
+election and steps down at once. After an error of its disk, a leader may step down without a
+message, so that only its log shows what it did as leader.
 """
 
 from __future__ import annotations
@@ -23,8 +24,9 @@ from raft_ref.events import (
     Send,
     TransferTimeout,
 )
-from raft_ref.messages import AppendEntries, TimeoutNow
-from raft_ref.types import Candidate, Index, Leader, Log, NodeState
+from raft_ref.messages import AppendEntries, InstallSnapshot, TimeoutNow
+from raft_ref.types import Candidate, Follower, Index, Leader, Log, NodeState
+from spec.extensions.disk.evidence import ReportedState, storage_of
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, observe
 
@@ -35,7 +37,10 @@ _OTHER_TIMERS = ElectionTimeout, HeartbeatTimeout, LeaseExpired, RequestTimeout,
 def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The first part of a leader's step, and the rest; nothing if it is a single step."""
     before, after = step.before.state, step.after.state
-    if isinstance(before.role, Candidate) and step.leads_within and _leaves(step):
+    has_error = storage_of(after).has_error
+    if (isinstance(before.role, Candidate) and step.leads_within and _leaves(step)) or (
+        has_error and _wins_and_steps_down(step)
+    ):
         return _split(step, replace(after, role=BARE_ROLES["leader"]), step.outputs)
     if not isinstance(before.role, Leader):
         return ()
@@ -43,8 +48,9 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     fails_check = isinstance(step.event, QuorumCheck) or (
         isinstance(step.event, _OTHER_TIMERS) and any(step.sent(AppendEntries))
     )
-    if step.steps_down and not step.is_restart and (fails_check or _leaves(step)):
+    if step.steps_down and not step.is_restart and (fails_check or has_error or _leaves(step)):
         has_acted = has_committed or any(step.applied) or any(step.sent(AppendEntries))
+        has_acted |= has_error and after.log.last_index > before.log.last_index
         if isinstance(step.event, HeartbeatTimeout | QuorumCheck):
             # Otherwise the first part breaks REMOVED-LEADER or QUORUM-CHECK.
             step = replace(step, event=ClientRequest(""))
@@ -63,6 +69,21 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
         appended = after.with_log(after.log.truncate_from(new[0] + 1))
         return _split(step, replace(appended, commit_index=before.commit_index), ())
     return ()
+
+
+def _wins_and_steps_down(step: ObservedStep) -> bool:
+    """Whether a server ends as a follower, with the votes of a quorum and with the first entries of
+    its term, which no leader has sent it."""
+    before, after = step.before.state, step.after.state
+    if not isinstance(after.role, Follower) or after.voted_for != step.after.id:
+        return False
+    if step.received(AppendEntries) or step.received(InstallSnapshot):
+        return False
+    return (
+        (isinstance(before.role, Candidate) or not step.keeps_term)
+        and before.log.last_term < after.log.last_term == after.current_term
+        and step.before.members.is_quorum(step.after.evidence.votes_granted | {step.after.id})
+    )
 
 
 def _leaves(step: ObservedStep) -> bool:
@@ -86,7 +107,11 @@ def _split(
 ) -> tuple[ObservedStep, ...]:
     """The step to ``middle`` with ``outputs``, and the one from there with the other outputs."""
     early = set(outputs)
-    first = observe(step.before, step.event, unreported(middle), outputs, _disk_within(step))
+    middle, disk = unreported(middle), _disk_within(step)
+    if (storage := storage_of(step.after.state)).has_error:  # it may have come in the first part
+        kept = middle.persistent, middle.role, middle.commit_index, middle.last_applied
+        middle = ReportedState(*kept, disk=disk, storage=storage)
+    first = observe(step.before, step.event, middle, outputs, disk)
     late = tuple(each for each in step.outputs if each not in early)
     rest = observe(first.after, ClientRequest(""), step.after.state, late, step.after.disk)
     return tuple(replace(part, released=step.released) for part in (first, rest))

@@ -211,6 +211,9 @@ def _deleted_entry(step: ObservedStep) -> Mismatch | None:
         return None
     stored, log = old.durable.log, step.after.state.log
     lost = min(write.persistent.log.last_index for write in new.writes) + 1
+    if step.is_restart and new.durable.log.snapshot_index < stored.snapshot_index:
+        # The start still has to cut the log to a snapshot. The log keeps no entry up to that.
+        lost = max(lost, stored.snapshot_index + 1)
     if lost > stored.last_index or isinstance(step.event, ApplyTurn):
         return None
     if stored != step.before.state.log or lost > last_common_index(stored, log):

@@ -1,0 +1,121 @@
+"""Legal steps after a fault of the disk, each with its nearest illegal neighbour."""
+
+import pytest
+
+from raft_ref import (
+    ClientRequest,
+    ElectionTimeout,
+    Entry,
+    Log,
+    Members,
+    PersistentState,
+    Receive,
+    RequestVoteReply,
+    Restart,
+)
+from raft_ref.disk import AsyncDisk, Write
+from raft_ref.types import IndexMap
+from spec.extensions.disk.evidence import Acknowledged, ReportedState, StorageReport
+from spec.monitor.checker import STRICT
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import BARE_ROLES, observe
+
+NO_OP, A = Entry(1, None), Entry(1, "v1")
+ADDED = Entry(1, None, Members.all_voting(range(1, 5)))
+
+
+def stored(*entries, term=1, vote=1, base=0):
+    log = Log(entries)
+    return PersistentState(term, vote, log.compacted(base) if base else log)
+
+
+def server(role, memory, *, durable=None, writes=(), commit=0, **storage):
+    disk = AsyncDisk(durable or memory, tuple(Write(each, ()) for each in writes))
+    report = StorageReport(**storage)
+    return ReportedState(memory, BARE_ROLES[role], commit, disk=disk, storage=report)
+
+
+def broken(before, event, after, *outputs, servers=3, **evidence):
+    members = Members.all_voting(range(1, servers + 1))
+    known = MonitorState(1, members, before, Evidence(**evidence), before.disk)
+    step = observe(known, event, after, outputs, after.disk)
+    return {rule.id for rule, _ in STRICT.verdicts(step)}
+
+
+@pytest.mark.parametrize(
+    ("role", "entry", "commit", "has_error", "rules"),
+    [
+        ("leader", A, 1, True, set()),
+        ("leader", ADDED, 1, True, set()),
+        ("leader", Entry(0, "v1"), 1, True, {"LEADER-ENTRY-TERM"}),
+        ("leader", A, 2, True, {"COMMIT-QUORUM"}),
+        ("leader", A, 1, False, {"LOG-SOURCE"}),
+        ("follower", A, 1, True, {"LOG-SOURCE"}),
+    ],
+)
+def test_a_leader_may_append_and_step_down_on_an_error(role, entry, commit, has_error, rules):
+    old = stored(NO_OP)
+    after = server(
+        "follower", stored(NO_OP, entry), durable=old, commit=commit, has_error=has_error
+    )
+    assert broken(server(role, old, commit=1), ClientRequest("v1"), after) == rules
+
+
+@pytest.mark.parametrize(("is_granted", "rules"), [(True, set()), (False, {"LOG-SOURCE"})])
+def test_a_winner_may_append_its_no_op_and_step_down_on_an_error(is_granted, rules):
+    reply = RequestVoteReply(source=2, destination=1, term=1, vote_granted=is_granted)
+    after = server("follower", stored(NO_OP), durable=stored(), has_error=True)
+    assert broken(server("candidate", stored()), Receive(reply), after) == rules
+
+
+@pytest.mark.parametrize(
+    ("event", "rule"), [(ElectionTimeout(), "LOG-SOURCE"), (Restart(), "RESTART-LOG")]
+)
+def test_only_a_sole_voter_wins_at_once_before_it_steps_down(event, rule):
+    empty = PersistentState()
+    before = server("follower", empty)
+    after = server("follower", stored(NO_OP), durable=empty, has_error=True)
+    assert not broken(before, event, after, servers=1)
+    assert rule in broken(before, event, after)
+
+
+@pytest.mark.parametrize(
+    ("servers", "term", "acknowledged", "has_error", "is_legal"),
+    [
+        (1, 1, 0, True, True),
+        (1, 2, 0, True, True),
+        (1, 1, 0, False, False),
+        (3, 1, 2, True, True),
+        (3, 1, 1, True, False),
+        (3, 2, 2, True, False),
+    ],
+)
+def test_a_failed_write_may_store_a_leaders_commit(
+    servers, term, acknowledged, has_error, is_legal
+):
+    state = stored(NO_OP, A, term=term)
+    before = server("leader", state, commit=1, has_error=has_error)
+    after = server("follower", state, commit=2)
+    matches = IndexMap(((2, acknowledged),) if acknowledged else ())
+    rules = broken(before, Restart(), after, servers=servers, match_index=matches)
+    assert rules == (set() if is_legal else {"COMMIT-CONFIRMED", "COMMIT-CLAIMED"})
+
+
+@pytest.mark.parametrize(
+    ("durable", "started", "is_legal"),
+    [
+        (stored(), stored(NO_OP, A, base=2), True),
+        (stored(NO_OP), stored(NO_OP, A, base=2), True),
+        (stored(NO_OP, A), stored(NO_OP, A, base=1), False),
+        (stored(NO_OP, A, base=2), stored(NO_OP, A, base=2), False),
+    ],
+)
+def test_a_start_may_delete_only_the_entries_that_its_snapshot_replaces(durable, started, is_legal):
+    base = started.log.snapshot_index
+    writes = stored(), started
+    after = server(
+        "follower", started, durable=durable, writes=writes, commit=base, resumed_at=base
+    )
+    rules = broken(server("follower", durable), Restart(), after, Acknowledged(started))
+    assert rules == (set() if is_legal else {"ACK-DURABLE"})
