@@ -39,7 +39,7 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.extensions.disk.evidence import Released, acknowledged_disk, holds_base
+from spec.extensions.disk.evidence import Released, acknowledged_disk, holds_base, storage_of
 from spec.extensions.pulling.messages import FetchDiverged
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
@@ -372,6 +372,8 @@ def observe(
     if isinstance(event, Restart):
         left = acknowledged_disk(outputs) or before.disk
         crashed = replace(before, disk=left).after_crash()
+        if _stands_by_failed_write(before, crashed.state, state):
+            crashed = replace(crashed, state=replace(crashed.state, role=BARE_ROLES["candidate"]))
         if crashed.state is not before.state or (before.disk and left is not before.disk):
             before = replace(crashed, disk=before.disk and left)
     if type(role := state.role) is ShutDown and role.stopped_as is not None:
@@ -389,6 +391,17 @@ def observe(
     if old is not new and isinstance(event, Receive) and isinstance(event.message, AppendEntries):
         event = _with_conflict(event.message, old, new) or event
     return ObservedStep(before, event, after, made, released)
+
+
+def _stands_by_failed_write(server: MonitorState, stored: NodeState, started: NodeState) -> bool:
+    """Whether a server starts with an election that only a failed write has begun. Its memory never
+    reached that term, so this is its first candidacy in it."""
+    return (
+        storage_of(server.state).has_error
+        and server.state.current_term < stored.current_term == started.current_term
+        and stored.voted_for == server.id
+        and isinstance(started.role, Candidate | Leader)
+    )
 
 
 def _with_conflict(request: AppendEntries, before: Log, after: Log) -> Receive | None:

@@ -119,3 +119,10 @@ def test_a_start_may_delete_only_the_entries_that_its_snapshot_replaces(durable,
     )
     rules = broken(server("follower", durable), Restart(), after, Acknowledged(started))
     assert rules == (set() if is_legal else {"ACK-DURABLE"})
+
+
+@pytest.mark.parametrize(("shown", "rules"), [(0, set()), (1, {"CANDIDATE-NEW-TERM"})])
+def test_a_start_may_go_on_with_an_election_that_only_a_failed_write_has_begun(shown, rules):
+    memory = stored(term=shown, vote=shown or None)
+    before = server("follower", memory, durable=stored(), has_error=True)
+    assert broken(before, Restart(), server("candidate", stored())) == rules
