@@ -53,11 +53,11 @@ def spoil(root: str, state: Snapshot, damage: Damage, stores: Collection[str]) -
     commands = [each["command"] for each in state.log]
     kind = _SNAPSHOT if damage.is_snapshot else _LOG
 
-    def likeness(path: str) -> tuple[object, ...]:
+    def preference(path: str) -> tuple[object, ...]:
         shown = sum(bool(_find(each, files[path])) for each in commands) * (kind is _LOG)
         return bool(shown), _rank(path, root, kind), shown, len(files[path]), path
 
-    if (path := max(filter(files.get, files), key=likeness, default=None)) is None:
+    if (path := max(filter(files.get, files), key=preference, default=None)) is None:
         return None
     data, position = files[path], damage.index - state.snapshot_index
     found = None if damage.is_snapshot else _find(commands[position - 1], data)

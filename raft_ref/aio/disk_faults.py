@@ -279,8 +279,8 @@ class DiskFaults(FailingDisk):
 
 
 def _most_passing(calls: int) -> int:
-    """Return the most calls before a fault, if an event of the trial has made so many. A conflict
-    or a snapshot takes more."""
+    """Return the maximum number of calls that succeed before a fault. ``calls`` is the number that
+    one event made in the trial; a conflict or a snapshot takes more."""
     return min(2 * calls + 1, _MOST_PASSING)
 
 

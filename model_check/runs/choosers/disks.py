@@ -34,7 +34,7 @@ from spec.observation.key_value import KEY_VALUE
 MOST_REPEATED = 4
 """The maximum number of messages that arrive late, or again after an error."""
 Repair: TypeAlias = Literal["none", "restart", "part", "whole"]
-"""What happens to a damaged server before the next election."""
+"""How far a damaged server is repaired before the next election."""
 _REORDERED = "reordered_completions"
 
 DiskScene: TypeAlias = Callable[["DiskEnvironment[MessageT]"], ChosenMoves[MessageT]]
