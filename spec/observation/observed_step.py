@@ -377,7 +377,9 @@ def observe(
         if crashed.state is not before.state or (before.disk and left is not before.disk):
             before = replace(crashed, disk=before.disk and left)
     if type(role := state.role) is ShutDown and role.stopped_as is not None:
-        state = replace(state, role=role.stopped_as)
+        was_down = isinstance(event, Restart) or storage_of(before.state).has_stopped
+        keeps_role = was_down and _stays_candidate(before.state, state, role.stopped_as)
+        state = replace(state, role=before.state.role if keeps_role else role.stopped_as)
     made: tuple[Any, ...] = outputs
     released = None
     for place, output in enumerate(outputs):
@@ -391,6 +393,16 @@ def observe(
     if old is not new and isinstance(event, Receive) and isinstance(event.message, AppendEntries):
         event = _with_conflict(event.message, old, new) or event
     return ObservedStep(before, event, after, made, released)
+
+
+def _stays_candidate(before: NodeState, stopped: NodeState, stopped_as: Role) -> bool:
+    """Whether a candidate's start has failed before it took up a role or changed the stored state.
+    The next start may still find the candidacy."""
+    return (
+        isinstance(before.role, Candidate)
+        and isinstance(stopped_as, Follower)
+        and before.persistent == stopped.persistent
+    )
 
 
 def _stands_by_failed_write(server: MonitorState, stored: NodeState, started: NodeState) -> bool:

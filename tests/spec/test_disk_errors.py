@@ -1,5 +1,7 @@
 """Legal steps after a fault of the disk, each with its nearest illegal neighbour."""
 
+from dataclasses import replace
+
 import pytest
 
 from raft_ref import (
@@ -19,7 +21,7 @@ from spec.extensions.disk.evidence import Acknowledged, ReportedState, StorageRe
 from spec.monitor.checker import STRICT
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
-from spec.observation.observed_step import BARE_ROLES, observe
+from spec.observation.observed_step import BARE_ROLES, ShutDown, observe
 
 NO_OP, A = Entry(1, None), Entry(1, "v1")
 ADDED = Entry(1, None, Members.all_voting(range(1, 5)))
@@ -126,3 +128,23 @@ def test_a_start_may_go_on_with_an_election_that_only_a_failed_write_has_begun(s
     memory = stored(term=shown, vote=shown or None)
     before = server("follower", memory, durable=stored(), has_error=True)
     assert broken(before, Restart(), server("candidate", stored())) == rules
+
+
+@pytest.mark.parametrize(
+    ("role", "rules"),
+    [
+        ("candidate", set()),
+        ("follower", {"CANDIDATE-NEW-TERM"}),
+        ("leader", {"CANDIDATE-NEW-TERM"}),
+    ],
+)
+def test_a_start_that_fails_neither_ends_nor_begins_a_candidacy(role, rules):
+    before = server(role, stored())
+    stopped = server("follower", stored(), has_error=True, has_stopped=True)
+    stopped = replace(stopped, role=ShutDown(stopped_as=stopped.role))
+    known = MonitorState(1, Members.all_voting([1, 2, 3]), before, Evidence(), before.disk)
+    for event in Restart(), ElectionTimeout():
+        step = observe(known, event, stopped, (), stopped.disk)
+        assert not [*STRICT.verdicts(step)]
+        known = step.after
+    assert broken(known.state, Restart(), server("candidate", stored())) == rules

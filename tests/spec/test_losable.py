@@ -216,3 +216,9 @@ def test_a_candidacy_that_a_start_resumes_keeps_the_entries_of_its_term():
     resumed = replace(crashed, role=Candidate(frozenset({1})))
     steps = [step(state(2, 1, A), ack(2, 1)), step(failed(crashed))]
     assert left(steps, resumed) == crashed.persistent
+
+
+def test_the_entry_of_an_election_that_a_start_wins_is_no_effect_of_a_failed_write():
+    crashed = state(2, 1, A)
+    elected = replace(state(2, 1, A, Entry(2, None)), role=Leader(IndexMap(), IndexMap()))
+    assert left([step(failed(crashed), UnknownMessage(1, "Own"))], elected) == crashed.persistent

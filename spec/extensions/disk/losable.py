@@ -36,6 +36,7 @@ from raft_ref.types import (
     NodeId,
     NodeState,
     PersistentState,
+    Role,
     Term,
 )
 from spec.extensions.disk.evidence import Acknowledged, ReportedState, last_common_index, storage_of
@@ -124,20 +125,31 @@ def acknowledged_at(
     nearest = step.before.persistent if known is None else _nearest_state(known, recovered)
     if storage_of(step.before).has_error and has_unreported_disk(step.before):
         losable = known or _nothing_losable(step.before.persistent)
-        read = _before_election(step.after, step.before.current_term)
+        read = _before_election(step.after, step.before)
         nearest = _after_failed_write(losable, step.before, nearest, read)
     if storage_of(step.after).damaged_from:
         nearest = left_by_damage(nearest, recovered, may_uncover=has_unreported_disk(step.after))
     return None if nearest == step.before.persistent else Acknowledged(nearest)
 
 
-def _before_election(started: NodeState, crashed_in: Term) -> PersistentState:
-    """Return the state that a server has read, without the election that it began as it started."""
-    role = started.role.stopped_as if isinstance(started.role, ShutDown) else started.role
-    if not isinstance(role, Candidate | Leader) or started.current_term <= crashed_in:
+def _before_election(started: NodeState, crashed: NodeState) -> PersistentState:
+    """Return the state that a server has read, without the election that it began or won as it
+    started."""
+    role, term, log = _last_role(started), started.current_term, started.log
+    if not isinstance(role, Candidate | Leader):
         return started.persistent
-    term, log = started.current_term - 1, started.log
-    return PersistentState(term, None, log.truncate_from(log.last_index_of(term) + 1))
+    inherited = log.truncate_from(log.last_index_of(term - 1) + 1)
+    if term > crashed.current_term:
+        return PersistentState(term - 1, None, inherited)
+    wins = isinstance(role, Leader) and not isinstance(_last_role(crashed), Leader)
+    if wins and crashed.log.last_term < term:
+        return PersistentState(term, started.voted_for, inherited)
+    return started.persistent
+
+
+def _last_role(state: NodeState) -> Role | None:
+    """Return the role of a running server, or the role in which a disk fault has stopped it."""
+    return state.role.stopped_as if isinstance(state.role, ShutDown) else state.role
 
 
 def _after_failed_write(

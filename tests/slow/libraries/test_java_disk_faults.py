@@ -66,6 +66,18 @@ def test_a_sole_voter_may_stop_anywhere_in_its_start(library, tmp_path):
     assert stops_in(played) == {1}
 
 
+@pytest.mark.parametrize("error", ["disk_recovers", "write_error 0", "read_error 0"])
+def test_a_sole_voter_of_kraft_may_win_a_stopped_election_at_a_later_start(error, tmp_path):
+    run = (
+        "servers 1; option settings=default; request 1; custom 1 resign; "
+        f"custom 1 raft.write_error 6; timeout 1; custom 1 raft.{error}; crash 1; "
+        "custom 1 raft.disk_recovers; crash 1; expect leader 1"
+    )
+    played = play(KAFKA, run, tmp_path)
+    assert (played.verdict, played.replay.findings) == ("played", ()), played.reason
+    assert stops_in(played) == {1}
+
+
 def test_a_leader_of_kraft_answers_a_failed_read_with_an_error_and_goes_on(tmp_path):
     run = (
         "servers 2; timeout 1; settle; request 1; custom 1 raft.read_error 0; settle; "
@@ -90,7 +102,7 @@ def test_an_ignored_error_breaks_a_rule_of_durability(library, options, tmp_path
     }.items():
         schedule = f"servers 2; option settings=default; {options}; {run}"
         assert not play(library, schedule, tmp_path).replay.findings
-        findings = play(library, schedule, tmp_path, source).replay.findings
+        findings = play(library.partition("@")[0], schedule, tmp_path, source).replay.findings
         assert rule in {finding.violation.property for finding in findings}
 
 
