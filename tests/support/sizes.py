@@ -26,6 +26,10 @@ def sized(usual: _SizeT, *, full: _SizeT) -> _SizeT:
     return full if IS_FULL_SIZE else usual
 
 
+SEEDS = range(sized(1, full=5))
+"""The seeds with which a test repeats a whole check."""
+
+
 def sampled(cases: Iterable[_CaseT], every: int) -> list[_CaseT]:
     """Return one in ``every`` of the cases, or all of them at full size."""
     return [*cases][:: sized(every, full=1)]

@@ -9,6 +9,7 @@ import sys
 import pytest
 
 from tests.support.peers import PEERS
+from tests.support.sizes import SEEDS
 
 ONLY_DISKS = """
 from model_check.cli.main import main
@@ -50,10 +51,10 @@ CORRECTIONS = [
 ]
 
 
-def check(directory, settings, program=ONLY_DISKS):
+def check(directory, settings, program=ONLY_DISKS, seed=0):
     flags = ["conform", "--depth=quick", "--stop-at-first", "--workers=1", "--step-timeout=120"]
     adapter = sys.executable, PEERS / "failing_disk/check.py", *settings.split()
-    command = [sys.executable, "-c", program, *flags, "--", *adapter]
+    command = [sys.executable, "-c", program, *flags, f"--seed={seed}", "--", *adapter]
     return subprocess.run(command, cwd=directory, capture_output=True, text=True)  # noqa: S603
 
 
@@ -64,9 +65,10 @@ def test_a_planted_bug_is_found(tmp_path, settings):
     assert result.stdout.startswith(("violates", "failed")), result.stdout + result.stderr
 
 
+@pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("settings", CORRECTIONS)
-def test_a_correction_conforms(tmp_path, settings):
-    result = check(tmp_path, settings)
+def test_a_correction_conforms(tmp_path, settings, seed):
+    result = check(tmp_path, settings, seed=seed)
     assert result.returncode == 0, result.stdout + result.stderr
 
 

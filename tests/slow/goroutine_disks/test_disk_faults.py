@@ -10,6 +10,7 @@ from model_check.recorded.threaded.search import WORLD_RUNS, seeds_from
 from model_check.recorded.threaded.world.story import story_of
 from tests.support.edits import edits_in
 from tests.support.go_world import WorldBuilder
+from tests.support.sizes import SEEDS
 
 HERE = Path(__file__).parent
 FAULTY = {
@@ -83,10 +84,11 @@ def test_a_bug_is_found_on_four_of_five_seeds_and_is_told_and_repeated(run, case
     assert run(case, first.seed, schedule=first.world.schedule).world.records == first.world.records
 
 
+@pytest.mark.parametrize("first", SEEDS)
 @pytest.mark.parametrize("case", CORRECT)
-def test_a_correction_passes(run, case):
+def test_a_correction_passes(run, case, first):
     errors = 0
-    for seed in quick(0):
+    for seed in quick(first):
         made = run(case, seed)
         assert (made.findings, made.inconclusive_reason) == ([], ""), seed
         errors += made.reached.get("runs with write error", 0)

@@ -4,6 +4,7 @@ import pytest
 
 from model_check.cli.main import run
 from tests.integration.kits.conftest import language, variants  # noqa: F401
+from tests.support.sizes import SEEDS
 
 FAULTY = [
     "write-errors ignores",
@@ -44,7 +45,20 @@ CORRECTED = [
 ]
 
 
-@pytest.mark.parametrize("words", FAULTY + CORRECTED)
-def test_quick_tells_a_faulty_reaction_from_a_correct_one(variants, words):  # noqa: F811
-    flags = "--depth", "quick", "--stop-at-first"
-    assert run(["conform", *flags, "--", *variants, "disks", *words.split()]) == (words in FAULTY)
+@pytest.fixture
+def exit_codes(variants):  # noqa: F811
+    def exit_codes(words):
+        flags = "--depth=quick", "--stop-at-first", "--", *variants, "disks", *words.split()
+        return [run(["conform", f"--seed={seed}", *flags]) for seed in SEEDS]
+
+    return exit_codes
+
+
+@pytest.mark.parametrize("words", FAULTY)
+def test_a_faulty_reaction_is_found_on_four_fifths_of_the_seeds(exit_codes, words):
+    assert 5 * exit_codes(words).count(1) >= 4 * len(SEEDS)
+
+
+@pytest.mark.parametrize("words", CORRECTED)
+def test_a_correction_conforms_on_each_seed(exit_codes, words):
+    assert {*exit_codes(words)} == {0}
