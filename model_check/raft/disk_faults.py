@@ -4,7 +4,7 @@ An adapter has a fault if it declares one of its events, or lists the fault's na
 See ``spec/formats/adapter_disk_faults.md``.
 
 >>> DISK_EVENTS["raft.sync_error"].text_for(4)
-'will get an error from a sync that takes effect, after 1 more'
+'will get an error from a sync that takes effect, once 1 more has succeeded'
 """
 
 from __future__ import annotations
@@ -46,7 +46,8 @@ class DiskEvent(NamedTuple):
     def text_for(self, number: int) -> str:
         """Return the rest of a sentence whose subject is the server."""
         passing, effect = divmod(number, self.effects)
-        later = f", after {passing} more" if passing else ""
+        verb = "has" if passing == 1 else "have"
+        later = f", once {passing} more {verb} succeeded" if passing else ""
         record = f"record {number + 1} from the end of its log" if number else "its last record"
         return self.text.format(number=number, effect=_EFFECTS[effect], later=later, record=record)
 

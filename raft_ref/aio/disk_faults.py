@@ -11,6 +11,7 @@ import errno
 import os
 from collections import Counter
 from collections.abc import Callable, Collection
+from difflib import get_close_matches
 from functools import partial
 from typing import Any, NoReturn, TypeVar
 
@@ -56,6 +57,11 @@ def check_faults(server: type[Server]) -> None:
         raise Unsupported(f"{setting} has reordered_writes, which needs power_loss = True")
     if given and server.restarts is False:
         raise Unsupported(f"{setting} needs restarts: remove restarts = False")
+    if sum("disk_faults" in vars(base) for base in server.__mro__) == 1:  # only the default
+        for name in get_close_matches("disk_faults", dir(server)):
+            value = getattr(server, name)
+            if isinstance(value, list | tuple | set) and any(it in FAULTS for it in value):
+                raise Unsupported(f"{server.__name__}.{name} has no effect: rename it disk_faults")
 
 
 def left_out_of_disk(server: type[Server], traits: Traits) -> list[str]:

@@ -228,3 +228,12 @@ def test_a_misspelt_fault_is_refused(tmp_path):
         pytest.raises(AdapterError, match=r"^10: Mine.disk_faults must be a list of some of"),
     ):
         driver.init()
+
+
+def test_a_misspelt_setting_is_refused(tmp_path):
+    source = "class Mine(Calls):\n    disk_fault = ['write_errors']"
+    with (
+        driving_source(tmp_path, source) as driver,
+        pytest.raises(AdapterError, match=r"Mine.disk_fault has no effect: rename it disk_faults"),
+    ):
+        driver.init()

@@ -6,6 +6,7 @@ example, no server is ever restarted, and the note lists "restarts (no restart)"
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator
 
 from model_check.present.text.notes import Note
@@ -42,7 +43,7 @@ def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> I
         phrases += disk_phrases(missing)
     if whole := ", ".join([*with_names, *left_out]):
         brief = ", ".join([*phrases, *left_out])
-        caveat = "left out", f"by the adapter: {whole}", brief
+        caveat = "left out", f"by the adapter: {whole}", brief, re.sub(r" \(.*?\)", "", brief)
         yield Note(f"the adapter leaves out {whole}", caveat=caveat)
 
 
