@@ -9,20 +9,16 @@ from itertools import product
 
 from raft_ref.compat.changes import renamed_methods
 from raft_ref.events import (
-    Apply,
     ClientRequest,
     Compact,
     ElectionTimeout,
-    ReadReady,
-    Restore,
     Send,
 )
-from raft_ref.messages import AppendEntriesReply, LeaderRequest, PreVote, PreVoteReply, RequestVote
+from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
 from raft_ref.node import restart
-from raft_ref.types import Candidate, Leader, NodeState
+from raft_ref.types import Leader, NodeState
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import Released, holds_base, storage_of
-from spec.extensions.disk.losable import has_unreported_disk
+from spec.extensions.disk.evidence import Released, holds_base
 from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
 from spec.extensions.pulling.messages import PullRequest
 from spec.extensions.snapshots.compaction import before_compaction
@@ -32,16 +28,16 @@ from spec.extensions.snapshots.rules import (
     without_discarded_heartbeats,
 )
 from spec.monitor.conditions import StepCondition
+from spec.monitor.exemptions import is_exempt, without_delayed_messages
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.aspects import aspects_of
 from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
-from spec.observation.observed_step import ObservedStep, ShutDown, observe
+from spec.observation.observed_step import ObservedStep, observe
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import TIMER_RULES, rules_of
 from spec.rules.append import append_truthful
 from spec.rules.message import message_well_formed, with_unknown_log
-from spec.rules.term import term_adopt
 
 _NO_RULES = frozenset[str]()
 _DECIDABLE_PART = {
@@ -49,11 +45,6 @@ _DECIDABLE_PART = {
     append_truthful.id: without_discarded_heartbeats,
 }
 """By rule, the part of a step that can be judged without the discarded entries."""
-_ON_CONTENT = frozenset(
-    {"VOTE-TRUTHFUL", "VOTE-GRANT-TERM", "VOTE-REQUEST-TRUTHFUL", "ACK-TERM", "ACK-CONFIRMED"}
-    | {"APPEND-LEADER", "APPEND-TRUTHFUL", "SNAPSHOT-TRUTHFUL", "READ-ROUND"}
-)
-"""The rules that compare a message with the state in which it is made."""
 
 
 @renamed_methods(judge="check")
@@ -112,9 +103,10 @@ class RuleChecker:
         elif rule.group == "timer":
             steps = (_joined(*steps),)
         undecided = None
-        for step in steps:
-            if _is_exempt(rule, step):
+        for whole in steps:
+            if is_exempt(rule, whole):
                 continue
+            step = without_delayed_messages(rule, whole)
             if rule is rejoin and may_ignore_old_leader(step, self.features):
                 continue
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
@@ -155,58 +147,6 @@ class RuleChecker:
     def is_concerned(self, rule: Rule, aspects: frozenset[str]) -> bool:
         """Whether `check` may have a verdict on ``rule`` for a step with these aspects."""
         return _is_concerned(rule, aspects, self.unobserved, self._promised)
-
-
-def _is_exempt(rule: Rule, step: ObservedStep) -> bool:
-    """Whether a step is exempt from ``rule``, since its server has shut down or its disk has
-    failed."""
-    before, after = step.before.state, step.after.state
-    if rule.group == "commit" and _may_recover_commit(step):
-        return True
-    if not storage_of(after).is_faulty:
-        return rule.serves_liveness and isinstance(after.role, ShutDown)
-    if rule.serves_liveness:
-        return True
-    if rule.id in _ON_CONTENT and storage_of(before).has_error and _sends_outdated(step):
-        return True  # it was made before a write that is retried only now
-    if rule is term_adopt and after.current_term == before.current_term + 1:
-        return True  # it may give up an election whose vote it cannot store
-    # A stop may interrupt a handler. Its memory is then lost, and matters only if it was shown.
-    is_shown = any(isinstance(it, Send | Apply | Restore | ReadReady) for it in step.outputs)
-    is_lost = storage_of(after).has_stopped and not is_shown
-    return is_lost and rule.group not in ("disk", "restart")
-
-
-def _may_recover_commit(step: ObservedStep) -> bool:
-    """Whether a restart may find a commit index that the memory never showed, since a write has
-    failed with effect. The properties still check the committed entries.
-
-    If the server shows its disk, it must have been entitled to that commit as leader. The commit of
-    a follower needs no exemption, since its evidence outlasts the restart.
-    """
-    server, before, after = step.before, step.before.state, step.after.state
-    if not (step.is_restart and storage_of(before).has_error):
-        return False
-    if after.commit_index > after.log.last_index:
-        return False
-    if has_unreported_disk(before):
-        return True
-    copies = {**server.evidence.match_index, server.id: server.last_written}
-    held = server.members.reached_by_quorum(copies)
-    has_led = before.voted_for == server.id and before.log.term_at(held) == before.current_term
-    is_alone = server.members.is_quorum(frozenset({server.id}))  # it may have left that term since
-    return after.commit_index <= held and (has_led or is_alone)
-
-
-def _sends_outdated(step: ObservedStep) -> bool:
-    """Whether a step sends a message of a term or role that its server has left."""
-    state = step.after.state
-    return any(
-        message.term < state.current_term
-        or (isinstance(message, RequestVote) and not isinstance(state.role, Candidate))
-        or (isinstance(message, LeaderRequest) and not isinstance(state.role, Leader))
-        for message in (it.message for it in step.outputs if isinstance(it, Send))
-    )
 
 
 def _is_concerned(

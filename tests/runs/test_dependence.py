@@ -38,12 +38,19 @@ from raft_ref import (
     Apply,
     Candidate,
     ClientRequest,
+    ElectionTimeout,
     Follower,
     HeartbeatTimeout,
     Leader,
+    PersistentState,
     RequestVote,
+    Restart,
+    Send,
 )
+from spec.extensions.disk.evidence import ReportedState, StorageReport
+from spec.monitor.checker import STRICT
 from spec.monitor.run import rule_violations
+from spec.property_forms import Step
 from tests.plan.test_surveys import with_bugs
 from tests.runs.test_against_runs import (
     COMMITTED,
@@ -240,6 +247,22 @@ def test_a_rule_that_an_earlier_search_has_reported_is_still_marked(monkeypatch)
     outcome = stepped.SteppedOutcome(search_verdict="violates", setup=setup, causes=(cause,))
     blamed, details = outcome.blamed(cause.worst).breach, details_of(outcome, cause.worst)
     assert f"cause        VOTE-UP-TO-DATE by action {blamed.action}" in details
+
+
+def test_a_repair_does_not_pass_off_a_message_as_delayed_by_a_failed_write():
+    def failed(term, vote, **role):
+        storage = StorageReport(has_error=True)
+        return ReportedState(PersistentState(term, vote), storage=storage, **role)
+
+    voted, empty = failed(2, 3), failed(0, None)
+    standing = failed(1, 1, role=Candidate(frozenset({1})))
+    request = RequestVote(source=1, destination=2, term=1, last_log_index=0, last_log_term=0)
+    steps = [
+        Step(1, voted, Restart(), empty, ()),
+        Step(1, empty, ElectionTimeout(), standing, (Send(request),)),
+    ]
+    record = RecordedRun((voted,) * 3, steps, STRICT)
+    assert RepairedRun(record, [*rule_violations(*record)]).with_other_messages == {2}
 
 
 def recorded(mutant):

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from raft_ref import (
+    AppendEntries,
     ClientRequest,
     ElectionTimeout,
     Entry,
@@ -14,6 +15,7 @@ from raft_ref import (
     Receive,
     RequestVoteReply,
     Restart,
+    Send,
 )
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.types import IndexMap
@@ -148,3 +150,29 @@ def test_a_start_that_fails_neither_ends_nor_begins_a_candidacy(role, rules):
         assert not [*STRICT.verdicts(step)]
         known = step.after
     assert broken(known.state, Restart(), server("candidate", stored())) == rules
+
+
+def sends_after_an_error(vote, *messages, **evidence):
+    failed = server("follower", stored(term=2, vote=vote), has_error=True)
+    return broken(failed, ClientRequest("v1"), failed, *map(Send, messages), **evidence)
+
+
+def heartbeat(term):
+    empty = {"prev_log_index": 0, "prev_log_term": 0, "entries": (), "leader_commit": 0}
+    return AppendEntries(source=1, destination=2, term=term, **empty)
+
+
+def test_a_failed_write_delays_only_the_messages_of_a_role_that_the_server_had():
+    assert not sends_after_an_error(1, heartbeat(2), leaders=frozenset({1}))
+    assert "APPEND-LEADER" in sends_after_an_error(1, heartbeat(2))
+
+
+def test_a_delayed_message_exempts_no_other_message_of_its_step():
+    grant = RequestVoteReply(source=1, destination=2, term=2, vote_granted=True)
+    assert not sends_after_an_error(3, heartbeat(1))
+    assert "VOTE-TRUTHFUL" in sends_after_an_error(3, heartbeat(1), grant)
+
+
+def test_the_vote_of_a_term_to_which_a_restart_returns_is_no_new_vote():
+    before = ReportedState(stored(term=2, vote=3), storage=StorageReport(has_error=True))
+    assert broken(before, Restart(), ReportedState(stored(vote=3))) == {"RESTART-TERM"}

@@ -24,8 +24,9 @@ from typing import Any, NamedTuple, TypeAlias
 from model_check.runs.consequences.corrections import stand_ins
 from raft_ref import Log, Message, NodeId, NodeState, PersistentState, Receive, Send, Term
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import DiskState, ExtendedState, Released, disk_of
+from spec.extensions.disk.evidence import DiskState, ExtendedState, Released, disk_of, storage_of
 from spec.monitor.checker import RuleChecker
+from spec.monitor.exemptions import is_outdated
 from spec.monitor.run import MonitoredStep, RuleViolation, RunMonitor
 from spec.observation.evidence import Evidence
 from spec.rule_forms import Rule
@@ -100,6 +101,8 @@ class RepairedRun:
         is_faulty = any((number, rule) in self._repaired for rule in broken)
         for proposed, is_synchronous in self._proposals(planned, is_faulty=is_faulty):
             step = self._completed(recorded, proposed, is_synchronous=is_synchronous)
+            if storage_of(step.before).has_error and _outdated(step) - _outdated(recorded):
+                continue  # the rules would take them for messages that a failed write has delayed
             monitor = self._monitor.copy()
             rules = [rule for rule, _ in monitor.observe(step)]
             if not any(map(is_forbidden, rules)):
@@ -166,6 +169,11 @@ class RepairedRun:
     def evidence(self, node: NodeId) -> Evidence:
         """Return what a server has been told in its term, and has applied, at the end."""
         return self._monitor.evidence(node)
+
+
+def _outdated(step: MonitoredStep) -> set[Message]:
+    sent = (output.message for output in step.outputs if isinstance(output, Send))
+    return {message for message in sent if is_outdated(message, step.after)}
 
 
 def _vote_in(persistent: PersistentState) -> _Vote:
