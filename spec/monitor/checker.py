@@ -18,7 +18,7 @@ from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import Leader, NodeState
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import Released, holds_base
+from spec.extensions.disk.evidence import Released, disk_of, holds_base, storage_of
 from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
 from spec.extensions.pulling.messages import PullRequest
 from spec.extensions.snapshots.compaction import before_compaction
@@ -28,7 +28,7 @@ from spec.extensions.snapshots.rules import (
     without_discarded_heartbeats,
 )
 from spec.monitor.conditions import StepCondition
-from spec.monitor.exemptions import is_exempt, without_delayed_messages
+from spec.monitor.exemptions import is_exempt, without_exempt_outputs
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.aspects import aspects_of
@@ -106,7 +106,7 @@ class RuleChecker:
         for whole in steps:
             if is_exempt(rule, whole):
                 continue
-            step = without_delayed_messages(rule, whole)
+            step = without_exempt_outputs(rule, whole)
             if rule is rejoin and may_ignore_old_leader(step, self.features):
                 continue
             verdict = rule.check(step, self.unobserved, self.reported, self.incomplete)
@@ -335,7 +335,7 @@ def _before_election(step: ObservedStep) -> ObservedStep | None:
 def _as_elected(before: NodeState, after: NodeState) -> NodeState:
     """A new leader before it has done anything else."""
     return replace(
-        unreported(after),
+        unreported(after, replace(storage_of(after), has_stopped=False), disk_of(after)),
         persistent=replace(after.persistent, log=before.log),
         commit_index=before.commit_index,
         last_applied=before.last_applied,

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from raft_ref.events import Apply, ReadReady, Restore, Send
-from raft_ref.messages import LeaderRequest, Message, RequestVote
+from raft_ref.events import Apply, Output, ReadReady, Restore, Send
+from raft_ref.messages import InstallSnapshot, LeaderRequest, Message, RequestVote
 from raft_ref.types import Candidate, Leader, NodeState
 from spec.extensions.disk.evidence import storage_of
 from spec.extensions.disk.losable import has_unreported_disk
@@ -29,13 +29,15 @@ def is_exempt(rule: Rule, step: ObservedStep) -> bool:
     """Whether a step is exempt from ``rule``, since its server has shut down or its disk has
     failed."""
     before, after = step.before.state, step.after.state
-    if rule.group == "commit" and _may_recover_commit(step):
+    if rule.group == "commit" and (_may_recover_commit(step) or _commits_resumed_entries(step)):
         return True
     if rule is vote_requested and _returns_to_earlier_term(step):
         return True
     if not storage_of(after).is_faulty:
         return rule.serves_liveness and isinstance(after.role, ShutDown)
     if rule.serves_liveness:
+        return True
+    if rule.group == "log" and _drops_own_entries(step):
         return True
     if rule is term_adopt and after.current_term == before.current_term + 1:
         return True  # it may give up an election whose vote it cannot store
@@ -66,6 +68,27 @@ def _may_recover_commit(step: ObservedStep) -> bool:
     return after.commit_index <= held and (has_led or is_alone)
 
 
+def _commits_resumed_entries(step: ObservedStep) -> bool:
+    """Whether a server only commits entries that its durable state machine has applied."""
+    before, after = step.before.state, step.after.state
+    held = min(storage_of(after).resumed_at or 0, step.applied_before, after.log.last_index)
+    return step.commits and after.commit_index <= held and before.log == after.log
+
+
+def _drops_own_entries(step: ObservedStep) -> bool:
+    """Whether a leader steps down after an error, and drops uncommitted entries of its term. No
+    other server counts its copies, so that is like a crash before their write."""
+    before, after = step.before.state, step.after.state
+    if not (step.steps_down and storage_of(after).has_error):
+        return False
+    first = after.log.last_index + 1
+    return (
+        first > max(before.commit_index, after.commit_index)
+        and before.log.term_at(first) == before.current_term
+        and before.log.truncate_from(first) == after.log
+    )
+
+
 def _returns_to_earlier_term(step: ObservedStep) -> bool:
     """Whether a restart loses a term that a failed write did not store. That breaks RESTART-TERM,
     and the vote that comes back is no new vote."""
@@ -74,19 +97,36 @@ def _returns_to_earlier_term(step: ObservedStep) -> bool:
     return step.is_restart and is_earlier and storage_of(before).has_error
 
 
-def without_delayed_messages(rule: Rule, step: ObservedStep) -> ObservedStep:
-    """Return ``step`` without the messages that ``rule`` cannot compare with the present state,
-    since they were made before a write that is retried only now."""
-    if rule.id not in _ON_CONTENT or not storage_of(step.before.state).has_error:
+def without_exempt_outputs(rule: Rule, step: ObservedStep) -> ObservedStep:
+    """Return ``step`` without the outputs that ``rule`` cannot compare with the server's state,
+    since a write has failed."""
+    if not storage_of(step.after.state).has_error:
         return step
-    if not storage_of(step.after.state).is_faulty:
+    exempt: list[Output] = []
+    if rule.group == "apply":
+        exempt += (it for it in step.outputs if _restores_unstored_snapshot(step, it))
+    elif rule.id in _ON_CONTENT and storage_of(step.before.state).has_error:
+        sends = (it for it in step.outputs if isinstance(it, Send))
+        exempt += (it for it in sends if _may_be_delayed(it.message, step.after))
+    if not exempt:
         return step
-    kept = (
-        output
-        for output in step.outputs
-        if not (isinstance(output, Send) and _may_be_delayed(output.message, step.after))
+    return replace(step, outputs=tuple(it for it in step.outputs if it not in exempt))
+
+
+def _restores_unstored_snapshot(step: ObservedStep, output: Output) -> bool:
+    """Whether ``output`` loads the leader's snapshot, which the log has then failed to take."""
+    request = step.received(InstallSnapshot)
+    if request is None or not isinstance(output, Restore) or step.moves_base:
+        return False
+    place = step.outputs.index(output)
+    earlier, later = step.outputs[:place], step.outputs[place:]
+    applied = (it.index for it in earlier if isinstance(it, Apply | Restore))
+    return (
+        request.term >= step.after.state.current_term
+        and (output.index, output.term) == (request.last_included_index, request.last_included_term)
+        and output.index >= max([step.before.evidence.last_applied, *applied])
+        and not any(isinstance(it, Apply) for it in later)
     )
-    return replace(step, outputs=tuple(kept))
 
 
 def is_outdated(message: Message, sender: NodeState) -> bool:
@@ -99,7 +139,8 @@ def is_outdated(message: Message, sender: NodeState) -> bool:
 
 
 def _may_be_delayed(message: Message, sender: MonitorState) -> bool:
-    """Whether ``message`` is outdated, and its sender may have had that term and role."""
+    """Whether ``message`` is outdated, but may have been made before a write that is retried only
+    now. Its sender must have had that role."""
     state, evidence = sender.state, sender.evidence
     if not is_outdated(message, state):
         return False

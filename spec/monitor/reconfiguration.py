@@ -26,7 +26,7 @@ from raft_ref.events import (
 )
 from raft_ref.messages import AppendEntries, InstallSnapshot, TimeoutNow
 from raft_ref.types import Candidate, Follower, Index, Leader, Log, NodeState
-from spec.extensions.disk.evidence import ReportedState, storage_of
+from spec.extensions.disk.evidence import ReportedState, StorageReport, storage_of
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, observe
 
@@ -38,8 +38,10 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The first part of a leader's step, and the rest; nothing if it is a single step."""
     before, after = step.before.state, step.after.state
     has_error = storage_of(after).has_error
+    if has_error and isinstance(after.role, Follower) and not step.is_restart:
+        after = after.with_log(_with_sent_entries(step))
     if (isinstance(before.role, Candidate) and step.leads_within and _leaves(step)) or (
-        has_error and _wins_and_steps_down(step)
+        has_error and _wins_and_steps_down(step, after)
     ):
         return _split(step, replace(after, role=BARE_ROLES["leader"]), step.outputs)
     if not isinstance(before.role, Leader):
@@ -71,10 +73,20 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     return ()
 
 
-def _wins_and_steps_down(step: ObservedStep) -> bool:
+def _with_sent_entries(step: ObservedStep) -> Log:
+    """The log after a step, with the further entries of its term that the server has sent. A leader
+    may send entries while it writes them (dissertation §10.2.1), and drop them if that fails."""
+    log, term = step.after.state.log, step.after.state.current_term
+    for request in step.sent(AppendEntries):
+        if request.term == term and request.prev_log_index <= log.last_index:
+            log = log.append(*request.entries[log.last_index - request.prev_log_index :])
+    return log
+
+
+def _wins_and_steps_down(step: ObservedStep, after: NodeState) -> bool:
     """Whether a server ends as a follower, with the votes of a quorum and with the first entries of
     its term, which no leader has sent it."""
-    before, after = step.before.state, step.after.state
+    before = step.before.state
     if not isinstance(after.role, Follower) or after.voted_for != step.after.id:
         return False
     if step.received(AppendEntries) or step.received(InstallSnapshot):
@@ -107,10 +119,8 @@ def _split(
 ) -> tuple[ObservedStep, ...]:
     """The step to ``middle`` with ``outputs``, and the one from there with the other outputs."""
     early = set(outputs)
-    middle, disk = unreported(middle), _disk_within(step)
-    if (storage := storage_of(step.after.state)).has_error:  # it may have come in the first part
-        kept = middle.persistent, middle.role, middle.commit_index, middle.last_applied
-        middle = ReportedState(*kept, disk=disk, storage=storage)
+    disk = _disk_within(step)
+    middle = unreported(middle, storage_of(step.after.state), disk)
     first = observe(step.before, step.event, middle, outputs, disk)
     late = tuple(each for each in step.outputs if each not in early)
     rest = observe(first.after, ClientRequest(""), step.after.state, late, step.after.disk)
@@ -130,6 +140,10 @@ def _disk_within(step: ObservedStep) -> AsyncDisk | None:
     return disk if whole is None else replace(disk, durable=replace(disk.durable, log=whole))
 
 
-def unreported(state: NodeState) -> NodeState:
-    """A state within a step, without what the server reports only at its end."""
-    return NodeState(state.persistent, state.role, state.commit_index, state.last_applied)
+def unreported(state: NodeState, storage: StorageReport, disk: AsyncDisk | None) -> NodeState:
+    """A state within a step, without what the server reports only at its end. An error of its
+    ``storage`` stays, since it may have come earlier."""
+    kept = state.persistent, state.role, state.commit_index, state.last_applied
+    if storage.has_error:
+        return ReportedState(*kept, disk=disk, storage=storage)
+    return NodeState(*kept)

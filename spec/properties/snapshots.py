@@ -48,14 +48,14 @@ class SnapshotsAreCommitted(
         checked = step.last_observed
         before, after = checked.log, step.after.log
         committed = {(index, entry.term) for index, entry in newly_committed(step)}
-        is_new = after.snapshot_index > 0 and after.base != before.base
+        is_new = after.base != before.base
         if is_new:  # these may have been committed from the start, and a restart may return to any
             last = min(checked.commit_index, before.last_index)
             terms = map(term_of, before.between(0, last))
             committed.update(enumerate(terms, start=before.snapshot_index + 1))
             if before.snapshot_index:
                 committed.add(before.base)
-        bases = frozenset({after.base} if is_new else ())
+        bases = frozenset({after.base} if is_new and after.snapshot_index else ())
         return SnapshotHistory(frozenset(committed), bases) if committed or bases else None
 
     def remember(self, memory: SnapshotHistory, fact: SnapshotHistory) -> SnapshotHistory:

@@ -7,23 +7,29 @@ import pytest
 from raft_ref import (
     AppendEntries,
     ClientRequest,
+    Compact,
     ElectionTimeout,
     Entry,
+    InstallSnapshot,
     Log,
     Members,
     PersistentState,
     Receive,
     RequestVoteReply,
     Restart,
+    Restore,
     Send,
 )
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.types import IndexMap
 from spec.extensions.disk.evidence import Acknowledged, ReportedState, StorageReport
+from spec.extensions.disk.faults import with_term_of_log
 from spec.monitor.checker import STRICT
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ShutDown, observe
+from spec.properties.snapshots import SnapshotsAreCommitted
+from spec.property_forms import Step
 
 NO_OP, A = Entry(1, None), Entry(1, "v1")
 ADDED = Entry(1, None, Members.all_voting(range(1, 5)))
@@ -176,3 +182,94 @@ def test_a_delayed_message_exempts_no_other_message_of_its_step():
 def test_the_vote_of_a_term_to_which_a_restart_returns_is_no_new_vote():
     before = ReportedState(stored(term=2, vote=3), storage=StorageReport(has_error=True))
     assert broken(before, Restart(), ReportedState(stored(vote=3))) == {"RESTART-TERM"}
+
+
+GRANT = Receive(RequestVoteReply(source=2, destination=1, term=1, vote_granted=True))
+
+
+@pytest.mark.parametrize(
+    ("role", "event", "has_error", "is_legal"),
+    [
+        ("leader", ClientRequest("v1"), True, True),
+        ("candidate", GRANT, True, True),
+        ("leader", ClientRequest("v1"), False, False),
+        ("candidate", ClientRequest("v1"), True, False),
+    ],
+)
+def test_a_leader_may_send_an_entry_fail_to_write_it_and_step_down(
+    role, event, has_error, is_legal
+):
+    sent = Send(replace(heartbeat(1), entries=(A,)))
+    after = server("follower", stored(), has_error=has_error)
+    assert (not broken(server(role, stored()), event, after, sent)) == is_legal
+
+
+@pytest.mark.parametrize(
+    ("role", "term", "commit", "is_legal"),
+    [
+        ("follower", 1, 0, True),
+        ("leader", 1, 0, False),
+        ("follower", 2, 0, False),
+        ("follower", 1, 1, False),
+    ],
+)
+def test_a_leader_that_steps_down_may_drop_its_uncommitted_entries(role, term, commit, is_legal):
+    before = server("leader", stored(A, term=term), durable=stored(term=term), commit=commit)
+    after = server(role, stored(term=term), has_error=True)
+    assert (not broken(before, ClientRequest("v2"), after)) == is_legal
+
+
+@pytest.mark.parametrize(
+    ("index", "applied", "has_error", "is_legal"),
+    [(2, 0, True, True), (2, 0, False, False), (3, 0, True, False), (2, 3, True, False)],
+)
+def test_a_state_machine_may_load_a_snapshot_that_the_log_fails_to_take(
+    index, applied, has_error, is_legal
+):
+    last = {"last_included_index": 2, "last_included_term": 1}
+    arrival = Receive(InstallSnapshot(source=2, destination=1, term=1, **last))
+    before, after = server("follower", stored()), server("follower", stored(), has_error=has_error)
+    rules = broken(before, arrival, after, Restore(index, 1), last_applied=applied)
+    assert rules.isdisjoint({"APPLY-ORDER", "APPLY-COMMITTED"}) == is_legal
+
+
+@pytest.mark.parametrize(("term", "rules"), [(1, set()), (2, {"RESTART-TERM"})])
+def test_a_start_may_take_its_term_from_the_last_entry(term, rules):
+    durable, memory = stored(A, term=0, vote=None), stored(A, term=term, vote=None)
+    started = server("follower", memory, durable=durable, writes=[memory])
+    left = Acknowledged(with_term_of_log(durable, memory))
+    assert broken(started, Restart(), started, left) - {"TERM-ADOPT"} == rules
+
+
+@pytest.mark.parametrize(("terms", "rules"), [((1, 2), set()), ((1,), {"VOTE-STORED-WITH-TERM"})])
+def test_one_step_may_undo_a_failed_write_and_store_its_term_again(terms, rules):
+    ahead, writes = stored(term=2), [stored(term=term) for term in terms]
+    before = server("follower", stored(), durable=ahead, has_error=True)
+    after = server("candidate", ahead, writes=writes, has_error=True)
+    assert broken(before, ElectionTimeout(), after) == rules
+
+
+@pytest.mark.parametrize("has_error", [True, False])
+def test_a_candidate_may_undo_a_failed_write_as_it_wins(has_error):
+    before = server("candidate", stored(), durable=stored(term=2), has_error=has_error)
+    assert (
+        not broken(before, GRANT, server("leader", stored(NO_OP), has_error=has_error))
+    ) == has_error
+
+
+@pytest.mark.parametrize("role", ["follower", "leader"])
+@pytest.mark.parametrize(("resumed", "applied"), [(1, 1), (0, 1), (1, 0)])
+def test_a_server_may_commit_what_its_durable_state_machine_holds(role, resumed, applied):
+    before, after = (server(role, stored(A), commit=it, resumed_at=resumed) for it in (0, 1))
+    rules = broken(before, Compact(1), after, highest_applied=applied)
+    assert (not rules) == (resumed == applied)
+
+
+@pytest.mark.parametrize("base", [1, 2])
+def test_an_initial_snapshot_stays_committed_if_damage_takes_it(base):
+    first, empty, sent = (server("follower", stored(*[A] * it, base=it)) for it in (1, 0, base))
+    checked = SnapshotsAreCommitted()
+    memory = checked.initial()
+    for before, after in (first, empty), (empty, sent):
+        memory = checked.remember(memory, checked.fact(Step(1, before, Restart(), after, ())))
+    assert (checked.violation(memory) is None) == (base == 1)

@@ -64,7 +64,12 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Acknowledged, Released, disk_of, storage_of
-from spec.extensions.disk.faults import left_by_damage, left_by_reordering, left_by_resuming
+from spec.extensions.disk.faults import (
+    left_by_damage,
+    left_by_reordering,
+    left_by_resuming,
+    with_term_of_log,
+)
 from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import ForcedElection
@@ -277,6 +282,7 @@ def _left_by_fault(before: NodeState, restart: Restart, after: NodeState) -> Per
     if custom and custom.name == REORDER_WRITES:
         left = left_by_reordering(disk, after.persistent, before.commit_index)
     left = left_by_resuming(left, after.persistent, storage_of(after))
+    left = with_term_of_log(left, after.persistent)
     if storage_of(after).damaged_from:
         left = left_by_damage(left, after.persistent)
     return None if left == disk.durable else left

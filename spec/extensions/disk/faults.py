@@ -50,6 +50,14 @@ def _is_left_of(written: Log, durable: Log, recovered: Log) -> bool:
     return least <= recovered.last_index <= last_common_index(written, recovered)
 
 
+def with_term_of_log(stored: PersistentState, recovered: PersistentState) -> PersistentState:
+    """Return ``stored`` with the term of its last entry, if that entry has become durable before
+    its term, and the start has taken the term from there."""
+    term = stored.log.last_term
+    is_taken = stored.current_term < term == recovered.current_term and recovered.voted_for is None
+    return PersistentState(term, None, stored.log) if is_taken else stored
+
+
 def left_by_resuming(
     stored: PersistentState, recovered: PersistentState, storage: StorageReport
 ) -> PersistentState:

@@ -130,6 +130,8 @@ def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
     for before, stored in step.maybe_stored:
         if (mismatch := _torn_vote(before, stored, step.after.state.persistent)) is None:
             continue
+        if _has_term_in_log(step, stored):
+            continue
         # A compaction may change the logs of outstanding writes. Their votes have been judged.
         known = step.before.stages
         judged = pairwise(map(_term_and_vote, known))
@@ -243,14 +245,34 @@ def _overwritten_vote(step: ObservedStep) -> Mismatch | None:
     A write that fails may still take effect. The disk is then ahead of the memory, and a later
     write may undo what the server has never acted on.
     """
-    held = step.after.state.persistent
+    old, new = step.before.state.persistent, step.after.state.persistent
     for before, stored in step.stored:
-        if stored.current_term < (term := min(before.current_term, held.current_term)):
-            return _forgotten_term(stored, term)
-        is_held = held.voted_for is not None and _term_and_vote(before) == _term_and_vote(held)
-        if is_held and stored.current_term == term and stored.voted_for != held.voted_for:
-            return _torn_vote(before, stored, held)
+        if not (mismatch := _lost_vote(before, stored, new)) or _has_term_in_log(step, stored):
+            continue
+        # One step may undo a failed write, and then take and store that term or vote after all.
+        if _lost_vote(before, stored, old) or _lost_vote(before, step.after.stages[-1], new):
+            return mismatch
     return None
+
+
+def _lost_vote(
+    before: PersistentState, stored: PersistentState, held: PersistentState
+) -> Mismatch | None:
+    """How ``stored`` lacks a term or vote that both the disk ``before`` and the memory hold."""
+    if stored.current_term < (term := min(before.current_term, held.current_term)):
+        return _forgotten_term(stored, term)
+    is_held = held.voted_for is not None and _term_and_vote(before) == _term_and_vote(held)
+    if is_held and stored.current_term == term and stored.voted_for != held.voted_for:
+        return _torn_vote(before, stored, held)
+    return None
+
+
+def _has_term_in_log(step: ObservedStep, stored: PersistentState) -> bool:
+    """Whether a start has taken its term from the last entry of ``stored``, which became durable
+    before the term did."""
+    taken = stored.log.last_term, None
+    is_ahead = stored.log.last_term > stored.current_term
+    return step.is_restart and is_ahead and _term_and_vote(step.before.durable) == taken
 
 
 def _term_and_vote(state: PersistentState) -> tuple[Term, NodeId | None]:
