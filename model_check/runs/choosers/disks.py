@@ -118,16 +118,16 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
         self._keep_quorum(leader, follower)
         self._operation = (Do.PROPOSE, leader), (Do.SYNC, leader)
 
-    def conflict(self) -> ChosenMoves[MessageT]:
+    def conflict(self, *, may_grow: bool = True) -> ChosenMoves[MessageT]:
         """The target shares a long uncommitted tail with a minority. A new leader replaces it by
-        fewer entries, or by a snapshot."""
+        fewer entries; or, if its log ``may_grow`` first, perhaps by a snapshot."""
         others = self._others(self.target)
         minority = [self.target, *others[: (len(self.run.nodes) - 3) // 2]]
         yield from self._begin_with(old := self._chance.choice(minority))
         self._split(minority)
         yield from self._write(old, self._chance.randint(3, 4), in_turn=True)
         yield from self._replace_by(new := others[-1])
-        if self._happens(0.6):
+        if may_grow and self._happens(0.6):
             yield from self._write(new, 1)
             yield from self._maybe_compact(new, 0.6)
         self._keep_quorum(new, without=minority[1:])
@@ -195,6 +195,13 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
             yield move
             self.has_struck |= storage_of(run.states[target - 1]).has_error
         self._is_disk_failing = False
+
+    def hides_torn_disk(self) -> bool:
+        """Whether the target goes on, although its disk has entries that its memory lacks."""
+        state = self.run.states[self.target - 1]
+        if (disk := disk_of(state)) is None or storage_of(state).has_stopped:
+            return False
+        return is_torn(disk.durable, state.persistent, state.persistent)
 
     def interrupt(self, crash: EnvironmentEvent) -> ChosenMoves[MessageT]:
         """Yield the operation until the armed ``crash`` stops the target, and set `has_struck`."""

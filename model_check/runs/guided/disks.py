@@ -29,7 +29,7 @@ from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import Restart
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import storage_of
+from spec.extensions.disk.evidence import disk_of, storage_of
 
 MOST_DRAWS = 100
 """The number of draws of settings in which the search looks for split writes."""
@@ -127,6 +127,26 @@ class DiskSearch(ContinuingSearch[MessageT]):
         yield from self._errors(prepared)
         if kind := servers.custom_events.get(CRASH_IN_WRITE):
             yield from self._crashes_in_writes(prepared, kind)
+        if scene is DiskEnvironment.conflict and disk_of(prepared.run.states[prepared.target - 1]):
+            for kind in (it for it in _causing(servers, "write_errors") if it.argument):
+                yield from self._lost_writes(self._environment(servers), kind)
+
+    def _lost_writes(
+        self, prepared: DiskEnvironment[MessageT], kind: EventDeclaration
+    ) -> _Scripts[MessageT]:
+        """Yield the replacement of a tail with each write lost in turn. If that tears the disk, the
+        server crashes before later writes can repair it."""
+        yield prepared, prepared.conflict(may_grow=False)
+        if prepared.run.violated is not None:
+            return
+        for number in range(0, kind.max + 1, DISK_EVENTS[kind.name].effects):
+            failed = _resumed(prepared)
+            yield failed, failed.fail(kind.event(number))
+            if not _goes_on(failed):
+                return
+            if failed.hides_torn_disk():
+                copy = _resumed(failed)
+                yield copy, copy.crash(Restart(), goes_on=False)
 
     def _crashes_in_writes(
         self, prepared: DiskEnvironment[MessageT], kind: EventDeclaration

@@ -230,6 +230,9 @@ func (s *storing) persist(ready Ready) error {
 		s.fails = false
 		return h.DiskError()
 	}
+	if has("ignores-truncation") && len(ready.Entries) > 0 {
+		_ = h.TryWrite(func() { h.Truncate(ready.Entries[0].Index - 1) })
+	}
 	if err := h.TryWrite(func() { s.write(ready) }); err != nil || has("reordered-completions") {
 		return err
 	}
@@ -263,6 +266,8 @@ func (s *storing) write(ready Ready) {
 			h.Sync()
 		}
 		h.Truncate(ready.Entries[count-1].Index)
+	} else if has("ignores-truncation") {
+		h.PutEntries(ready.Entries...)
 	} else {
 		h.SaveEntries(ready.Entries...)
 	}

@@ -150,6 +150,9 @@ impl Node {
             return Err(host.disk_error());
         }
         drop(disk);
+        if let Some(first) = ready.entries.first().filter(|_| has("ignores-truncation")) {
+            let _ = host.try_write(|| host.truncate(first.index - 1));
+        }
         host.try_write(|| self.write(ready))?;
         match () {
             _ if has("reordered-completions") => Ok(()),
@@ -179,6 +182,7 @@ impl Node {
                 }
                 host.truncate(last.index);
             }
+            _ if has("ignores-truncation") => host.put_entries(ready.entries.clone()),
             _ => host.save_entries(ready.entries.clone()),
         }
         if let Some(last) = ready.committed.last().filter(|_| has("stores-commit")) {

@@ -14,6 +14,7 @@ FAULTY = [
     "read-errors looks-up takes-for-conflict",
     "by-hand ignores",
     "keys",
+    "write-errors ignores-truncation",
     "reordered-writes syncs-only-log",
     "reordered-writes stores-commit unordered-commit",
     "reordered-completions expects-order",
