@@ -132,7 +132,9 @@ def test_the_world_learns_how_and_where_a_process_ends(scenario, kind, message, 
     assert ending["Message"].endswith(message)
     assert ending["Output"].startswith("before the end\n")
     frame = next(each for each in ending["Stack"] if each["Function"].startswith("main."))
-    assert any(place in line for line in SOURCE[frame["Line"] - 2 : frame["Line"]])
+    # Go's compiler gives the jump of an empty loop the line 1, and the signal may come there.
+    if (scenario, frame["Line"]) != ("empty loop", 1):
+        assert any(place in line for line in SOURCE[frame["Line"] - 2 : frame["Line"]]), frame
 
 
 def test_the_return_of_main_is_an_exit(world):

@@ -166,6 +166,6 @@ def test_a_class_in_a_test_file_of_such_a_project(installed: Path, tmp_path: Pat
     assert "raft_ref/" not in printed
     assert "async_raft.py:53 in campaign: the term changed" in printed
     replay = re.search(r"(?m)^E +replay +(.*)", printed)[1]
-    code, replayed = shell(tmp_path / "spec", f"{own} {replay}")
+    code, replayed = shell(tmp_path, f"{own} {replay}")  # its paths fit any checkout
     assert code == 1, replayed
     assert "in campaign: the term changed" in " ".join(replayed.split())
