@@ -36,7 +36,13 @@ from raft_ref.types import (
     PersistentState,
     Term,
 )
-from spec.extensions.disk.evidence import Released, after_crash, holds_base, last_common_index
+from spec.extensions.disk.evidence import (
+    Released,
+    after_crash,
+    holds_base,
+    last_common_index,
+    storage_of,
+)
 from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import PullResponse
 from spec.extensions.reads.evidence import ReadStep
@@ -401,10 +407,14 @@ def taken_part(event: ObservedEvent, log: Log) -> ObservedEvent:
 
 
 def _with_replaced_log(evidence: Evidence, before: MonitorState, after: Log) -> Evidence:
-    if holds_base(before.durable.log, after):
+    stored = before.durable.log
+    if storage_of(before.state).has_error:  # a later write may undo a failed write with effect
+        logs = before.state.log, *(stage.log for stage in before.stages)
+        stored = next((log for log in logs if not holds_base(log, after)), stored)
+    if holds_base(stored, after):
         return evidence if evidence.replaced_log is None else replace(evidence, replaced_log=None)
     log = before.state.log
-    if evidence.replaced_log is not None and not holds_base(before.durable.log, log):
+    if evidence.replaced_log is not None and not holds_base(stored, log):
         return evidence
     committed = max(before.state.commit_index, before.evidence.highest_applied)
     return replace(evidence, replaced_log=log.truncate_from(committed + 1))

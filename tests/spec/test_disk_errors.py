@@ -273,3 +273,13 @@ def test_an_initial_snapshot_stays_committed_if_damage_takes_it(base):
     for before, after in (first, empty), (empty, sent):
         memory = checked.remember(memory, checked.fact(Step(1, before, Restart(), after, ())))
     assert (checked.violation(memory) is None) == (base == 1)
+
+
+def test_a_commit_outlasts_a_snapshot_that_waits_behind_the_undoing_of_a_failed_write():
+    old, ahead, new = stored(A), stored(A, A), stored(A, A, base=2)
+    before = server("follower", old, durable=ahead, commit=1, has_error=True)
+    known = MonitorState(1, Members.all_voting([1, 2, 3]), before, Evidence(), before.disk)
+    for durable, writes in (ahead, [old, new]), (old, [new]):
+        after = server("follower", new, durable=durable, writes=writes, commit=2, has_error=True)
+        known = observe(known, ClientRequest(""), after, (), after.disk).after
+    assert known.after_crash().state.commit_index == 1
