@@ -41,6 +41,7 @@ func init() {
 }
 
 func configure(data []byte) {
+	settings = control{} // or a fault would inherit the fields that its JSON omits
 	if err := json.Unmarshal(data, &settings); err != nil {
 		panic(err)
 	}
