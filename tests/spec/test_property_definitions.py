@@ -208,10 +208,10 @@ def uncommitted_snapshot(run: Run) -> bool:
     committed = set()
     for s in run:
         committed |= {(index, entry.term) for index, entry in s.committed.items()}
-        if s.new.base and s.new.state.log.base != s.old.state.log.base:
+        if s.new.state.log.base != s.old.state.log.base:
             known = max(s.old.commit, s.old.base)
             committed |= {(i, term) for i, term in s.old.terms.items() if i <= known}
-            if s.new.state.log.base not in committed:
+            if s.new.base and s.new.state.log.base not in committed:
                 return True
     return False
 
