@@ -263,3 +263,9 @@ def test_only_a_minority_is_damaged(play):
 def test_misuse_names_the_remedy(play, words, steps, remedy):
     code, text = play(f"disks {words}", steps)
     assert (code, bool(re.search(remedy, text))) == (3, True), text
+
+
+def test_a_sole_voter_gets_a_timer_to_retry_the_write_of_its_election(play):
+    steps = "servers 1; custom 1 raft.write_error 0; timeout 1; heal"
+    code, text = play(f"disks {ERRORS} retries-at-timer recovers", steps)
+    assert code == 0, text

@@ -187,6 +187,9 @@ func (h *Host[M, E]) persist() {
 }
 
 func (h *Host[M, E]) timeout(timer Timer) {
+	if timer == ElectionTimer && h.hasError && h.leads() && h.shownStatus().Role == Candidate {
+		timer = HeartbeatTimer // raft-ref sees a candidate, and would never fire the leader's timer
+	}
 	if h.leads() != (timer == HeartbeatTimer || timer == LeaderTimer) {
 		return
 	}

@@ -2,7 +2,7 @@
 
 use crate::protocol::Event;
 use crate::server::Server;
-use crate::{Host, Node};
+use crate::{Host, Node, Role};
 use std::mem;
 
 /// A timeout. The kit fires each timer only in the roles that have it.
@@ -82,7 +82,11 @@ impl<N: Node> Server<N> {
         }
     }
 
-    pub fn timeout(&mut self, timer: Timer) {
+    pub fn timeout(&mut self, mut timer: Timer) {
+        if timer == Timer::Election && self.leads() && self.memory().status.role != Role::Leader {
+            // raft-ref sees a candidate, and would never fire the leader's timer.
+            timer = Timer::Heartbeat;
+        }
         if self.leads() != matches!(timer, Timer::Heartbeat | Timer::Leader) {
             return;
         }
