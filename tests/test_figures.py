@@ -53,7 +53,7 @@ def test_a_run_resumes_and_only_a_new_source_or_again_repeats_a_figure(measured,
     monkeypatch.setattr(record, "source_digest", lambda: "changed")
     assert (run("core"), measured[3:]) == (0, ["core/quick", "core/default"])
     figure = record.read()["core/default"]
-    assert (figure.release, figure.machine, figure.note) == (record.release(), record.machine(), "")
+    assert (figure.release, figure.machine) == (record.release(), record.machine())
 
 
 @pytest.mark.expensive

@@ -44,8 +44,7 @@ def _costs(
     yield heading, "seconds", "processor seconds", "GiB", "release", "machine"
     for name, each in _group(group).items():
         costs = (each.values.get(key, "") for key in ("seconds", "processor_seconds", "gib"))
-        note = f" ({each.note})" if each.note else ""
-        yield title(name, each) + note, *costs, each.release, each.machine
+        yield title(name, each), *costs, each.release, each.machine
 
 
 def _rates(values: Mapping[str, int | float]) -> list[tuple[int, int]]:

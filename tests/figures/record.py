@@ -28,7 +28,6 @@ class Figure(msgspec.Struct, kw_only=True, omit_defaults=True, forbid_unknown_fi
     """Empty if it was not recorded."""
     method: str
     """The command that was measured."""
-    note: str = ""
     source: str = ""
     """The `source_digest` at the time. Empty if ``python -m tests.figures`` did not measure it."""
     values: Values
