@@ -3,7 +3,7 @@
 - `engines`: the same systems on each engine, and on TLC (`tlc`), which also checks our counts;
 - `profile`: where the compiled engine spends its time;
 - `on_ray`: one search on threads and on Ray's actors;
-- `installations`: runs and times this installation, or another one;
+- `installations` and `orphans`: run and time this installation, or another one;
 - `conform`: how fast ``raft-ref conform`` finds bugs;
 - `real_bugs`: how many of the libraries' historical bugs it finds;
 - `traces`: how fast ``raft-ref trace`` checks the traces that `recordings` generates;

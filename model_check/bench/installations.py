@@ -11,6 +11,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from model_check.bench.orphans import waiting_for_orphans
+
 THIS = (sys.executable, "-m", "model_check")
 """The command of this installation."""
 
@@ -29,7 +31,7 @@ class TimedProcess:
     """Its last line on standard error."""
     seconds: float
     processor_seconds: float
-    """With those of its children."""
+    """With those of its descendants."""
 
 
 def python_of(command: Sequence[str]) -> str:
@@ -52,15 +54,17 @@ def timed(words: Sequence[str]) -> TimedProcess:
     Raises:
         BenchFailed: if it cannot be started.
     """
-    started, spent = time.monotonic(), sum(os.times()[2:4])
-    try:
-        done = subprocess.run(words, capture_output=True, check=False)  # noqa: S603 - the user's
-    except OSError as error:
-        raise BenchFailed(f"cannot start {words[0]}: {error.strerror}") from None
+    with waiting_for_orphans():
+        started, spent = time.monotonic(), sum(os.times()[2:4])
+        try:
+            done = subprocess.run(words, capture_output=True, check=False)  # noqa: S603 - the user's
+        except OSError as error:
+            raise BenchFailed(f"cannot start {words[0]}: {error.strerror}") from None
+        seconds = time.monotonic() - started
     return TimedProcess(
         done.returncode,
         done.stdout,
         done.stderr.decode(errors="replace").strip().rpartition("\n")[2],
-        time.monotonic() - started,
+        seconds,
         sum(os.times()[2:4]) - spent,
     )

@@ -56,9 +56,8 @@ class PlanOptions:
         "--depth",
         type=click.Choice(DEPTHS),
         default="standard",
-        help="The amount of work: each depth is a fixed plan. On the reference core and two "
-        "processors, they take about 15 s, a few minutes, and a quarter of an hour. Other "
-        "implementations take longer.",
+        help="The amount of work: each depth is a fixed plan. On two processors, quick takes up to "
+        "a minute or two, standard up to about ten minutes, and deep much longer.",
     )
     stop_at_first: bool = option_field(
         "--stop-at-first",
