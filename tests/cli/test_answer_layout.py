@@ -16,6 +16,7 @@ from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.crashes import brief_crash_line
 from model_check.present.text.layout import fitted_answer
+from model_check.present.text.left_out import notes_on_left_out
 from model_check.present.text.notes import Note, UntestedNote, note_rows
 from model_check.present.text.wording import BROKEN_CONDITIONS, plain_mismatch, unjudged_rows
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
@@ -81,6 +82,16 @@ def test_a_crowded_pass_keeps_its_rows():
     assert len(lines) == 10
     assert sum(bool(re.match(r"  kind \d  ", line)) for line in lines) >= 4
     assert all(f"kind {at}" in " ".join(lines) for at in range(7))
+
+
+def test_a_crowded_pass_drops_its_advice_to_name_every_omitted_fault():
+    own = ["replies to writes", "reads", "applying", "snapshots", "membership changes"]
+    (note,) = notes_on_left_out({"restart", "write_errors", "sync_errors", "read_errors"}, own)
+    rows = [(label, "some words " * 7) for label in ("can stall", "not judged")]
+    shown = fitted_pass(("limits", "some words " * 15), *rows, note.caveat)
+    assert note.caveat[-1] in shown
+    assert "reordered completions, damage" in shown
+    assert "next" not in shown
 
 
 @pytest.mark.parametrize("profile", ["etcd", "tikv", "microraft"])

@@ -31,6 +31,9 @@ MERGED_LINES, MERGED_WIDTH = 3, 38
 NOT_RUN = "not run"
 """The label of the changed lines that no run has reached. They concern the user's own change, so
 this caveat comes first, and is the last to lose its own row."""
+LEFT_OUT = "left out"
+"""The label of the faults that a pass says nothing about. A cut would hide some of them, so a long
+list takes the line of the advice."""
 
 
 class FittedAnswer(NamedTuple):
@@ -106,6 +109,7 @@ class _Page:
         caveats = sorted(answer.caveats, key=lambda caveat: caveat[0] != NOT_RUN)
         self._caveats = [row.reworded(CAVEAT_LINES) for row in _row_paragraphs(caveats)]
         self._advice = _row_paragraphs([("next", answer.advice)])
+        self._is_pass = answer.is_pass
         self._replay, self._details = _verbatim("replay", replay), _verbatim("details", details)
 
     @property
@@ -163,6 +167,9 @@ class _Page:
             part.drop_clauses(1)
         yield from _cut_tallest(self._checked)
         yield from self._merge_caveats()
+        omissions = (row for row in self._caveats if row.prefix == _label(LEFT_OUT))
+        if self._is_pass and any(len(row.lines) > 2 for row in omissions):
+            self._advice = []
         steps = (part for step in self._steps for part in self._step_paragraphs[step])
         title, rows = self._worst[:2], self._worst[2:]
         yield from _cut_tallest([*rows, *steps, *self._further, *self._caveats, *self._advice])

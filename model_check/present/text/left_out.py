@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator
 
+from model_check.present.text.layout import LEFT_OUT
 from model_check.present.text.notes import Note
 from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
 from model_check.stepped.protocol.declarations import (
@@ -43,7 +44,7 @@ def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> I
         phrases += disk_phrases(missing)
     if whole := ", ".join([*with_names, *left_out]):
         brief = ", ".join([*phrases, *left_out])
-        caveat = "left out", f"by the adapter: {whole}", brief, re.sub(r" \(.*?\)", "", brief)
+        caveat = LEFT_OUT, f"by the adapter: {whole}", brief, re.sub(r" \(.*?\)", "", brief)
         yield Note(f"the adapter leaves out {whole}", caveat=caveat)
 
 
