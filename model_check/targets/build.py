@@ -176,7 +176,8 @@ def _cache_key(
     if choice.library.has_threads:
         modules += [Path(go_runtime.__file__), Path(go_overlay.__file__)]
         modules += sorted(filter(Path.is_file, (go_overlay.KIT / "overlay").rglob("*")))
-    modules += [Path(source_code.__file__), *filter(Path.is_file, RUNTIMES.iterdir())]
+    modules += [Path(source_code.__file__), *sorted(RUNTIMES.iterdir())]
+    modules += sorted(Path(__file__).with_name("probes").glob("*.py"))
     recipe = {"/".join(module.parts[-2:]): module.read_bytes() for module in modules}
     settings = platform.system(), platform.machine(), subject, instrumentation
     return digest_of(settings, recipe, checkout.files if checkout else {}, *variants)

@@ -55,7 +55,7 @@ def started(monkeypatch, shared_self_tests):
 @pytest.mark.expensive
 def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
     monkeypatch.setattr(AdapterServer, "left_out", lambda _: ["witnesses"])
-    skeleton = ROOT / "model_check/adapters/skeletons/python/adapter.py"
+    skeleton = ROOT / "adapters/skeletons/python/adapter.py"
     text = flat(answer(0, QUICK, "--", sys.executable, skeleton))
     omitted = text.partition("left out")[2]
     assert all(

@@ -16,6 +16,7 @@ from tests.support.targets import library_target
 DOCUMENTED = Path(__file__).with_name("moved_schedules.txt").read_text("utf-8").splitlines()[1:]
 OLD = "tests/libraries/raft_rs/lease-read.txt"
 IN_0_6_0 = "model_check/libraries/raft_rs/findings/lease-read.txt"
+IN_0_7_0 = "model_check/adapters/libraries/raft_rs/findings/lease-read.txt"
 NEW = shlex.quote(str(SHIPPED / "raft_rs/findings/lease-read.txt"))
 
 
@@ -43,6 +44,7 @@ def test_a_documented_command_line_finds_its_schedule(line, monkeypatch, capsys)
         (f"conform --replay {OLD} -- x", f"conform replay {NEW} -- x"),
         (f"schedule --library raft-rs@0.7 ../a/{OLD}", "schedule --library raft-rs@0.7 lease-read"),
         (f"schedule {IN_0_6_0} --library raft-rs", "schedule lease-read --library raft-rs"),
+        (f"schedule {IN_0_7_0} --library raft-rs", "schedule lease-read --library raft-rs"),
         # etcd-raft has another schedule of that name.
         (f"schedule {OLD} --library etcd-raft", f"schedule {NEW} --library etcd-raft"),
         (f"explore --replay {OLD} --library raft-rs", f"explore --replay {NEW} --library raft-rs"),

@@ -29,7 +29,7 @@ def test_a_public_package_exports_only_listed_names():
 def test_examples_and_skeletons_import_only_listed_names():
     programs = (
         *ROOT.glob("docs/examples/**/*.py"),
-        *ROOT.glob("model_check/adapters/skeletons/*/*.py"),
+        *ROOT.glob("adapters/skeletons/*/*.py"),
     )
     found = (
         text for path in (*DOCS, *programs) for text in IMPORT.findall(path.read_text("utf-8"))

@@ -19,7 +19,7 @@ SOURCES = {
     "goals": ["model_check/runs/healing/*.py"],
     "wire": ["model_check/recorded/wire/*.py"],
     "harness": [
-        "model_check/adapters/libraries/hashicorp_raft/*.go",
+        "adapters/libraries/hashicorp_raft/*.go",
         "model_check/compat/files/harness_keys.py",
         "model_check/recorded/threaded/*.py",
     ],

@@ -72,5 +72,5 @@ def test_adapters_keep_their_own_words_for_failures_of_a_library():
         "microraft/TaskFailures.java": ["terminated by ", "survived "],
     }
     for file, phrases in released.items():
-        text = (ROOT / "model_check/adapters/libraries" / file).read_text("utf-8")
+        text = (ROOT / "adapters/libraries" / file).read_text("utf-8")
         assert [phrase for phrase in phrases if f'"{phrase}"' not in text] == []

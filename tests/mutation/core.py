@@ -116,7 +116,7 @@ def copy_for_mutmut(directory: Path) -> None:
 
     mutmut skips decorated functions, and ``tests/core`` makes no such call.
     """
-    for name in ("pyproject.toml", "README.md", "spec", "model_check", "tests"):
+    for name in ("pyproject.toml", "README.md", "spec", "model_check", "adapters", "tests"):
         (directory / name).symlink_to(ROOT / name)
     shutil.copytree(ROOT / "raft_ref", directory / "raft_ref")
     for path in (directory / "raft_ref").glob("*.py"):

@@ -17,7 +17,7 @@ from raft_ref.adapter import Json, Unsupported, serve
 if TYPE_CHECKING:
     from model_check.adapters.skeletons.python.adapter import ExampleServer
 else:  # without importing the checker, which takes longer than the test
-    SKELETON = Path(__file__).parents[2] / "model_check/adapters/skeletons/python/adapter.py"
+    SKELETON = Path(__file__).parents[2] / "adapters/skeletons/python/adapter.py"
     SPEC = spec_from_file_location("skeleton", SKELETON)
     SPEC.loader.exec_module(skeleton := module_from_spec(SPEC))
     ExampleServer = skeleton.ExampleServer

@@ -8,13 +8,13 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
+from model_check.adapters import SOURCES
 from model_check.recorded.threaded.harness import Harness
 from model_check.targets.go import find_go
 from model_check.targets.go_overlay import KIT, make_overlay
-from model_check.targets.projects import scaffold
 from tests.support.edits import TextEdit
 
-EXAMPLE = Path(scaffold.__file__).parent / "templates" / "goroutines"
+EXAMPLE = SOURCES / "templates" / "goroutines"
 _MODULE = f"""module example
 go 1.26
 require raftref/goroutines v0.0.0

@@ -55,7 +55,9 @@ def _present_form(argument: str, chosen_library: str | None = None) -> str | Non
             return str(moved) if os.path.exists(moved) else None
     if path.match("tests/libraries/*/*.txt"):
         folder = path.parent
-    elif path.match("model_check/libraries/*/findings/*.txt"):
+    elif any(
+        path.match(f"model_check/{old}libraries/*/findings/*.txt") for old in ("", "adapters/")
+    ):
         folder = path.parents[1]
     else:
         return None

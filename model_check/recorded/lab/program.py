@@ -22,6 +22,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal, TypeAlias
 
+from model_check.adapters import SOURCES
 from model_check.recorded.lab.checkout import CALL, HOST, PERSISTER, LabCheckout, LabError, shown
 from model_check.recorded.lab.edits import (
     HOOK,
@@ -40,7 +41,7 @@ from model_check.targets.toolchain import CompileError
 _LOOP_VARIABLES_SINCE = 22
 """The minor version of Go that gave each iteration of a loop its own variables."""
 _MOST_ERROR_LINES = 20
-_HERE = Path(__file__).parent
+_SHIPPED = SOURCES / "lab"
 _TIMELINE = "github.com/anishathalye/porcupine"
 """The module with which the tester draws a timeline. ``timeline/`` is a stub for use offline."""
 _Extent: TypeAlias = Literal["all", "no timeline", "no tester"]
@@ -146,11 +147,11 @@ class _ModuleCopy:
             self._add_file(daemon, "main", is_solution=False)
         self._require(CALL, "func (e *ClientEnd) Call")
         self._require(PERSISTER, "func MakePersister()")
-        self._add_shipped_package(_HERE / "hook", HOOK)
+        self._add_shipped_package(_SHIPPED / "hook", HOOK)
         # `STEERING` has the hook's files that record a run and inject its faults.
         self._add_shipped_package(STEERING, HOOK)
         if kind.is_virtual:
-            self._add_shipped_package(_HERE / "virtual", HOOK)
+            self._add_shipped_package(_SHIPPED / "virtual", HOOK)
             paths = (json.dumps(path, ensure_ascii=False) for path in sorted(self._solution))
             self._write(f"{HOOK}/solution.go", _SOLUTION % "".join(f"{p}: true, " for p in paths))
         if not kind.is_test:
@@ -254,7 +255,7 @@ class _ModuleCopy:
             if self._go.is_standard(imported.path):
                 continue
             if imported.path == _TIMELINE and not self._has_timeline:
-                self._add_shipped_package(_HERE / "timeline", f"{HOOK}/timeline")
+                self._add_shipped_package(_SHIPPED / "timeline", f"{HOOK}/timeline")
                 edits.append(GoEdit(imported.start, imported.end, f"{MODULE}/{HOOK}/timeline"))
             elif directory := self._checkout.resolve(file, imported.path):
                 edits.append(

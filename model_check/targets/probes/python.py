@@ -15,7 +15,7 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from model_check.targets.probes.table import RUNTIMES, ProbeTable, SourceProbe
+from model_check.targets.probes.table import ProbeTable, SourceProbe
 from model_check.targets.source_code import python_functions
 
 _STRAIGHT = ast.Assign, ast.AugAssign, ast.AnnAssign, ast.Expr, ast.Delete, ast.Pass
@@ -26,7 +26,7 @@ class PythonTracer:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        shutil.copyfile(RUNTIMES / "tracer.py", folder / "sitecustomize.py")
+        shutil.copyfile(Path(__file__).with_name("tracer.py"), folder / "sitecustomize.py")
         (folder / "loaded").touch()
 
     def command(self, adapter: Sequence[str]) -> tuple[str, ...]:

@@ -8,11 +8,12 @@ from typing import NamedTuple
 
 import msgspec
 
+from model_check.adapters import SOURCES
 from model_check.targets.source_code import SourceFunction, function_at
 
 VARIABLE = "RAFT_REF_PROBES"
 """The environment variable that names the file in which probe ``n`` sets byte ``n``."""
-RUNTIMES = Path(__file__).parent
+RUNTIMES = SOURCES / "probes"
 """The folder with each language's code that a probe calls."""
 _FILE = "probes.json"
 

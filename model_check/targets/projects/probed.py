@@ -19,7 +19,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path, PurePosixPath
 
-from model_check.adapters.libraries import SHIPPED
+from model_check.adapters import SOURCES
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.checkout import Tree, TreeFile
@@ -61,8 +61,9 @@ _ALIGNMENT = 32
 """The probes of each file are padded to a multiple of this number. Otherwise an edit that adds a
 block would renumber the probes of all later files, which would then be compiled again."""
 _OWN_FOLDERS = {
-    SHIPPED.resolve().parents[2] / name for name in ("model_check", "raft_ref", "spec", "tests")
-}
+    Path(__file__).resolve().parents[3] / name
+    for name in ("model_check", "raft_ref", "spec", "tests")
+} | {SOURCES.resolve()}
 
 
 def probed_script(adapter: Adapter, scratch: Path) -> ProbedProject:

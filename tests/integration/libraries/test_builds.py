@@ -33,7 +33,7 @@ def test_the_linter_finds_nothing(name):
 )
 def test_the_sources_are_formatted(name, pattern, formatter):
     require_tools(name)
-    paths = [*SHIPPED.parents[1].rglob(pattern), *LIBRARIES.rglob(pattern)]
+    paths = [*SHIPPED.parent.rglob(pattern), *LIBRARIES.rglob(pattern)]
     paths += (LIBRARIES.parent / "integration").rglob(pattern)
     assert paths
     for path in paths:

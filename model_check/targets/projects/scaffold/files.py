@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-from jinja2 import Environment, PackageLoader, StrictUndefined
+from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
+from model_check.adapters import SOURCES
 from model_check.targets.errors import TargetError
 from model_check.targets.projects.scaffold.layout import relative
 
@@ -60,7 +61,7 @@ class Scaffold:
 def render(name: str, /, **values: object) -> str:
     """Return the template of this name with ``values`` in its fields, which are ``<<NAME>>``."""
     environment = Environment(  # noqa: S701 - no HTML
-        loader=PackageLoader(__package__),
+        loader=FileSystemLoader(SOURCES / "templates"),
         undefined=StrictUndefined,
         variable_start_string="<<",  # workflows and Go have double braces of their own
         variable_end_string=">>",
