@@ -96,7 +96,7 @@ def _long_time_limits() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("model_check.cli.output.STATUS_SECONDS", 600)
         patch.setattr("model_check.conform.replay.SIMPLIFYING_SECONDS", 600)
-        patch.setattr("model_check.stepped.stateful.failure.SHORTENING_SECONDS", 600)
+        patch.setattr("model_check.stateful.failure.SHORTENING_SECONDS", 600)
         yield
 
 

@@ -748,4 +748,6 @@ MOVED: dict[str, Homes] = {
     "model_check.liveness.foreign": "model_check.liveness.adapter",
     "model_check.present.text.departures": "model_check.present.text.deviations",
     "model_check.rules.departures": "model_check.rules.deviations",
+    # --- after a049b2b ---
+    "model_check.stepped.stateful": "model_check.stateful",
 }

@@ -31,8 +31,8 @@ bounds follows the mutants' runs in which breaking the same rule violates a prop
 
 **Without exhaustive exploration**, `play` takes the mutants' runs and random runs on the
 implementation, and `servers` lets the searches of `model_check.runs` run on it. Both check every
-step. So does `stateful`, in which hypothesis chooses the runs. With `simulation`, the adapter takes
-runs by itself, and only the surprising runs are replayed and checked.
+step. So does `model_check.stateful`, in which hypothesis chooses the runs. With `simulation`, the
+adapter takes runs by itself, and only the surprising runs are replayed and checked.
 
 Read `setup`, then the packages `protocol`, `confirming`, `exploring` and `play`, whose docstrings
 give the order of their modules. `coverage` decides whether finding nothing means anything, and

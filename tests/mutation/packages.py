@@ -49,6 +49,7 @@ OWNERS: dict[str, str | None] = {
     "model_check/raft/most_general.py": "most_general",
     "model_check/runs": "playing",
     "model_check/targets": "playing",
+    "model_check/stateful": "playing",
     "model_check/stepped": "playing",
     "model_check/stepped/confirming": "learning",
     **{f"model_check/stepped/confirming/{name}.py": "confirming" for name in _FINDINGS},

@@ -12,9 +12,9 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.healing.healed import Healed, RunHealer
 from model_check.runs.run import NEW_COMMAND, Run, RunMove
+from model_check.stateful.machines import step_machine
 from model_check.stepped.protocol.replies import AnswerPart
 from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.stateful.machines import step_machine
 from raft_ref import (
     Appended,
     Apply,

@@ -34,10 +34,10 @@ from model_check.runs.core import bounds_with
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.stabilize import take_moves
+from model_check.stateful.rules import TIMERS
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.stateful.rules import TIMERS
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
@@ -51,7 +51,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import KINDS_BY_TYPE
 from tests.runs.test_guided import core
-from tests.stepped.test_stateful import started
+from tests.stateful.test_machines import started
 from tests.support.conversations import setup_of
 
 FEATURES = ALL_FEATURES - {"read_index"}

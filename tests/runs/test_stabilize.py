@@ -51,7 +51,7 @@ def test_rejected_work_stays_undone():
 
 
 def test_no_move_follows_a_violation():
-    run = standing(core="tests.stepped.test_stateful:forgetful")
+    run = standing(core="tests.stateful.test_machines:forgetful")
     assert take_moves(run, [RunMove(1, Restart()), TIMEOUT], limit=9) is Stabilized.VIOLATED
     assert len(run.moves) == 2
 

@@ -13,7 +13,7 @@ import raft_ref
 from model_check import Setup, adapter_machine, step_machine
 from model_check.plan.features import features_in
 from model_check.raft.mutants import MUTANTS
-from model_check.stepped.stateful.rules import RaftMachine
+from model_check.stateful.rules import RaftMachine
 from raft_ref.examples import toy
 
 

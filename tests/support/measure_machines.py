@@ -16,7 +16,7 @@ import time
 from collections.abc import Iterator
 
 from model_check.raft.mutants import MUTANTS
-from model_check.stepped.stateful.rules import RaftMachine
+from model_check.stateful.rules import RaftMachine
 from raft_ref.examples import toy
 from tests.support.machines import mutant_machine, run, toy_machine
 

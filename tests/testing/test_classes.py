@@ -50,7 +50,7 @@ def conform_in_process(monkeypatch, capsys):
         return CompletedProcess(words, command_line([*words]), *capsys.readouterr())
 
     monkeypatch.setattr("raft_ref.testing.conformance.run_command", run_command)
-    monkeypatch.setattr("model_check.stepped.stateful.failure.run_command", run_command)
+    monkeypatch.setattr("model_check.stateful.failure.run_command", run_command)
 
 
 @pytest.mark.expensive

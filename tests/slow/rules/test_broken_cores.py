@@ -8,8 +8,8 @@ from hypothesis import Phase, given, settings
 import raft_ref
 from model_check import step_machine
 from spec.properties import PROPERTY_NAMES
-from tests.cluster.test_random_clusters import LeaderTerm, leader_terms, play
 from tests.core.test_broken_cores import Break
+from tests.stateful.test_random_clusters import LeaderTerm, leader_terms, play
 from tests.support import broken_cores
 
 

@@ -1,4 +1,4 @@
-"""The large cases of `tests.stepped.test_stateful`."""
+"""The large cases of `tests.stateful.test_machines`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from model_check import step_machine
 from raft_ref.examples import toy
-from tests.stepped.test_stateful import actions_in, forgetful
+from tests.stateful.test_machines import actions_in, forgetful
 from tests.support.machines import run, toy_machine
 
 

@@ -24,7 +24,7 @@ from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 if TYPE_CHECKING:
-    from model_check.stepped.stateful.rules import RaftMachine
+    from model_check.stateful.rules import RaftMachine
 
 __tracebackhide__ = True  # for pytest
 
@@ -69,7 +69,7 @@ def step_machine(
         TypeError, ValueError: if an argument is wrong.
     """
     _require_hypothesis()
-    from model_check.stepped.stateful.implementations import OfStep
+    from model_check.stateful.implementations import OfStep
 
     _check_signature(step)
     required, drawn = _features(features, optional)
@@ -109,7 +109,7 @@ def adapter_machine(
         TypeError, ValueError: if an argument is wrong.
     """
     _require_hypothesis()
-    from model_check.stepped.stateful.implementations import OfAdapter
+    from model_check.stateful.implementations import OfAdapter
 
     sizes = _sizes((servers is SIZES and getattr(command, "fixed_servers", None)) or servers)
     adapter = Adapter(

@@ -1,4 +1,4 @@
-"""The large cases of `tests.cluster.test_random_clusters`."""
+"""The large cases of `tests.stateful.test_random_clusters`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from tests.cluster.test_random_clusters import (
+from tests.stateful.test_random_clusters import (
     ClusterMachine,
     ExtendedClusterMachine,
     LeaderTerm,

@@ -172,7 +172,7 @@ def test_an_exception_is_shown_with_its_place() -> None:
         return 1 / state.current_term
 
     place = (
-        r"1 action crashes a server: .*ZeroDivisionError.* in divides \(.*test_stateful.py:\d+\)"
+        r"1 action crashes a server: .*ZeroDivisionError.* in divides \(.*test_machines.py:\d+\)"
     )
     with pytest.raises(AssertionError, match=place):
         run(step_machine(divides))

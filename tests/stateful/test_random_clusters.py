@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 import raft_ref
 from model_check import step_machine
 from model_check.raft.bounds import ASYNC_DISK
-from model_check.stepped.stateful.rules import RaftMachine
+from model_check.stateful.rules import RaftMachine
 from raft_ref import NodeId
 from raft_ref.features import FEATURES, features_on
 from tests.support.sizes import sized
@@ -23,9 +23,10 @@ ExtendedClusterMachine = step_machine(
 )
 
 TestClusters = ClusterMachine.TestCase
-TestClusters.settings = settings(
-    TestClusters.settings, max_examples=sized(5, full=12), stateful_step_count=30
-)
+if settings.get_current_profile_name() == "ci":  # which has little time for such long runs
+    TestClusters.settings = settings(
+        TestClusters.settings, max_examples=sized(5, full=12), stateful_step_count=30
+    )
 TestExtendedClusters = ExtendedClusterMachine.TestCase
 TestExtendedClusters.settings = TestClusters.settings
 

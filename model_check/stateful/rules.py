@@ -19,7 +19,7 @@ from hypothesis import Phase, currently_in_test_context, event, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from model_check.stepped.stateful.cluster import CheckedCluster
+from model_check.stateful.cluster import CheckedCluster
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,

@@ -27,6 +27,15 @@ from model_check.raft.system import RaftNode, StepFunction
 from model_check.runs.core import CoreServers, Swarm
 from model_check.runs.run import Run
 from model_check.runs.servers import Servers
+from model_check.stateful.cluster import CheckedCluster, Source
+from model_check.stateful.failure import (
+    RaftViolation,
+    add_evidence,
+    failure_of,
+    is_searching,
+    replay_advice,
+)
+from model_check.stateful.rules import RaftMachine
 from model_check.stepped.describe import AnyReplay
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
@@ -36,15 +45,6 @@ from model_check.stepped.self_test.fixed_size import describe_undeclared_size, u
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup, unjudged
-from model_check.stepped.stateful.cluster import CheckedCluster, Source
-from model_check.stepped.stateful.failure import (
-    RaftViolation,
-    add_evidence,
-    failure_of,
-    is_searching,
-    replay_advice,
-)
-from model_check.stepped.stateful.rules import RaftMachine
 from raft_ref import Config, Event, Message, NodeState, Transition
 from raft_ref.features import EXCLUSIVE, MEMBERSHIP
 from spec.monitor.fallbacks import fallbacks_for

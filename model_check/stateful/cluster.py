@@ -19,8 +19,8 @@ from model_check.runs.configurations import change_towards, last_members
 from model_check.runs.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.runs.servers import Servers
 from model_check.runs.stabilize import Stabilized, deliveries, never, take_moves
+from model_check.stateful.failure import add_evidence
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.stateful.failure import add_evidence
 from raft_ref import (
     ChangeRequest,
     ContactLost,
