@@ -62,8 +62,8 @@ def machine() -> str:
 
 
 def source_digest() -> str:
-    """A digest of the packages' tracked files, without their pages."""
-    listing = ["git", "ls-files", "-z", "--", *OURS, ":!*.md"]
+    """A digest of the tracked files of the packages and adapters, without their pages."""
+    listing = ["git", "ls-files", "-z", "--", *OURS, "adapters", ":!*.md"]
     names = subprocess.run(listing, cwd=ROOT, capture_output=True, check=True).stdout  # noqa: S603
     digest = hashlib.sha256(names)
     for path in (ROOT / os.fsdecode(name) for name in names.split(b"\0")):

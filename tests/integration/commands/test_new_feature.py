@@ -95,7 +95,7 @@ print(json.dumps({
 def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A copy of the sources that has the feature."""
     root = tmp_path_factory.mktemp("clone")
-    for package in ("raft_ref", "spec", "model_check"):
+    for package in ("raft_ref", "spec", "model_check", "adapters"):
         # Without bytecode that another process is about to rename.
         shutil.copytree(ROOT / package, root / package, ignore=shutil.ignore_patterns("*.pyc.*"))
     (root / "raft_ref/extensions/lazy.py").write_text(MODULE, "utf-8")

@@ -18,7 +18,7 @@ PACKAGED = ("pyproject.toml", "README.md", "LICENSE", ".gitignore")
 def repository(tmp_path_factory):
     """A repository with one commit, so that uncommitted changes are tested too."""
     copy = tmp_path_factory.mktemp("source") / "raft-ref.git"
-    for package in OURS:
+    for package in (*OURS, "adapters"):
         shutil.copytree(
             ROOT / package, copy / package, ignore=shutil.ignore_patterns("__pycache__")
         )

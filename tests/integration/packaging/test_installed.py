@@ -147,6 +147,8 @@ def test_the_wheel_has_every_file_of_the_packages(wheel, repository):
     """Commands read templates, schemas, skeletons and stored runs."""
     paths = (path for package in OURS for path in (repository / package).rglob("*"))
     files = {path.relative_to(repository).as_posix() for path in paths if path.is_file()}
+    adapters = (path for path in (repository / "adapters").rglob("*") if path.is_file())
+    files |= {f"model_check/{path.relative_to(repository).as_posix()}" for path in adapters}
     with ZipFile(wheel) as built:
         assert {name for name in built.namelist() if ".dist-info/" not in name} == files
 

@@ -22,7 +22,7 @@ EDITS = tomllib.loads(Path(__file__).with_name("edits.toml").read_text("utf-8"))
 
 @pytest.mark.parametrize("name", EDITS)
 def test_an_edit_has_its_verdict(name, tmp_path):
-    for package in ("raft_ref", "spec", "model_check"):
+    for package in ("raft_ref", "spec", "model_check", "adapters"):
         shutil.copytree(ROOT / package, tmp_path / package)
     for file, old, new in EDITS[name]["edits"]:
         text = (path := tmp_path / "raft_ref" / file).read_text("utf-8")
