@@ -69,7 +69,7 @@ mutant of your own (see `model_check.raft.own_core`):
 >>> result.exploration.verdict, result.exploration.states
 ('holds', 85)
 
-*Its states as a graph of networkx.* `state_graph` takes any small system:
+*The networkx graph of that search.* `state_graph` takes any small system:
 
 >>> from model_check import state_graph
 >>> print(state_graph(Setup(bounds=Bounds(servers=2)).system()))

@@ -14,7 +14,7 @@ from model_check.web.explorer.server import STATIC
 TOOLS = ".site"
 """The directory that ``docs/install-tools`` fills."""
 _OURS = ("raft_ref", "spec", "model_check")
-_PURE = ("click", "jinja2", "markupsafe", "pygments", "rich")
+_PURE = ("click", "jinja2", "markupsafe", "networkx", "pygments", "rich")
 """Libraries that work without compiled parts. They are copied from this installation."""
 _PYODIDE = ("pyodide.mjs", "pyodide.asm.*", "pyodide-lock.json", "python_stdlib.zip")
 _LOADING = "Loading Python into this browser. That takes some seconds, and needs JavaScript."
@@ -39,7 +39,8 @@ def write_explorer(root: Path, site: Path, *, with_python: bool) -> None:
         for package in _packages(root):
             for file in sorted(package.rglob("*")):
                 is_native = file.suffix == ".so" and package.name in _PURE
-                if "__pycache__" not in file.parts and not is_native:
+                is_unused = {"__pycache__", "tests"} & {*file.relative_to(package).parts}
+                if not is_unused and not is_native:
                     archive.write(file, file.relative_to(package.parent))
 
 

@@ -53,11 +53,12 @@ The modules, in the order in which to read them:
 - `node`, `actions`, `network`, `monitor`: the parts of a system;
 - `system`: how they form one transition system;
 - `contracts`: what an engine relies on, and how that is checked;
-- `explore`: the reference engine, which defines what the figures mean;
+- `graph_search`: breadth-first search into a networkx graph, and the shortest path to a violation;
+- `explore`: the reference engine, which adds budgets to it and defines what the figures mean;
 - `interning`: the same system over numbers, which makes the reference engine faster;
 - `reductions`: an interned system with fewer states and the same verdict;
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
-- `state_graph`: all states and transitions of a small system, as a graph of networkx;
+- `state_graph`: that engine's graph, for queries;
 - `engine`: the compiled engine, and `checkpoints`: the files from which it resumes;
 - `symbolic`: the engine that keeps what is in flight in decision diagrams, for FIFO links;
 - `means`: the engines behind one interface, and `option`: how its fields become options;

@@ -1,4 +1,6 @@
-"""The reference engine: plain breadth-first search. It defines what the figures mean.
+"""The reference engine: `model_check.kernel.graph_search` within a budget, and its figures.
+
+It defines what the figures of all engines mean:
 
 - ``states``: the reachable states. The monitor's memory is part of a state.
 - ``transitions``: the actions enabled in these states, including those that lead back to the same
@@ -14,24 +16,28 @@ that is only reached by steps that violate a property is not counted.
 from __future__ import annotations
 
 import gc
+import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Generic, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
 
 from model_check.kernel.actions import Action
 from model_check.kernel.contracts import impure_system
 from model_check.kernel.deadline import COMPILING as COMPILING
 from model_check.kernel.deadline import RESUMING as RESUMING
-from model_check.kernel.deadline import Deadline
+from model_check.kernel.deadline import Deadline, interrupts_deferred
 from model_check.kernel.monitor import Violation
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.stop_reason import out_of_states
-from model_check.kernel.system import State, Successor, System
+from model_check.kernel.system import State, System
 from spec.property_forms import E, H, O, S
+
+if TYPE_CHECKING:
+    from model_check.kernel.graph_search import GraphSearch
 
 T = TypeVar("T")
 
@@ -57,7 +63,7 @@ class Budget:
     """The number of states that may be stored."""
     max_memory: int | None = None
     """Bytes of memory that the process may use; if None, three quarters of what the machine has
-    free. The reference engine ignores this limit."""
+    free."""
     spill: Path | None = None
     """A directory in which the compiled engine keeps its states, so that they may exceed the
     memory: see `model_check.kernel.engine.storage`."""
@@ -159,7 +165,7 @@ class Exploration(Figures, Generic[E, M]):
 
 
 Parents: TypeAlias = dict[State[S, Q, H], State[S, Q, H] | None]
-"""Every state found, with the state that it was first reached from."""
+"""Only for programs of the first release, which may import it."""
 
 Recorder: TypeAlias = Callable[["State[S, Q, H]", "Action[E, M]", "State[S, Q, H]"], None]
 """Called for every transition: state, action, next state."""
@@ -192,55 +198,87 @@ def explore(
     """
     started = time.monotonic()
     budget, deadline = budget.begun()
-    found: Exploration[E, M] = Exploration(violation=system.initial_violation())
-    parents: Parents[S, Q, H] = {system.initial(): None}
-    last: tuple[State[S, Q, H], Action[E, M]] | None = None
+    with interrupts_deferred():  # importing networkx would slow the start of every command
+        from model_check.kernel.graph_search import GraphSearch
 
-    def update_figures() -> None:
-        found.states = found.orbits = len(parents)
-        found.seconds = time.monotonic() - started
-
+    search = GraphSearch(system)
+    tally = _Tally(search, budget, started)
+    found = tally.found
     with without_garbage_collection():
         try:
-            for before, action, after, violation, reached in _breadth_first(
-                system, parents, found, budget
-            ):
-                found.transitions += 1
-                for milestone in reached:
-                    found.reached.setdefault(milestone, found.depth + 1)
+            for before, action, after, violation, reached in search.transitions():
+                tally.count(after, violation, reached)
                 if record is not None:
                     record(before, action, after)
-                if violation is not None and _precedes(system, violation, found.violation):
-                    found.violation, last = violation, (before, action)
                 if found.transitions % DEADLINE_INTERVAL == 0:
                     deadline.check()
                 if found.transitions % PROGRESS_INTERVAL == 0:
-                    update_figures()
-                    on_progress(found)
-            _check_pure(system, parents, found, deadline)
+                    tally.check_memory()
+                    on_progress(tally.updated())
+                if found.stopped_by is not None:
+                    break
+            else:
+                with deadline.phase("repeating some steps"):
+                    are_all = search.violation is None
+                    system.check_pure(tally.states(), deadline.check, are_all=are_all)
         except KeyboardInterrupt as interrupt:
             found.stopped_by = deadline.interrupted(interrupt)
-        update_figures()
-        if last is not None:
-            before, action = last
-            with deadline.finishing():
-                found.actions = [*_path(system, parents, before), action]
-            found.depth = len(found.actions)
-        parents.clear()  # before the garbage collector is enabled, and traverses it
+        with deadline.finishing():
+            tally.updated()
+            found.actions = search.counterexample()
+            found.depth = len(found.actions) or found.depth
+            search.graph.clear()  # before the garbage collector is enabled, and traverses it
     found.verdict = verdict(found)
     return found
 
 
-def _check_pure(
-    system: System[S, E, O, M, Q, H],
-    parents: Parents[S, Q, H],
-    found: Exploration[E, M],
-    deadline: Deadline,
-) -> None:
-    """Check that the system consists of pure functions, unless the search was stopped early."""
-    if found.stopped_by is None:
-        with deadline.phase("repeating some steps"):
-            system.check_pure(parents, deadline.check, are_all=found.violation is None)
+class _Tally(Generic[S, E, O, M, Q, H]):
+    """Keeps the figures of ``search`` in `found`, and sets ``stopped_by`` at a limit of size."""
+
+    def __init__(self, search: GraphSearch[S, E, O, M, Q, H], budget: Budget, started: float):
+        self.found: Exploration[E, M] = Exploration()
+        self._search, self._budget, self._started = search, budget, started
+        self._most_states = budget.max_states or sys.maxsize
+        self._most_memory: int | None = None
+        self._uncounted: set[State[S, Q, H]] = set()
+        """The vertices to which only steps with a violation lead."""
+
+    def count(
+        self, after: State[S, Q, H], violation: Violation | None, reached: tuple[str, ...]
+    ) -> None:
+        """Count the transition that the search has just added."""
+        found, graph = self.found, self._search.graph
+        found.transitions += 1
+        for milestone in reached:
+            found.reached.setdefault(milestone, self._search.depth + 1)
+        if violation is None:
+            self._uncounted.discard(after)
+        elif graph.nodes[after]["depth"] > self._search.depth and graph.in_degree(after) == 1:
+            self._uncounted.add(after)
+        if len(graph) - len(self._uncounted) > self._most_states:
+            found.stopped_by = out_of_states(self._most_states)
+
+    def check_memory(self) -> None:
+        """Stop if the process has used up its memory."""
+        if sys.platform != "emscripten":  # a browser has no psutil
+            from model_check.kernel.machine import describe_memory_limit, memory_limit, memory_used
+
+            self._most_memory = self._most_memory or memory_limit(self._budget.max_memory)
+            if memory_used() > self._most_memory:
+                self.found.stopped_by = describe_memory_limit(self._most_memory)
+
+    def states(self) -> Collection[State[S, Q, H]]:
+        """The states that count."""
+        graph = self._search.graph
+        return [it for it in graph if it not in self._uncounted] if self._uncounted else graph
+
+    def updated(self) -> Exploration[E, M]:
+        """`found`, with the figures so far."""
+        found, search, uncounted = self.found, self._search, len(self._uncounted)
+        found.states = found.orbits = min(len(search.graph) - uncounted, self._most_states)
+        found.frontier, found.depth = len(search.frontier) - uncounted, search.depth
+        found.violation, found.seconds = search.violation, time.monotonic() - self._started
+        return found
 
 
 def verdict(found: Exploration[E, M]) -> Verdict:
@@ -248,12 +286,6 @@ def verdict(found: Exploration[E, M]) -> Verdict:
     if found.violation is not None:
         return "violated"
     return "holds" if found.stopped_by is None else "inconclusive"
-
-
-def _precedes(
-    system: System[S, E, O, M, Q, H], violation: Violation, known: Violation | None
-) -> bool:
-    return known is None or system.monitor.rank(violation) < system.monitor.rank(known)
 
 
 @contextmanager
@@ -271,37 +303,6 @@ def without_garbage_collection() -> Iterator[None]:
             gc.enable()
 
 
-def _breadth_first(
-    system: System[S, E, O, M, Q, H],
-    parents: Parents[S, Q, H],
-    found: Exploration[E, M],
-    budget: Budget,
-) -> Iterator[tuple[State[S, Q, H], *Successor[E, M, S, Q, H]]]:
-    """Yield every transition in breadth-first order, and add the states found to ``parents``.
-
-    Ends after the level on which the caller records a violation in ``found``, or as soon as
-    ``found.stopped_by`` is set.
-    """
-    frontier = list(parents)
-    while frontier and found.violation is None:
-        discovered: list[State[S, Q, H]] = []
-        for expanded, state in enumerate(frontier):
-            found.frontier = len(frontier) - expanded + len(discovered)
-            for action, after, violation, reached in system.successors(state):
-                yield state, action, after, violation, reached
-                if found.stopped_by is not None:
-                    return
-                if violation is None and after is not state and after not in parents:
-                    if len(parents) == budget.max_states:
-                        found.stopped_by = out_of_states(budget.max_states)
-                        return
-                    parents[after] = state
-                    discovered.append(after)
-        frontier = discovered
-        found.frontier = len(frontier)
-        found.depth += bool(frontier)
-
-
 def require_first(candidates: Iterator[T], state: object) -> T:
     """The first of ``candidates``: the transitions from ``state`` that lead where one led before.
 
@@ -312,15 +313,3 @@ def require_first(candidates: Iterator[T], state: object) -> T:
     if first is None:
         raise impure_system(state)
     return first
-
-
-def _path(
-    system: System[S, E, O, M, Q, H], parents: Parents[S, Q, H], state: State[S, Q, H]
-) -> list[Action[E, M]]:
-    """The actions of a shortest run to ``state``, found by expanding each parent again."""
-    actions: list[Action[E, M]] = []
-    while (parent := parents[state]) is not None:
-        candidates = (action for action, after, *_ in system.successors(parent) if after == state)
-        actions.append(require_first(candidates, parent))
-        state = parent
-    return actions[::-1]

@@ -21,12 +21,13 @@ from model_check.kernel.explore import (
 )
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Memory
-from model_check.kernel.node import M, Node
+from model_check.kernel.network import Q
+from model_check.kernel.node import M, Node, T
 from model_check.kernel.option import option
 from model_check.kernel.reductions import ReducedSystem
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
-from spec.property_forms import E, O, S
+from spec.property_forms import E, H, O, S
 
 if TYPE_CHECKING:
     from model_check.kernel.engine.search import EngineOptions
@@ -53,9 +54,9 @@ class Means:
     engine: EngineName = option(
         "compiled",
         choices=ENGINE_NAMES,
-        help="compiled: fast. reference: plain Python; slower, but starts without compiling. "
-        "symbolic: keeps the messages in flight in decision diagrams; for --network fifo and "
-        "once. ray: the compiled one on a Ray cluster; needs raft-ref[ray].",
+        help="compiled: fast. reference: into a networkx graph; slower and larger, but starts "
+        "without compiling. symbolic: keeps the messages in flight in decision diagrams; for "
+        "--network fifo and once. ray: the compiled one on a Ray cluster; needs raft-ref[ray].",
     )
     address: str | None = option(None, help=ADDRESS_HELP, needs=("engine ray",))
     workers: int | None = option(
@@ -134,23 +135,22 @@ def _explore_system(
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    if means.reduce and means.engine != "symbolic":
-        return _explore_reduced(system, budget, replace(means, reduce=False), on_progress)
-    return ENGINES[means.engine](system, budget, means, on_progress)
+    if not means.reduce or means.engine == "symbolic":
+        return ENGINES[means.engine](system, budget, means, on_progress)
+    found, words = with_reductions(
+        system, budget, means, lambda it: ENGINES[it.engine](system, budget, it, on_progress)
+    )
+    found.notes.insert(0, f"--reduce chose {words}")
+    return found
 
 
-def _explore_reduced(
-    system: System[S, E, O, M, Hashable, Memory],
-    budget: Budget,
-    means: Means,
-    on_progress: Callable[[Figures], None],
-) -> Exploration[E, M]:
-    """Add the reductions that suit ``system`` to ``means``, and name them in a note."""
+def with_reductions(
+    system: System[S, E, O, M, Q, H], budget: Budget, means: Means, search: Callable[[Means], T]
+) -> tuple[T, str]:
+    """The result of ``search`` with the reductions that suit ``system``, and their names."""
 
-    def by(chosen: Means, words: str) -> Exploration[E, M]:
-        found = _explore_system(system, budget, chosen, on_progress)
-        found.notes.insert(0, f"--reduce chose {words}")
-        return found
+    def by(chosen: Means, words: str) -> tuple[T, str]:
+        return search(replace(chosen, reduce=False)), words
 
     network, eager = system.network, replace(means, eager=True)
     is_suited = network.has_independent_links and system.node.count <= MOST_SYMBOLIC_NODES
@@ -190,19 +190,22 @@ class Engine(Protocol):
         """Explore ``system``; the fields of ``means`` that are for other engines are ignored."""
 
 
+def reference_system(system: System[S, E, O, M, Q, H], means: Means) -> InternedSystem[S, E, O, M]:
+    """``system`` as the reference engine explores it: interned, and reduced as ``means`` says."""
+    if (means.eager or means.forget) and system.network.is_monotonic:
+        return ReducedSystem(system, eager=means.eager, forget=means.forget)
+    return InternedSystem(system)
+
+
 def _reference(
     system: System[S, E, O, M, Hashable, Memory],
     budget: Budget,
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    is_reduced = (means.eager or means.forget) and system.network.is_monotonic
-    interned = (
-        ReducedSystem(system, eager=means.eager, forget=means.forget)
-        if is_reduced
-        else InternedSystem(system)
-    )
+    interned = reference_system(system, means)
     found = explore(interned, budget, on_progress=on_progress)
+    is_reduced = isinstance(interned, ReducedSystem)
     found.is_reduced, found.is_shortest = is_reduced, not is_reduced
     actions: list[Action[E, M]] = [interned.original(action) for action in found.actions]
     translated = cast("Exploration[E, M]", found)

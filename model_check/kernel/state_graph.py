@@ -1,4 +1,4 @@
-"""All reachable states of a small system, as a graph of networkx.
+"""`state_graph`: the networkx graph into which the reference engine explores a system.
 
 networkx is imported only to build one: that takes a third of the start of ``raft-ref check``.
 """
@@ -6,13 +6,12 @@ networkx is imported only to build one: that takes a third of the start of ``raf
 from __future__ import annotations
 
 from functools import cache
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, cast
+from typing import TYPE_CHECKING, TypeAlias, cast
 
-from model_check.kernel.actions import Action, Lose
 from model_check.kernel.deadline import Deadline
-from model_check.kernel.explore import without_garbage_collection
+from model_check.kernel.explore import UNLIMITED, without_garbage_collection
 from model_check.kernel.interning import InternedNode, InternedSystem
-from model_check.kernel.monitor import Violation
+from model_check.kernel.means import Means, reference_system, with_reductions
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
@@ -31,31 +30,18 @@ class GraphTooLarge(ValueError):
     """The system has more states than the graph may have."""
 
 
-class _Edge(NamedTuple):
-    before: int
-    after: int
-    action: Action[int, int]
-    violation: Violation | None
-    reached: tuple[str, ...]
-
-
-class _Space(NamedTuple):
-    """The states in breadth-first order, and the transitions between their numbers."""
-
-    states: list[_State]
-    depths: list[int]
-    edges: list[_Edge]
-    is_complete: bool
-
-
 def state_graph(
     system: System[S, E, O, M, Q, H],
     *,
     max_states: int = GRAPH_LIMIT,
     until_violation: bool = False,
     deadline: Deadline | None = None,
+    reduce: bool = False,
 ) -> nx.MultiDiGraph[int]:
-    """The reachable states of ``system`` and all transitions between them, without reductions.
+    """The reachable states of ``system`` and all transitions between them.
+
+    With ``reduce``, it is the smaller graph that ``raft-ref check --reduce --engine reference``
+    explores. That graph has a violation if the whole one has, and each path is a run of ``system``.
 
     Vertices are numbers in breadth-first order; 0 is the initial state. Each enabled action is an
     edge, even if it changes nothing. Two vertices with equal data differ in the history that the
@@ -85,44 +71,58 @@ def state_graph(
         ContractError: if ``system`` breaks a contract.
         OutOfTime: if ``deadline`` passes.
     """
+    _check_arguments(system, max_states, deadline)
+
+    def explored(means: Means) -> nx.MultiDiGraph[int]:
+        interned = reference_system(system, means)
+        with without_garbage_collection():
+            return _explored(interned, max_states, until_violation, deadline or Deadline())
+
+    means = Means(engine="reference")
+    return with_reductions(system, UNLIMITED, means, explored)[0] if reduce else explored(means)
+
+
+def _explored(
+    system: InternedSystem[S, E, O, M], max_states: int, until_violation: bool, deadline: Deadline
+) -> nx.MultiDiGraph[int]:
+    """The graph of the reference engine's search, with numbers as vertices."""
     import networkx as nx
 
-    _check_arguments(system, max_states, deadline)
-    deadline, interned = deadline or Deadline(), InternedSystem(system)
-    node = cast("InternedNode[S, E, O, M]", interned.node)
-    original = cache(interned.original)
-    graph: nx.MultiDiGraph[int] = nx.MultiDiGraph()
+    from model_check.kernel.graph_search import GraphSearch
 
-    def step_of(state: _State, action: Action[int, int]) -> dict[str, Any]:
-        step = interned.step_of(state, action)
-        if step is None or isinstance(action, Lose):
-            return {"node": None, "outputs": ()}
-        (outcome,) = node.outcomes(*step)[action.choice].outputs
-        return {"node": step[0], "outputs": node.original_outcomes[outcome].outputs}
+    deadline.check()
+    search = GraphSearch(system)
+    graph, first = search.graph, search.violation
+    for *_, violation, _ in search.transitions(until_violation=until_violation):
+        deadline.check()
+        first = first or violation
+        if len(graph) > max_states:
+            raise GraphTooLarge(
+                f"the state graph has more than {max_states} states; choose smaller bounds"
+            )
+    system.check_pure(graph, deadline.check, are_all=not search.frontier)
+    graph.graph.update(violation=first, complete=not search.frontier)
+    _add_original_values(system, graph, deadline)
+    numbered: nx.MultiDiGraph[int] = nx.convert_node_labels_to_integers(graph)
+    graph.clear()  # its views refer to it, so only the garbage collector would free it
+    return numbered
 
-    with without_garbage_collection():
-        space = _search(interned, max_states, until_violation, deadline)
-        interned.check_pure(space.states, deadline.check, are_all=space.is_complete)
-        for number, state in enumerate(space.states):
-            graph.add_node(
-                number,
-                states=interned.original_nodes(state),
-                in_flight=interned.original_messages(state),
-                depth=space.depths[number],
-            )
-        for before, after, action, violation, reached in space.edges:
-            deadline.check()
-            graph.add_edge(
-                before,
-                after,
-                action=original(action),
-                **step_of(space.states[before], action),
-                reached=reached,
-                violation=violation,
-            )
-    first = next((each.violation for each in space.edges if each.violation), None)
-    graph.graph.update(violation=interned.initial_violation() or first, complete=space.is_complete)
-    return graph
+
+def _add_original_values(
+    system: InternedSystem[S, E, O, M], graph: nx.MultiDiGraph[_State], deadline: Deadline
+) -> None:
+    """Describe each vertex and edge by the values that the interned numbers stand for."""
+    node = cast("InternedNode[S, E, O, M]", system.node)
+    original = cache(system.original)
+    for state, data in graph.nodes(data=True):
+        data.update(states=system.original_nodes(state), in_flight=system.original_messages(state))
+    for before, _, data in graph.edges(data=True):
+        deadline.check()
+        action = data["action"]
+        data.update(action=original(action), node=None, outputs=())
+        if (step := system.step_of(before, action)) is not None:
+            (outcome,) = node.outcomes(*step)[action.choice].outputs
+            data.update(node=step[0], outputs=node.original_outcomes[outcome].outputs)
 
 
 def _check_arguments(system: object, max_states: object, deadline: object) -> None:
@@ -137,28 +137,3 @@ def _check_arguments(system: object, max_states: object, deadline: object) -> No
         raise TypeError(
             f"deadline must be a model_check.kernel.deadline.Deadline(seconds), not {deadline!r}"
         )
-
-
-def _search(
-    system: InternedSystem[S, E, O, M], max_states: int, until_violation: bool, deadline: Deadline
-) -> _Space:
-    numbers = {system.initial(): 0}
-    states, depths, edges = [*numbers], [0], list[_Edge]()
-    violated_at = None if system.initial_violation() is None else 0
-    for before, state in enumerate(states):  # which grows
-        if until_violation and depths[before] == violated_at:
-            return _Space(states, depths, edges, is_complete=False)
-        deadline.check()
-        for action, target, violation, reached in system.successors(state):
-            after = numbers.setdefault(target, len(states))
-            if after == max_states:
-                raise GraphTooLarge(
-                    f"the state graph has more than {max_states} states; choose smaller bounds"
-                )
-            if after == len(states):
-                states.append(target)
-                depths.append(depths[before] + 1)
-            if violation is not None and violated_at is None:
-                violated_at = depths[before] + 1
-            edges.append(_Edge(before, after, action, violation, reached))
-    return _Space(states, depths, edges, is_complete=True)

@@ -154,6 +154,10 @@ def test_a_property_that_could_have_been_broken_is_not_warned_about(
         (["--max-states", "50", "--engine", "reference"], "the budget of 50 states"),
         (["--servers", "3", "--max-memory", "0.001"], "the budget of 0.001 GiB of memory"),
         (
+            ["--servers=3", "--max-memory=0.001", "--engine=reference"],
+            "the budget of 0.001 GiB of memory",
+        ),
+        (
             ["--servers", "3", "--budget", "1e-9"],
             "the budget of 1e-09 seconds, while computing the renamings",
         ),

@@ -147,6 +147,12 @@ def test_a_budget_of_seconds_ends_the_exploration() -> None:
     assert found.transitions == DEADLINE_INTERVAL
 
 
+def test_a_budget_of_memory_ends_the_exploration() -> None:
+    found = explore(InternedSystem(Setup(bounds=Bounds()).system()), Budget(max_memory=2**20))
+    assert (found.verdict, found.transitions) == ("inconclusive", PROGRESS_INTERVAL)
+    assert found.stopped_by == "the budget of 0.000977 GiB of memory"
+
+
 def test_an_interrupt_ends_the_exploration_with_a_report() -> None:
     def interrupt(found: object) -> None:
         raise KeyboardInterrupt

@@ -5,7 +5,18 @@ from __future__ import annotations
 import networkx as nx
 import pytest
 
-from model_check import Bounds, Fifo, GraphTooLarge, Once, Replayable, Setup, explore, state_graph
+from model_check import (
+    Bounds,
+    Fifo,
+    GraphTooLarge,
+    Means,
+    Once,
+    Replayable,
+    Setup,
+    check,
+    explore,
+    state_graph,
+)
 from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
@@ -50,6 +61,19 @@ def test_every_edge_is_a_step_of_the_system(system) -> None:
         assert (run.not_enabled, run.last) == (None, graph.nodes[after]["states"])
         outputs = () if isinstance(data["action"], Lose) else last.outcome.outputs
         assert (data["node"], data["outputs"]) == (last.node, outputs)
+
+
+@pytest.mark.parametrize("mutant", [None, "vote-forgets-voted-for"])
+def test_the_reduced_graph_is_that_of_the_reference_engine(mutant) -> None:
+    setup = Setup(bounds=Bounds(max_log=0), mutant=mutant)
+    graph = state_graph(setup.system(), reduce=True, until_violation=True)
+    found = check(setup, means=Means(engine="reference", reduce=True)).exploration
+    assert graph.number_of_edges() == found.transitions
+    assert graph.graph["violation"] == found.violation
+    assert mutant or len(graph) < len(state_graph(setup.system()))
+    path = nx.shortest_path(graph, 0, len(graph) - 1)
+    actions = [graph.edges[*pair, 0]["action"] for pair in nx.utils.pairwise(path)]
+    assert replay(setup.system(), actions).last == graph.nodes[path[-1]]["states"]
 
 
 def test_the_data_are_the_values_of_the_system() -> None:

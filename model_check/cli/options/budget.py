@@ -71,7 +71,8 @@ class BudgetOptions:
         from model_check.kernel.explore import Budget  # not for commands that explore nothing
 
         if engine != "compiled":
-            refuse(given("max_memory", "spill"), "needs --engine compiled")
+            limits = ("spill",) if engine == "reference" else ("max_memory", "spill")
+            refuse(given(*limits), "needs --engine compiled")
         if self.spill is not None:
             require("spill")
         return Budget(

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from model_check import Means, check, state_graph
 from model_check.kernel.explore import explore
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.network import Once
@@ -81,6 +82,14 @@ def test_one_term_and_one_entry_with_restarts(
         known(Setup(bounds=Bounds(values=1, restarts=True), network=network, max_in_flight=1))
         == figures
     )
+
+
+def test_the_graph_for_the_bounds_of_the_readme_has_the_figures_of_the_compiled_engine() -> None:
+    setup = Setup(bounds=Bounds(max_term=2, values=1))
+    graph = state_graph(setup.system(), reduce=True)
+    found = check(setup, means=Means(reduce=True, symmetry=False, workers=1)).exploration
+    assert (len(graph), graph.number_of_edges()) == (found.states, found.transitions)
+    assert graph.graph == {"violation": None, "complete": True}
 
 
 def test_two_terms_without_entries() -> None:
