@@ -95,7 +95,9 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     outcome = ThreadedCheck(target, options, build_session(), ShownProgress()).self_test()
     verdict: SelfTestVerdict = "passed" if outcome.status == "passed" else "inconclusive"
     reason = "the adapter runs the Raft, which commits commands"
-    if verdict != "passed":
+    if outcome.result.controls and verdict != "passed":
+        reason = verdict_reason(outcome)
+    elif verdict != "passed":
         reason = f"even without faults, {verdict_reason(outcome)}".replace(
             "does not recover from its faults", "makes no progress"
         )

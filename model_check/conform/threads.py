@@ -39,14 +39,16 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.cause import Cause, numbered
+from model_check.findings.controls import why_inconclusive
 from model_check.findings.known import unknown_first
 from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
 from model_check.findings.signature import Signature
 from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.calm import CALM_RUNS, calibrated
+from model_check.recorded.threaded.calm import CALM_RUNS, Calibration, calibrated
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.controls import control_results
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
 from model_check.recorded.threaded.harness import Harness
@@ -132,13 +134,14 @@ class ThreadedCheck:
         """Return the outcome of random runs. A finding that ``base`` has too is no cause."""
         options = self.options
         measurement = Measurement(self.target, options, base, self.session)
-        harness, doubt = self._calibrated(base)
+        harness, doubt, scenes = self._calibrated(base)
         command = tuple(measurement.command)
         runs = (WORLD_RUNS if harness.is_world else RUNS)[options.plan.depth]
         if options.plan.depth == "quick" and self.target.has_own_adapter:
             runs = ceil(runs * (self.target.quick_share or 1))
         search = replace(
-            self._search(runs),
+            self._search(scenes + runs),
+            scenes=scenes,
             harness=replace(harness, command=command, writable=hits_files(command)),
             fail_on=options.plan.fail_on,
             may_end_early=options.baseline.extend is None,
@@ -152,14 +155,15 @@ class ThreadedCheck:
             old = replace(harness, command=tuple(base.command))
             unshared = unshared_functions(self.target.package, harness.program, old.program)
             search = replace(search, base=ThreadedBase(base.name, old, base.known, unshared))
-        outcome = self._outcome(self._with_baseline_updated(self._named_result(search)))
+        result = self._with_baseline_updated(self._named_result(search))
+        outcome = self._outcome(self._with_controls(result, harness, doubt))
         reached_code = measurement.finish(fails=bool(outcome.causes))
         outcome = replace(outcome, reached_code=reached_code, wire_doubt=doubt)
         return self._located(outcome, base)
 
     def replay_seed(self) -> ThreadedOutcome:
         """Return the outcome of the one run that the seed and the settings of `options` choose."""
-        harness, doubt = self._calibrated(None)
+        harness, doubt, _ = self._calibrated(None)
         search = replace(self._search(1), harness=harness, shortens=False)
         outcome = self._outcome(self._named_result(search))
         return replace(outcome, is_one_seed=True, wire_doubt=doubt)
@@ -179,9 +183,10 @@ class ThreadedCheck:
     def self_test(self) -> ThreadedOutcome:
         """Return the outcome of a few runs of the world without faults, each of which is made
         twice."""
-        harness, doubt = self._calibrated(None)
+        harness, doubt, _ = self._calibrated(None)
         search = replace(self._search(CALM_RUNS), harness=harness, is_calm=True, shortens=False)
-        return replace(self._outcome(self._named_result(search)), wire_doubt=doubt)
+        result = self._with_controls(self._named_result(search), harness, doubt)
+        return replace(self._outcome(result), wire_doubt=doubt)
 
     def replay_bug(self, bug: KnownBug) -> ThreadedOutcome:
         """Return the outcome of a search for ``bug`` alone; inconclusive if no run shows it.
@@ -200,26 +205,41 @@ class ThreadedCheck:
     @cached_property
     def _harness(self) -> Harness:
         harness, options = Harness(self.target.command(self.session)), self.options
-        if not harness.is_world:
+        if not self.target.runs_in_world:
             return harness
+        harness = replace(harness, is_world=True)
         return replace(
             harness.with_profile(options.profile),
             servers=options.settings.servers if options.keeps_servers else 0,
             may_snapshot=has_snapshots(harness.program),
         )
 
-    def _calibrated(self, base: BuiltBase | None) -> tuple[Harness, str]:
+    def _calibrated(self, base: BuiltBase | None) -> Calibration:
         """Return the harness without the rules for which its messages are probably misread, and
         the evidence. A rule that the ``base`` keeps is not in doubt, but broken by the change."""
         harness, options = self._harness, dict(self.options.settings.options)
         if not harness.is_world:
-            return harness, ""
+            return Calibration(harness)
         with self.observer.status("making runs without faults") as update:
-            tested, doubt = calibrated(harness, options, update)
+            tested, doubt, scenes = calibrated(harness, options, update)
             if doubt and base:
-                old, _ = calibrated(replace(harness, command=tuple(base.command)), options, update)
-                tested = replace(tested, doubted=tested.doubted & old.doubted)
-        return tested, doubt
+                old = calibrated(replace(harness, command=tuple(base.command)), options, update)
+                tested = replace(tested, doubted=tested.doubted & old.harness.doubted)
+        return Calibration(tested, doubt if tested.doubted else "", scenes)
+
+    def _with_controls(
+        self, result: ThreadedResult, harness: Harness, doubt: str
+    ) -> ThreadedResult:
+        """Return ``result`` with its control runs, unless it is no pass anyway. A ``doubt`` about
+        the messages costs the pass, too."""
+        if not result.scope or result.inconclusive_reasons or any(it.fails for it in result.causes):
+            return result
+        with self.observer.status("making control runs"):
+            controls = control_results(harness, result.search.options, result.scope)
+        remedy = "fix that, or set Config.IgnoreMessages if their fields mean something else"
+        doubts = [f"the messages were not judged in full, since {doubt}; {remedy}"] * bool(doubt)
+        reasons = [*doubts, *why_inconclusive(controls)]
+        return replace(result, controls=controls, inconclusive_reasons=reasons)
 
     def _search(self, runs: int) -> ThreadedSearch:
         unusual = _WORLD_UNUSUAL if self._harness.is_world else self.target.unusual_conditions

@@ -47,6 +47,8 @@ class Target(ABC):
     # --- how it is checked ---
     has_threads: bool = False
     """Whether it owns its threads. Its command then starts a harness, which cannot be stepped."""
+    runs_in_world: bool = False
+    """Whether its threads run in the kit for goroutines, and not in a shipped harness."""
     unusual_conditions: frozenset[str] = frozenset()
     """The rare events that its harness notes, by which known races are recognized."""
     limits: str = ""

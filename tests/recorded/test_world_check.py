@@ -46,12 +46,13 @@ def world(tmp_path, monkeypatch):
     Path("raft-ref.toml").write_text('[conform]\nadapter = "./adapter"\nseed = 9\n')
     program = tmp_path / "world" / "program"
     target = CommandTarget.of((str(program), "--", "adapter"))
-    target = replace(target, has_threads=True, arguments=(), title="example")
+    target = replace(target, has_threads=True, runs_in_world=True, arguments=(), title="example")
     monkeypatch.setattr(LibraryOptions, "target", target)
 
     def set_runs(*runs, other=None):
         given = {"other": other or healthy().given(), **dict(zip(SEEDS, runs, strict=False))}
-        return recorded_program(program.parent, given)
+        damaged = forgetting().state(2, term=2, role="leader").given()
+        return recorded_program(program.parent, {"amnesia": damaged, **given})
 
     set_runs()
     return set_runs
@@ -84,9 +85,10 @@ def test_a_pass_names_its_judges_and_what_was_left_out(world, answer, report):
     world(other=healthy().given(left_out=[fault]))
     text = flat(answer(0, CONFORM))
     assert "clients (reads, acknowledged writes); states (Figure 3, applied entries)" in text
-    assert "not judged messages (only those of net/rpc" in text
+    assert "not judged messages" in text
     assert "restarts (no file is written; set Restarts)" in text
     scope = report(0)["scope"]
+    assert "only those of net/rpc" in scope["checks_left_out"][0]["why"]
     assert (scope["faults_left_out"][0], scope["repeated"], scope["differences"]) == (fault, 1, [])
     assert "disk faults (see Config.DiskFaults)" in text
 
@@ -125,7 +127,7 @@ def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
 
 
 def test_a_pass_says_if_no_run_has_shown_a_snapshot(world, answer):
-    assert "snapshots (no run shows one;" in flat(answer(0, CONFORM))
+    assert "snapshots (give the Raft s.SnapshotThreshold()" in flat(answer(0, CONFORM))
     world(healthy().apply(2, "restore").given())
     assert "snapshots" not in flat(answer(0, CONFORM))
 
@@ -248,7 +250,7 @@ def test_a_failed_check_does_not_wait_for_every_stall(world, report):
 
 @pytest.mark.parametrize(("notes", "runs"), [(forgetting, 1), (healthy, 3)])
 def test_a_failed_search_leaves_a_part_of_the_budget_for_its_examples(notes, runs, world, tmp_path):
-    harness = Harness((str(world(notes().given())), "--", "adapter"))
+    harness = Harness((str(world(notes().given())), "--", "adapter"), is_world=True)
     wanted = search.ThreadedSearch(
         harness=harness, unusual=frozenset(), runs=3, seed=9, may_end_early=True, keep=tmp_path
     )
@@ -265,9 +267,14 @@ def test_fail_on_tolerates_a_rule_but_not_its_consequence(world, answer):
     assert answer(1, f"{CONFORM} --fail-on safety").startswith(headline)
 
 
-def test_a_rule_that_seems_broken_without_faults_is_in_doubt(world, answer):
+def test_a_rule_that_seems_broken_without_faults_is_in_doubt(world, answer, report):
     world(other=healthy(two_votes()).given())
-    assert "even without faults they seem to break VOTE-ONCE" in flat(answer(0, CONFORM))
+    text = flat(answer(4, CONFORM))
+    assert "even without faults they seem to break VOTE-ONCE" in text
+    assert "set Config.IgnoreMessages" in text
+    world(other=healthy(two_votes()).given(ignores_messages=True))
+    left_out = {it["what"]: it["why"] for it in report(0)["scope"]["checks_left_out"]}
+    assert left_out["messages"] == "the adapter sets Config.IgnoreMessages"
 
 
 def shortest_of(first, shows, events=(), most_runs=120):

@@ -626,3 +626,36 @@ def test_a_rule_that_a_profile_weakens_is_not_checked(found):
     harness = WORLD.with_profile(profile_named("deferred-commits"))
     assert "COMMIT-QUORUM" in harness.weakened
     assert found(WorldNotes(early_commit()), harness) == []
+
+
+@pytest.mark.parametrize(
+    ("second", "is_found"),
+    [
+        ("1:v0002 1:v0001 2:v0004", True),
+        ("1:v0001 1:v0003 2:v0004", True),
+        ("1:v0001 2:v0004", True),
+        ("1:v0002 2:v0004", True),
+        ("1:v0001", False),  # the run ends within the batch
+        ("1:v0001,v0002 2:v0004", False),
+    ],
+)
+def test_a_batch_has_the_same_commands_in_the_same_order(second, is_found, tmp_path):
+    run = WorldNotes().apply(1, "1:v0001 1:v0002 2:v0004").apply(2, second)
+    assert [it.rule for it in run.judged(tmp_path).found] == ["StateMachineSafety"] * is_found
+
+
+def test_a_crash_may_split_a_batch(tmp_path):
+    run = WorldNotes().apply(2, "1:v0001").restart(2).apply(2, "1:v0002 2:v0004")
+    assert not run.apply(1, "1:v0001 1:v0002 2:v0004").judged(tmp_path).found
+
+
+def test_a_leader_of_term_0_shows_by_its_first_entry(tmp_path):
+    run = WorldNotes().state(1, term=0, role="leader", log="0").state(2, term=0, role="leader")
+    assert "ElectionSafety" not in run.judged(tmp_path).world.checks
+    judged = run.state(1, log="0 0:v0001").judged(tmp_path)
+    assert (judged.found, "ElectionSafety" in judged.world.checks) == ([], True)
+
+
+def test_a_sentinel_alone_is_no_state_to_judge(tmp_path):
+    run = WorldNotes().state(1, term=0, role="follower", commit=0, log="0", first=0)
+    assert not run.judged(tmp_path).world.checks

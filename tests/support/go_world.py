@@ -95,14 +95,14 @@ class WorldBuilder:
         (folder := self._directory / name).mkdir(exist_ok=True)
         for file, text in texts.items():
             (folder / file).write_text(text)
-        return Harness((self._world, "--", self._build(folder, folder / "adapter")))
+        return Harness((self._world, "--", self._build(folder, folder / "adapter")), is_world=True)
 
     def module(self, source: Path) -> Harness:
         """Return the harness of a Go module whose ``go.mod`` does not yet name the kit."""
         folder = shutil.copytree(source, self._directory / source.name)
         with (folder / "go.mod").open("a") as file:
             file.write(_MODULE[_MODULE.index("require") :])
-        return Harness((self._world, "--", self._build(folder, folder / "adapter")))
+        return Harness((self._world, "--", self._build(folder, folder / "adapter")), is_world=True)
 
     def test(self, file: Path) -> None:
         """Run a file of Go tests that imports the kit."""

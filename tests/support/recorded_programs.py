@@ -33,7 +33,7 @@ def recorded_program(directory: Path, runs: Mapping[int, GivenRun]) -> Path:
     program = directory / "program"
     program.write_text(
         f"#!/bin/sh\ncd {shlex.quote(str(directory))}\n"
-        "run=$RAFT_REF_LAB_SEED; [ -e $run.wire ] || run=other\n"
+        "run=${RAFT_REF_LAB_CONTROL:-$RAFT_REF_LAB_SEED}; [ -e $run.wire ] || run=other\n"
         'cat $run.wire > "$RAFT_REF_LAB_WIRE"; cat $run.notes > "$RAFT_REF_LAB_NOTES"\n'
         "[ ! -s $run.printed ] || cat $run.printed\n"
     )

@@ -11,7 +11,7 @@ from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
 from tests.support.recorded_programs import GivenRun
 from tests.support.wire_scripts import Script
 
-WORLD = Harness(("world", "--", "adapter"))
+WORLD = Harness(("world", "--", "adapter"), is_world=True)
 
 
 class WorldNotes:

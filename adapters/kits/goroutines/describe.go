@@ -30,7 +30,7 @@ func (c Config) describe(count int) *protocol.Description {
 	description := &protocol.Description{
 		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts, MessageTypes: c.MessageTypes,
 		DiskFaults: c.DiskFaults, DurableMachine: c.DurableMachine, RecoversFromErrors: c.RecoversFromErrors, RepairsDamage: c.RepairsDamage,
-		Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
+		IgnoreMessages: c.IgnoreMessages, Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
 	}
 	for i := range count + c.Spares {
 		id := i + 1

@@ -36,10 +36,13 @@ type Config struct {
 	// MessageTypes names the kinds of messages, if one struct with a number such as Type serves for
 	// all: {0: "RequestVote", 1: "RequestVoteReply", 2: "AppendEntries", 3: "AppendEntriesReply"}.
 	MessageTypes map[int]string
+	// IgnoreMessages says that raft-ref misreads the messages, so that only the other judges apply.
+	IgnoreMessages bool
 	// Without switches off faults that the Raft does not claim to survive, as in
 	// PowerLosses | Resets. The verdict names them.
 	Without Faults
-	// ForceRestarts crashes and restarts the servers even if they write no files.
+	// ForceRestarts crashes and restarts the servers even if they seem to store nothing. A Raft that
+	// is not meant to survive a crash declares that by Without: Restarts.
 	ForceRestarts bool
 	// DiskFaults switches on faults of the disk, as in WriteErrors | SyncErrors.
 	DiskFaults DiskFaults

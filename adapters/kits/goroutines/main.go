@@ -49,6 +49,7 @@ func init() {
 	link.OnStart(link.Server, func(data []byte) {
 		decode(data, &setup)
 		own = newServer(setup)
+		link.OnRecover(reportRecovered)
 	})
 	link.Handle(link.Server, func(data []byte) {
 		var request protocol.Request

@@ -60,6 +60,15 @@ func (s *Server) Addresses(ids []int) []string {
 	return addresses
 }
 
+// SnapshotThreshold returns the number of entries after which the Raft should take a snapshot. It differs
+// between runs, from 2 to more than a run has, since each fixed number hides some bugs.
+func (s *Server) SnapshotThreshold() int {
+	if setup.Describe == 0 {
+		report(protocol.Report{UsesThreshold: true})
+	}
+	return setup.SnapshotThreshold
+}
+
 // Apply reports that the state machine applies a command, of any type. In some runs it takes a
 // while, as a slow state machine would.
 func (s *Server) Apply(command any) {

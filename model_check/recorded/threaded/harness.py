@@ -12,9 +12,12 @@ from spec.monitor.profiles import Profile
 
 @dataclass(frozen=True)
 class Harness:
-    """A built harness. All fields but the command concern only the world."""
+    """A built harness. All fields after `is_world` concern only the world."""
 
     command: tuple[str, ...]
+    is_world: bool = False
+    """Whether it is the harness of the kit for goroutines, ``world -- ADAPTER...``, and not that of
+    a shipped library."""
     directory: Path | None = None
     """The working directory, from which the servers read files by relative paths."""
     writable: tuple[Path, ...] = ()
@@ -46,11 +49,6 @@ class Harness:
             allowed=RECOGNISED_DEVIATIONS & allowed,
             weakened=frozenset(weakened & REASONS.keys()),
         )
-
-    @property
-    def is_world(self) -> bool:
-        """Whether it is the harness of the kit for goroutines: ``world -- ADAPTER...``."""
-        return "--" in self.command
 
     @property
     def program(self) -> Path:

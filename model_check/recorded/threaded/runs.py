@@ -148,6 +148,7 @@ def start_run(
             "SERVERS": harness.servers,
             "SNAPSHOTS": int(harness.may_snapshot),
             "SCHEDULE": "",
+            "CONTROL": variables.get("CONTROL", ""),
         }
     file = work_directory / f"{spec.name}.schedule"
     if schedule:

@@ -25,6 +25,7 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause, numbered
 from model_check.findings.consequence import FailOn
+from model_check.findings.controls import ControlResult
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline, enforced
@@ -42,6 +43,7 @@ from model_check.recorded.threaded.examples.merging import merged, without_forei
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
+from model_check.recorded.threaded.scenes import patient_seed, scene_seeds
 from model_check.recorded.threaded.world.scope import CheckScope
 
 _ResultT = TypeVar("_ResultT")
@@ -99,6 +101,8 @@ class ThreadedSearch:
     the world's runs much longer. Also whether to leave a part of the budget for the examples."""
     shortens: bool = True
     """Whether to look for simpler examples."""
+    scenes: int = 0
+    """The number of the first ``runs`` that are the world's scenes."""
     is_calm: bool = False
     """Whether the world makes its runs without faults, and each twice."""
 
@@ -126,6 +130,8 @@ class ThreadedResult:
     """The limits of availability that are no `causes`, each with a run whose files are gone."""
     scope: CheckScope | None = None
     """The checks and faults that the runs have had, if the world has made them."""
+    controls: Sequence[ControlResult] = ()
+    """The results of the control runs, which are made only for a check that would pass."""
 
     def repeats(self, group: FindingGroup) -> bool:
         """Return whether the finding of the group's example can be shown again."""
@@ -289,7 +295,7 @@ class _Batch:
             yield f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}"
         yield from self._comparison.undecided if self._comparison else ()
         if self._search.harness.is_world and not (self.stopped_by or unjudged):
-            yield from filter(None, [self._scope.obstacle(self._reached)])
+            yield from self._scope.obstacles(self._reached)
 
 
 def causes_of(
@@ -423,13 +429,14 @@ class _Runner:
         """Yield the checked runs of the search, in the order of their seeds."""
         harness, twice = self.search.harness, frozenset[int]()
         chain_of_seeds = seeds_from(self.search.seed)
-        seeds = islice(
-            chain_of_seeds if harness.is_world else with_disk_faults(chain_of_seeds),
-            self.search.runs,
-        )
         if harness.is_world:
+            scenes = scene_seeds(self.search.scenes, seeds_from(self.search.seed))
+            chain_of_seeds = chain(scenes, chain_of_seeds)
             step = 1 if self.search.is_calm else _REPEATED_ONE_IN
             twice = frozenset(islice(seeds_from(self.search.seed), 0, self.search.runs, step))
+        else:
+            chain_of_seeds = with_disk_faults(chain_of_seeds)
+        seeds = islice(chain_of_seeds, self.search.runs)
         make = partial(_planned_run, twice=twice, is_calm=self.search.is_calm)
         return self._results(make, ((harness, seed) for seed in seeds))
 
@@ -469,6 +476,9 @@ def _planned_run(
     """Return the checked run of a seed, which is made twice if it is among those seeds."""
     manner = RunManner(is_calm=is_calm, is_repeated=seed in twice)
     run = run_and_check(harness, seed, directory, unusual, options, manner)
+    if patient := patient_seed(seed, run.findings):
+        run.discard()
+        run = run_and_check(harness, patient, directory, unusual, options, manner)
     # The records are large, and only the run that is saved needs them.
     return replace(run, world=replace(run.world, records=())) if run.world else run
 

@@ -40,6 +40,7 @@ def load_project(project: Project, file_options: Collection[str] = ()) -> Target
         # A flag may have overruled the file's profile.
         implied_profile=None if project.table.profile else PAPER.name,
         has_threads=bool(project.table.threads),
+        runs_in_world=bool(project.table.threads),
         package=own_module(project) if project.table.threads else "",
         quick_share=project.table.quick_share,
         has_sources=True,

@@ -18,8 +18,9 @@ import (
 var chosen = os.Getenv("CASE")
 
 var exitMessages = map[string]string{
-	"asserts":     "commit index 7 is beyond the log",
-	"misses-peer": "dial tcp 127.0.0.1:7001: connect: connection refused",
+	"asserts":          "commit index 7 is beyond the log",
+	"misses-peer":      "dial tcp 127.0.0.1:7001: connect: connection refused",
+	"claims-lost-peer": "the log is disconnected",
 }
 
 func init() {

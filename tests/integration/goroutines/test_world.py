@@ -95,7 +95,10 @@ def test_an_exit_is_a_finding_unless_the_network_explains_it(run):
     (finding,) = run("asserts", schedule=killing(2)).findings
     assert finding.summary == "server 2 exits: commit index 7 is beyond the log"
     assert finding.stack == ("start",)
-    made = run("misses-peer", schedule=killing(2))
+    assert run("claims-lost-peer", schedule=killing(2)).findings
+    end, (kill,) = killing(2)
+    both = RunSchedule(end, (kill, {**kill, "servers": [1], "lasts": 10**9}))
+    made = run("misses-peer", schedule=both)
     assert is_clean(made)
     assert [*made.world.warnings] == ["exit"]
 
@@ -180,7 +183,8 @@ def test_a_run_says_what_it_has_left_out(run, crashing_seed, case, absent, left_
     made = run(case, crashing_seed)
     assert not made.findings
     assert kinds_of(made).isdisjoint(absent)
-    assert [it.what for it in made.world.left_out] == left_out
+    explained = [it.what for it in (*made.world.lacks, *made.world.left_out) if it.why]
+    assert explained == [*left_out, "clock jumps and large commands"]
 
 
 def test_a_change_with_an_unknown_outcome_is_repeated_and_no_other_begins(run):

@@ -219,7 +219,7 @@ func (d *descriptor) failWrite(c *wall.Call) syscall.Errno {
 	if c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_PWRITE64 {
 		data = unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
 	}
-	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[2] == 0 || d.file.isLog || isLogLine(data)) {
+	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[2] == 0 || d.file.isLog || !d.file.isSynced && isLogLine(data)) {
 		return 0
 	}
 	return d.failTransfer(c, Writes, "a write to", int64(len(data)))

@@ -19,8 +19,8 @@ type file struct {
 	isMapped bool
 	// isNew says that it has never been synced.
 	isNew bool
-	// isLog says that its first write was a logger's, and so no stored state.
-	isLog bool
+	// isLog says that its first write was a logger's, and so no stored state, unless it isSynced.
+	isLog, isSynced bool
 	// failedAt is the value of failedSyncs after its last sync that has dropped data.
 	failedAt int
 }
@@ -145,15 +145,13 @@ func (f *file) drop() {
 // sync makes the file durable, and takes the time for that. As on Linux, each descriptor learns once
 // of dropped data.
 func (f *file) sync(d *descriptor, mapped span) syscall.Errno {
-	if !f.isLog && f.live.size() > 0 {
+	if f.live.size() > 0 { // a file that is synced holds state, whatever it looks like
+		f.isLog, f.isSynced = false, true
 		noteStore()
 	}
 	f.users++ // another goroutine may close it meanwhile
 	defer f.release()
-	var s *strike
-	if !f.isLog {
-		s = strikes(Syncs)
-	}
+	s := strikes(Syncs)
 	known := d.knownFailures
 	syncing(d.path, func() {
 		if s == nil || s.Effect == AllEffect {

@@ -12,6 +12,7 @@ var (
 	output     = &runtime.RaftrefOutput
 	beforeInit = &runtime.RaftrefBeforeInit
 	beforeExit = &runtime.RaftrefExit
+	onRecover  = &runtime.RaftrefRecover
 )
 
 func read(fd int, b []byte) int { return runtime.RaftrefRead(fd, b) }

@@ -216,3 +216,6 @@ func runUntil(horizon time.Duration) {
 		advance(next)
 	}
 }
+
+// OnRecover makes each successful recover call a function with the value of the panic.
+func OnRecover(f func(value any)) { *onRecover = f }

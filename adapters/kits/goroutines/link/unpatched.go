@@ -15,6 +15,7 @@ var (
 	})
 	beforeInit = new(func())
 	beforeExit = new(func(int))
+	onRecover  = new(func(any))
 )
 
 func read(int, []byte) int { panic(unpatched) }

@@ -264,7 +264,9 @@ func (e *endpoint) handshake(s *segment) {
 }
 
 func (e *endpoint) input(f frame) {
-	f.socket = e.socket
+	if f.socket = e.socket; e.Failed != nil && (f.kind == errorFrame || f.kind == finFrame) {
+		e.Failed(e.host.server)
+	}
 	e.Input(e.host.server, f.encode())
 }
 

@@ -27,6 +27,8 @@ type Config struct {
 	Delay func(p Packet, r *rand.Rand) time.Duration
 	// Tap, if not nil, reads the traffic between different servers.
 	Tap Tap
+	// Failed, if not nil, is called when a socket of a running life gets an error or an end of file.
+	Failed func(server int)
 	// Refuse ends the run because of a mistake in its setup.
 	Refuse func(server int, text string)
 }

@@ -5,6 +5,8 @@ package protocol
 import (
 	"fmt"
 	"time"
+
+	"raftref/goroutines/scheduler"
 )
 
 // The kinds of requests. The names of the clients' calls are also kinds of items in a schedule.
@@ -54,7 +56,8 @@ type Setup struct {
 	Options   map[string]string
 	Seed      uint64
 	// IsDurable is Config.DurableMachine.
-	IsDurable bool
+	IsDurable         bool
+	SnapshotThreshold int
 }
 
 // A Report goes from a server to the world. It has one of its fields.
@@ -64,6 +67,9 @@ type Report struct {
 	Answer      *Answer      `json:",omitempty"`
 	Change      *Change      `json:",omitempty"`
 	Applied     *Application `json:",omitempty"`
+	Recovered   *Recovered   `json:",omitempty"`
+	// UsesThreshold tells that the adapter has called Server.SnapshotThreshold.
+	UsesThreshold bool `json:",omitempty"`
 	// TornCommit is the commit index in a sample that is dropped, since some mutex is held. A mutex may
 	// guard something else for good, and so must not make the server seem stuck. A Change ends that.
 	TornCommit *int64 `json:",omitempty"`
@@ -85,7 +91,7 @@ type Description struct {
 	MessageTypes    map[int]string
 	DiskFaults      DiskFaults
 
-	DurableMachine, RecoversFromErrors, RepairsDamage bool
+	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages bool
 }
 
 // Faults is a set of kinds of faults.
@@ -121,6 +127,12 @@ var DiskFaultNames = [...]string{
 // Started tells that the adapter's start function has returned. It has the parts of the Raft, and the
 // names of its further calls.
 type Started struct{ Has, Calls []string }
+
+// Recovered is a panic that the server has recovered.
+type Recovered struct {
+	Message string
+	Stack   []scheduler.Frame
+}
 
 // An Answer ends a client's call.
 type Answer struct {

@@ -32,6 +32,9 @@ type aims struct {
 	// acknowledged has the keys of the acknowledged writes, each once, the newest last.
 	acknowledged []string
 	audited      *server
+	// A scene may act at each election, and once at a commit.
+	onElection func(*server)
+	onCommit   func()
 }
 
 func newAims() aims {
@@ -99,6 +102,10 @@ func (p *planner) afterElection(s *server) {
 	p.elected, p.isNewLeader = s, true
 	hadOwnEntry := p.hasOwnEntry[s]
 	delete(p.hasOwnEntry, s)
+	if p.onElection != nil {
+		p.onElection(s)
+		return
+	}
 	if len(p.acknowledged) > 0 && !p.isStormy && p.Chance(0.5) {
 		p.read(s, 0)
 	}
@@ -131,6 +138,9 @@ func (p *planner) afterElection(s *server) {
 func (p *planner) afterCommit(s *server) {
 	p.setLeader(s)
 	p.commits++
+	if !p.w.has[protocol.Write] {
+		p.cue()
+	}
 	chance := p.atCommit
 	if p.isNewLeader {
 		chance = max(chance, p.atElection/2)
@@ -158,9 +168,18 @@ func (p *planner) afterCommit(s *server) {
 	}
 }
 
+// cue lets a scene act on the commit of its write.
+func (p *planner) cue() {
+	if act := p.onCommit; act != nil {
+		p.onCommit = nil
+		act()
+	}
+}
+
 // afterAcknowledgement follows a write by reads at the servers that may not know of it. A new leader
 // is also asked for the last writes, before others hide their loss.
 func (p *planner) afterAcknowledgement(s *server, op *operation) {
+	p.cue()
 	p.acknowledged = slices.DeleteFunc(p.acknowledged, func(key string) bool { return key == op.Key })
 	if s != p.audited && s == p.leader {
 		p.audited = s
@@ -223,7 +242,7 @@ func (p *planner) afterReturn(returned []int) {
 // deposes the leader, whose successor may send entries that the snapshot has.
 func (p *planner) afterRestore(s *server) {
 	switch {
-	case p == nil:
+	case p == nil || p.isScripted:
 	case p.atDisk > 0 && p.Chance(p.atDisk):
 		p.failSoon(s, 6)
 	case p.Chance(0.5):

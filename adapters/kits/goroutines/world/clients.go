@@ -101,6 +101,9 @@ func (w *world) call(it *item) *operation {
 		Kind: it.Kind, ID: len(w.operations), Key: it.Key, Value: it.Value, Member: it.Member, Timeout: callTimeout * w.unit,
 	})
 	w.operations, w.submitted[it.Value] = append(w.operations, op), true
+	if it.Value != "" && s.loss == partition {
+		w.cutOff[it.Value] = s.id
+	}
 	s.life.operations = append(s.life.operations, op)
 	return op
 }
@@ -118,8 +121,9 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 		w.hasCommitted = true
 		note("acknowledged", object{"server": s.id, "key": op.Key, "value": op.Value})
 		noteEvent(object{"server": s.id, "value": op.Value}, "server %d acknowledges %s=%s", s.id, op.Key, op.Value)
+		w.seeCommitted(op.Value, "acknowledges")
 	case op.Kind == protocol.Read:
-		answer.Value = w.valueIn(answer.Value, "Raft.Read", op)
+		answer.Value = w.valueIn(w.withOldAnswer(op), "Raft.Read", op)
 		w.hasCommitted = w.hasCommitted || answer.Value != ""
 		if answer.Value == "" {
 			noteEvent(object{"server": s.id}, "server %d answers that %s has no value", s.id, op.Key)

@@ -15,10 +15,27 @@ import (
 // could explain it.
 const mostExits = 12
 
-// networkError matches the errors of Go and gRPC for a peer that is down, cut off or slow, and the
-// usual words for a failed dial.
-var networkError = regexp.MustCompile(`(?i:\bdial|connect|broken pipe|i/o timeout|timed out|deadline exceeded|` +
-	`no route to host|unreachable|code = Unavailable)|\bEOF\b|Client\.Timeout`)
+var (
+	// socketError matches the errors of Go and gRPC for a lost peer, which a program may keep for long.
+	socketError = regexp.MustCompile(`connection (refused|reset by peer|timed out|is shut down)|closed network connection|` +
+		`broken pipe|i/o timeout|no route to host|network is unreachable|code = Unavailable`)
+	// networkWords matches what a program may say of a lost peer, but also in an assertion.
+	networkWords = regexp.MustCompile(`(?i:\bdial|connect|timed out|deadline exceeded|unreachable)|\bEOF\b|Client\.Timeout`)
+)
+
+// hasLostPeer reports whether the network explains an exit. The words of its message only say which
+// trouble the world must have caused: any in this life, or some just now.
+func (w *world) hasLostPeer(s *server, message string) bool {
+	since := s.life.began
+	if !socketError.MatchString(message) {
+		if since = now() - 2*w.scaled(usualRoundTrip); !networkWords.MatchString(message) {
+			return false
+		}
+	}
+	isAway := func(other *server) bool { return other != s && other.isMember() && !other.isReady() }
+	return len(w.barriers) > 0 || len(w.those(isAway)) > 0 || max(s.life.failedAt, w.troubledAt) > max(since, 0) ||
+		slices.ContainsFunc(w.holds, func(hold period) bool { return hold.to > since })
+}
 
 // logTime matches the date and time that package log puts before a message.
 var logTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
@@ -30,7 +47,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 		kind = "start"
 	}
 	// Before the first commit, a peer may not have started yet.
-	mayMissPeer := networkError.MatchString(ending.Message) && (w.hasInjected || !w.hasCommitted)
+	mayMissPeer := w.hasLostPeer(s, ending.Message) && (w.hasInjected || !w.hasCommitted)
 	if kind == "exit" && s.status < leaving && !mayMissPeer {
 		w.fail(s, kind, ending)
 	}

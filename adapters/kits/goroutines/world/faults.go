@@ -20,6 +20,8 @@ type faults struct {
 	// hasInjected is set by the first fault, or the first call that is no read or write.
 	hasInjected bool
 	haveEnded   bool
+	// troubledAt is the last time at which a packet was held up.
+	troubledAt time.Duration
 }
 
 // prepareFault returns a fault in words, and the function that injects it. That is nil if the fault
@@ -39,6 +41,8 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		return w.prepareError(it)
 	case tornRecord, badRecord:
 		return w.prepareDamage(it)
+	case lateSnapshot:
+		return fmt.Sprintf("the next snapshot for %s is %v late", names, rounded(it.Latency)), func() { w.awaitedSnapshot = it }
 	case delays:
 		text = "some packets are late"
 	case pauses:
@@ -123,7 +127,7 @@ func (w *world) unblock(it *item) {
 	if index < 0 {
 		return
 	}
-	w.barriers = slices.Delete(w.barriers, index, index+1)
+	w.barriers, w.troubledAt = slices.Delete(w.barriers, index, index+1), max(w.troubledAt, now())
 	if it.Kind == partition {
 		noteEvent(object{}, "the partition of %s ends", serverNames(it.Servers))
 	} else {
@@ -168,7 +172,11 @@ func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 	if packet.IsReply {
 		late = rates.LateReply
 	}
-	return w.scaled(diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote))
+	travel := w.scaled(diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote)) + w.snapshotDelay
+	if w.snapshotDelay = 0; travel > 2*w.scaled(usualRoundTrip) {
+		w.troubledAt = max(w.troubledAt, now()+travel)
+	}
+	return travel
 }
 
 // usualUnit is the shortest election timeout that is much longer than a round trip without faults.
@@ -209,10 +217,18 @@ func (w *world) pauses() scheduler.Pauses {
 	return scheduler.Pauses{Shuffle: 0.2}
 }
 
-// endFaults begins the fault-free phase.
+// endFaults ends all faults but the lasting ones.
 func (w *world) endFaults() {
 	note("faults_end", object{"at": now()})
-	w.planner, w.haveEnded, w.barriers = nil, true, nil
+	w.planner, w.haveEnded, w.awaitedSnapshot = nil, true, nil
+	w.heal()
+}
+
+func (w *world) heal() {
+	if len(w.barriers) > 0 {
+		w.troubledAt = max(w.troubledAt, now())
+	}
+	w.barriers = slices.DeleteFunc(w.barriers, func(it *item) bool { return !slices.Contains(w.lasting, it) })
 	for _, kind := range []string{delays, pauses, slowDisk, slowApply} {
 		if w.weather[kind] != nil {
 			w.setWeather(kind, nil)

@@ -33,6 +33,8 @@ type server struct {
 	lastExit *link.Ending
 	// storedUntil is the line of the wire up to which its last life has had the time to store its term.
 	storedUntil int
+	// loss is the kind of the lasting fault that has taken it away, if any.
+	loss string
 	// isTorn tells whether its last crash has torn a write.
 	isTorn bool
 	health
@@ -45,6 +47,8 @@ type life struct {
 	// isStarted is set once the adapter's start function has returned.
 	isStarted bool
 	began     time.Duration
+	// failedAt is the last time at which one of its sockets has got an error or an end of file.
+	failedAt time.Duration
 	// hasPackets is set once a packet has left for it.
 	hasPackets bool
 	// parts has the parts of its Raft, and calls the names of the further calls.
@@ -109,7 +113,7 @@ func environment() []string {
 }
 
 func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process {
-	setup.Options = w.options
+	setup.Options, setup.SnapshotThreshold = w.options, w.snapshotThreshold()
 	options.Start[link.Server] = []byte(asJSON(setup))
 	options.Receive[link.Messages] = w.recorder.Describe
 	process, err := link.Start(options)
@@ -162,7 +166,7 @@ func (w *world) describe(count int) {
 
 // start begins a new life of a server, unless it is up or has left the cluster.
 func (w *world) start(s *server) {
-	if s.isUp() || s.status == retired || s.lastExit != nil {
+	if s.isUp() || s.status == retired || s.lastExit != nil || s.loss == kill {
 		return
 	}
 	w.starts++
@@ -196,7 +200,7 @@ func (w *world) start(s *server) {
 	}
 	w.network.Start(s.id, w.starts)
 	options.Start[link.Network] = w.network.Settings(s.id)
-	setup := protocol.Setup{ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Seed: seed, IsDurable: w.DurableMachine}
+	setup := protocol.Setup{ID: s.id, Life: max(s.lives, 1), Members: w.Members, Addresses: w.Addresses, Seed: seed, IsDurable: w.DurableMachine}
 	s.life = &life{number: w.starts, began: now(), process: w.launch(options, setup)}
 	for _, kind := range []string{slowDisk, slowApply} {
 		if w.weather[kind] != nil {
@@ -268,6 +272,16 @@ func (w *world) ended(s *server, ending link.Ending) {
 	default:
 		w.fail(s, "panic", ending)
 	}
+}
+
+// recovered handles a panic that a server has recovered. If the server then ends, that is the finding.
+func (w *world) recovered(s *server, panicked *protocol.Recovered) {
+	life := s.life
+	w.after(time.Microsecond, func() {
+		if s.life == life && !life.hasDiskError && !s.isDamaged {
+			w.fail(s, "recovered", link.Ending{Message: panicked.Message, Stack: panicked.Stack})
+		}
+	})
 }
 
 // fail ends the run because of one server.

@@ -80,7 +80,7 @@ func (w *world) continueLoad(op *operation) {
 // Such runs are costly, so they are rare unless the Raft may take snapshots.
 func (w *world) drawLoad() int {
 	d, share, shareOfLongest := w.kindDice(load), 0.02, 0.0
-	if steering.Number("SNAPSHOTS") != 0 {
+	if mayTakeSnapshots() {
 		share, shareOfLongest = 0.1, 0.15
 	}
 	if steering.Number("CALM") != 0 || !d.Chance(share) {
@@ -90,6 +90,18 @@ func (w *world) drawLoad() int {
 		return int(d.Pick(1100, 1100, 1100, 2200))
 	}
 	return int(d.Pick(130, 130, 280, 550))
+}
+
+// neverCompacts is a snapshot threshold that no run reaches.
+const neverCompacts = 100_000
+
+// snapshotThreshold returns the result of Server.SnapshotThreshold. With a low one, followers catch up by
+// snapshots, which hides the bugs of catching up by entries. Saved runs rely on this draw.
+func (w *world) snapshotThreshold() int {
+	if w.scene != nil {
+		return w.scene.threshold
+	}
+	return int(w.kindDice("threshold").Pick(2, 5, 5, 12, 40, neverCompacts))
 }
 
 // lengthenLog writes a long log, which a follower mostly misses. The faults of the next phase meet
@@ -104,7 +116,7 @@ func (p *planner) lengthenLog(count int) {
 	lasts := min((now()-began)*time.Duration(count)/sample*5/4, longestLoad*w.unit)
 	absence := max(lasts, w.unit/2) + w.unit/2
 	end := now() + absence
-	if s := p.anyOf(w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil && p.Chance(0.8) {
+	if s := p.anyOf(p.followers()); s != nil && p.Chance(0.8) {
 		if p.Chance(0.5) || !p.crash(s, 0, absence) {
 			p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: absence})
 			if w.Without&protocol.Resets == 0 { // or TCP delivers the missed entries

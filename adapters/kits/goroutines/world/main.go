@@ -10,9 +10,10 @@
 //
 // The settings come from variables that begin with RAFT_REF_LAB_:
 //
-//	SEED         its low 40 bits choose the size of the cluster and the kinds of faults
+//	SEED         its low 40 bits choose the size of the cluster and the kinds of faults; see also scenes.go
 //	WIRE, NOTES  the files for the messages, and for all else; see notes.go
 //	CALM         1 for a run without faults
+//	CONTROL      the name of a control run; see controls.go
 //	SCHEDULE     a file with the schedule to replay
 //	SERVERS      the number of first members
 //	OPTIONS      a JSON object of texts, for the adapter
@@ -29,9 +30,10 @@
 //	schedule.go  the items; faults.go, clients.go and members.go carry them out
 //	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
+//	scenes.go    scripted runs; majority.go judges their lasting faults
 //	disks.go     errors, damage and stops; diskaims.go and diskscenes.go plan them
 //	recovery.go  the fault-free phase, with reads.go; traffic.go ends a costly one early
-//	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
+//	notes.go     the notes, with reach.go; output.go has the servers' output, and spectra.go their executed code
 package main
 
 import (
@@ -56,6 +58,7 @@ type world struct {
 	command []string
 	seed    uint64
 	options map[string]string
+	scene   *scene // nil in a random run
 
 	protocol.Description
 	// unit is the election timeout.
@@ -73,6 +76,10 @@ type world struct {
 	clients
 	progress
 	settling
+	minority
+	lateSnapshots
+	// firstProbe is the number of the first write that shows the current recovery.
+	firstProbe int
 	// latePackets counts the packets of the fault-free phase, and traffic those of its current step.
 	latePackets int
 	traffic     traffic
@@ -81,6 +88,8 @@ type world struct {
 	// planner is nil in a replay, and once the faults have ended.
 	planner    *planner
 	conditions map[string]bool
+	// reached has the keys of reach.go's list that this run has reached.
+	reached map[string]bool
 	// warnings has the first text of each kind.
 	warnings map[string]string
 }
@@ -92,7 +101,8 @@ func main() {
 	seed := uint64(steering.Number("SEED"))
 	link.World(seed)
 	steering.Buffer()
-	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, has: map[string]bool{}, conditions: map[string]bool{}}
+	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, scene: sceneOf(seed), has: map[string]bool{}, conditions: map[string]bool{}}
+	w.reached, w.cutOff, w.firstProbe = map[string]bool{}, map[string]int{}, firstProbe
 	w.submitted, w.lastRequest = map[string]bool{}, map[route]time.Duration{}
 	w.weather, w.warnings, w.spectra = map[string]*item{}, map[string]string{}, openSpectra()
 	if strings.Contains(w.command[0], "/") { // each server has another working directory
@@ -110,11 +120,14 @@ func main() {
 		w.plan()
 	}
 	if steering.Number("BRIEF") == 0 {
-		w.endFaults()
-		w.awaitRecovery()
+		if w.endFaults(); w.awaitMajority() {
+			w.awaitRecovery()
+		}
 	}
 	w.finish()
 }
+
+func mayTakeSnapshots() bool { return steering.Number("SNAPSHOTS") != 0 }
 
 func isHello() bool { return steering.Number("HELLO") != 0 }
 
@@ -122,7 +135,11 @@ func isHello() bool { return steering.Number("HELLO") != 0 }
 func (w *world) startCluster() {
 	wanted := int(steering.Number("SERVERS"))
 	count := wanted
-	if count == 0 {
+	if count == 0 && w.scene != nil {
+		count = w.scene.servers
+	} else if count == 0 && control() != "" {
+		count = 3
+	} else if count == 0 {
 		count = int(w.kindDice("servers").Pick(3, 3, 3, 5))
 	}
 	w.recorder = messages.NewRecorder(messages.Config{Record: steering.Record, Passed: w.observeMessage})
@@ -138,6 +155,7 @@ func (w *world) startCluster() {
 		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0,
 		After: w.after, Now: now, Blocked: w.isBlocked, Delay: w.delay, Tap: w.recorder,
 		Input:  func(id int, data []byte) { w.server(id).life.process.Deliver(link.Network, data) },
+		Failed: func(id int) { w.server(id).life.failedAt = now() },
 		Refuse: func(id int, text string) { w.refuse("server %d: %s", id, text) },
 	})
 	for _, id := range w.Members {

@@ -24,7 +24,9 @@ func (s *server) isMember() bool { return s.status == member }
 func (w *world) mayChange(it *item) bool {
 	target := w.server(it.Member)
 	switch {
-	case target == nil || len(w.those((*server).mayBeLost)) > 0:
+	case target == nil || len(w.those((*server).mayBeLost)) > 0 || len(w.lasting) > 0:
+		return false
+	case w.server(it.Servers[0]).status < member: // it would found a second cluster
 		return false
 	case w.pendingChange != nil:
 		return it.Kind == w.pendingChange.Kind && it.Member == w.pendingChange.Member

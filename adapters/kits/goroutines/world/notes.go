@@ -83,13 +83,6 @@ func (w *world) warn(kind, format string, values ...any) {
 	}
 }
 
-// An omission is a fault or a check that a run has gone without.
-type omission struct {
-	What string `json:"what"`
-	Why  string `json:"why"`
-	How  string `json:"how"`
-}
-
 // noteWorld describes the cluster, with all that the run has shown of the adapter.
 func (w *world) noteWorld() {
 	has := []string{}
@@ -106,37 +99,10 @@ func (w *world) noteWorld() {
 	}
 	note("world", object{
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
-		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
+		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"late_packets": w.latePackets, "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
+		"scenes": sceneCount, "ignores_messages": w.IgnoreMessages,
 	})
-}
-
-func (w *world) omissions() []omission {
-	omissions := []omission{}
-	for _, fault := range []struct {
-		kind       protocol.Faults
-		what, name string
-	}{
-		{protocol.Restarts, "restarts", "Restarts"},
-		{protocol.PowerLosses, "power losses", "PowerLosses"},
-		{protocol.Resets, "resets of connections", "Resets"},
-		{protocol.LongPauses, "long pauses", "LongPauses"},
-	} {
-		if w.Without&fault.kind != 0 {
-			omissions = append(omissions, omission{fault.what, "the adapter switches them off", "remove " + fault.name + " from Config.Without"})
-		}
-	}
-	// A Raft may write its first file with its first entry.
-	if w.Without&protocol.Restarts == 0 && !w.storesState() && w.hasCommitted {
-		omissions = append(omissions, omission{"restarts", "the servers write no files", "store the state in s.Dir, or set Config.ForceRestarts"})
-	}
-	if w.isProgressHidden {
-		omissions = append(omissions, omission{"progress", "the adapter shows no commit", "set Raft.Write or State.Commit, or call s.Apply"})
-	}
-	if w.has[protocol.Add] && len(w.Spares) == 0 {
-		omissions = append(omissions, omission{"additions of servers", "the cluster has no spares", "set Config.Spares"})
-	}
-	return omissions
 }
 
 // serverNames returns a phrase such as "servers 1, 2 and 4".

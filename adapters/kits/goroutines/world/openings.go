@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"raftref/goroutines/protocol"
-	"raftref/goroutines/steering"
 )
 
 func (p *planner) open() {
 	if p.leader.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
 		p.leaveBehind(8)
-	} else if steering.Number("SNAPSHOTS") != 0 && p.Chance(0.2) { // the Raft may take them by itself
+	} else if mayTakeSnapshots() && p.Chance(0.2) { // the Raft may take them by itself
 		p.leaveBehind(int(p.Pick(16, 16, 40, 120)))
 	}
 	if choice := p.Intn(7); choice == 0 {
@@ -36,7 +35,7 @@ func (p *planner) open() {
 // replaceLeader lets a follower win an election while the others still hear their leader, which may
 // rely on its lease. See afterAcknowledgement for the read that follows the write.
 func (p *planner) replaceLeader() {
-	if s := p.anyOf(p.w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil {
+	if s := p.anyOf(p.followers()); s != nil {
 		p.w.runFor(p.electionTime()) // its log is complete by then
 		p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: true, Lasts: p.units(1.2, 1.5)})
 		if p.awaitElection(p.w.unit*6/5, s) {
@@ -92,7 +91,7 @@ func (p *planner) tearWrite() {
 
 // crashCandidate lets a server stand in vain and then crash, so that it has stored nothing but terms.
 func (p *planner) crashCandidate() {
-	if s := p.anyOf(p.w.those(func(s *server) bool { return s != p.leader && s.isMember() })); s != nil {
+	if s := p.anyOf(p.followers()); s != nil {
 		lasts := p.units(1.6, 2.2)
 		p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), Lasts: lasts + p.w.unit})
 		p.write(p.leader, 0) // without this entry it cannot win
@@ -107,7 +106,7 @@ func (p *planner) crashCandidate() {
 func (p *planner) resize() {
 	w := p.w
 	for range len(w.servers) {
-		followers := w.those(func(s *server) bool { return s.isMember() && s != p.leader })
+		followers := p.followers()
 		spare := p.anyOf(w.those(func(s *server) bool { return s.status == spare }))
 		switch {
 		case w.pendingChange != nil:
@@ -128,7 +127,7 @@ func (p *planner) resize() {
 // snapshot. Its state machine may still be busy with older entries when that arrives.
 func (p *planner) leaveBehind(entries int) {
 	w := p.w
-	s := p.anyOf(w.those(func(s *server) bool { return s != p.leader && s.isMember() }))
+	s := p.anyOf(p.followers())
 	if s == nil {
 		return
 	}

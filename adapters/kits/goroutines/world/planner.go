@@ -24,6 +24,8 @@ type features struct {
 	hasKills, hasPowerLosses, hasResets, hasCuts, hasFreezes bool
 	hasDelays, hasPauses, hasSlowDisks, hasSlowApply         bool
 	hasChanges, hasCalls                                     bool
+	// isScripted replaces all random faults by a scene or a control.
+	isScripted bool
 	// beginsEarly lets the faults begin before the first commit.
 	beginsEarly bool
 	// isStormy replaces the phases by one that only deposes leader after leader.
@@ -38,6 +40,9 @@ type features struct {
 
 func (w *world) drawFeatures() features {
 	d := w.kindDice("features")
+	if w.scene != nil || control() == amnesia {
+		return features{keys: 8, isScripted: true, beginsEarly: w.scene != nil && w.scene.beginsEarly}
+	}
 	if steering.Number("CALM") != 0 {
 		return features{keys: 2}
 	}
@@ -91,6 +96,13 @@ func (w *world) plan() {
 		return
 	}
 	switch {
+	case control() == amnesia:
+		p.forgetAll()
+	case p.isScripted:
+		if !p.beginsEarly {
+			p.settle()
+		}
+		w.scene.play(p)
 	case p.phases == 0:
 		p.serve(3*w.unit, 0.3, 0, 0)
 	case p.hasComeback && len(w.Members) >= 3:
@@ -261,7 +273,7 @@ func (p *planner) freeze(s *server) {
 // inject adds an item to the schedule. It comes after all that happens at this instant, as in a replay.
 func (p *planner) inject(delay time.Duration, it item) *item {
 	it.At = now() + delay + 1
-	if _, isCall := callTexts[it.Kind]; p.phases > 0 || isCall { // some aims need no phase
+	if _, isCall := callTexts[it.Kind]; p.phases > 0 || isCall || it.Kind == load { // some aims need no phase
 		p.w.schedule(&it)
 	}
 	return &it

@@ -38,11 +38,15 @@ func (w *world) patience() time.Duration {
 	return max(100*w.unit, 150*time.Second) + time.Duration(w.loaded)*w.unit
 }
 
+func (w *world) newRecovery() *recovery {
+	w.traffic = newTraffic()
+	return &recovery{world: w, commitBefore: w.highestCommit, began: now(), firstOperation: len(w.operations)}
+}
+
 // awaitRecovery checks that the cluster commits again, that all members catch up, and that it still
 // has all values. It notes a stall if not.
 func (w *world) awaitRecovery() {
-	r := &recovery{world: w, commitBefore: w.highestCommit, began: now(), firstOperation: len(w.operations)}
-	w.traffic = newTraffic()
+	r := w.newRecovery()
 	r.awaitStarts()
 	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.readAgain() && r.compareMachines() {
 		steering.Note("recovered", "")
@@ -72,7 +76,7 @@ func (r *recovery) await(patience time.Duration, holds func() bool) bool {
 }
 
 // mustRun reports whether the cluster counts on a server.
-func (s *server) mustRun() bool { return s.isMember() && s.lastExit == nil }
+func (s *server) mustRun() bool { return s.isMember() && s.lastExit == nil && s.loss == "" }
 
 func (r *recovery) awaitStarts() {
 	isLate := func(s *server) bool { return s.mustRun() && !s.isReady() }
@@ -174,11 +178,11 @@ func commitIndexes(servers []*server) (text string) {
 
 // targets returns the servers that a round of calls goes to: the leader, and now and then all.
 func (r *recovery) targets(round int) []*server {
-	leaders := r.those(func(s *server) bool { return s.isReady() && s.life.seemsLeader })
+	leaders := r.those(func(s *server) bool { return s.isReady() && s.life.seemsLeader && s.loss == "" })
 	if len(leaders) > 0 && round%4 != 3 {
 		return []*server{leaders[round%len(leaders)]}
 	}
-	return r.those(func(s *server) bool { return s.isReady() && s.status != spare })
+	return r.those(func(s *server) bool { return s.isReady() && s.status != spare && s.loss == "" })
 }
 
 func (r *recovery) ask(s *server, it item) *operation {
@@ -195,11 +199,11 @@ func (r *recovery) ask(s *server, it item) *operation {
 
 func (r *recovery) probe(round int) {
 	for _, s := range r.targets(round) {
-		it := item{Kind: protocol.Write, Key: probeKey, Value: protocol.Value(firstProbe + len(r.probes))}
+		it := item{Kind: protocol.Write, Key: probeKey, Value: protocol.Value(r.firstProbe + len(r.probes))}
 		if !s.offers(it.Kind) {
 			it.Kind = protocol.Propose
 		}
-		if firstProbe+len(r.probes) <= lastProbe {
+		if r.firstProbe+len(r.probes) <= lastProbe {
 			r.probes = append(r.probes, r.ask(s, it))
 		}
 		// Without Write, only a read may show that a probe is committed.
@@ -215,9 +219,9 @@ func (r *recovery) probe(round int) {
 // hasShownProbe reports whether a call of one of these kinds has proved that a probe is committed.
 // If a server is given, only its calls count.
 func (r *recovery) hasShownProbe(s *server, kinds ...string) bool {
-	return slices.ContainsFunc(r.operations, func(op *operation) bool {
+	return slices.ContainsFunc(r.operations[r.firstOperation:], func(op *operation) bool {
 		return op.Key == probeKey && op.hasSucceeded() && slices.Contains(kinds, op.Kind) &&
-			(op.Kind == protocol.Write || op.answer.Value != "") && (s == nil || op.Servers[0] == s.id)
+			(op.Kind == protocol.Write || r.hasProbe(op.answer.Value)) && (s == nil || op.Servers[0] == s.id)
 	})
 }
 
@@ -279,8 +283,8 @@ func (r *recovery) awaitMembers() bool {
 			return false
 		case !s.isReady():
 			return true
-		case s.offers(protocol.Local):
-			return !r.hasShownProbe(s, protocol.Local)
+		case s.offers(protocol.Local): // a server that gets only snapshots has not caught up
+			return !r.hasShownProbe(s, protocol.Local) || s.life.hasRestored && r.showsApplied && !s.life.appliedProbe
 		case r.showsApplied:
 			return !s.life.appliedProbe
 		}
@@ -318,9 +322,12 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	if !r.hasInjected {
 		text = fmt.Sprintf("in %v without any fault, ", waited)
 	}
+	if lost := r.lost(); len(lost) > 0 {
+		key, text = "majority-"+key, fmt.Sprintf("in %v without %s, but with a healthy majority, ", waited, serverNames(ids(lost...)))
+	}
 	text += fmt.Sprintf(format, values...) + r.retries
 	// A cluster that commits on all its members has the connections that it needs.
-	mayLackLinks := !strings.HasSuffix(key, "-read") && r.retries == ""
+	mayLackLinks := !strings.HasSuffix(key, "-read") && r.retries == "" && len(r.lasting) == 0
 	if unreached := r.network.Unreached(); mayLackLinks && len(unreached) > 0 {
 		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
 	}

@@ -20,6 +20,9 @@ type view struct {
 	log        []protocol.Entry
 	// appliedProbe and committedProbe tell that it has got as far as a write of the fault-free phase.
 	appliedProbe, committedProbe bool
+	// applications counts the applied commands of clients, and hasRestored is set by a snapshot.
+	applications int
+	hasRestored  bool
 }
 
 // progress is what the run has shown of commits.
@@ -57,6 +60,13 @@ func (w *world) receive(s *server, report protocol.Report) {
 		s.life.tornCommit = report.TornCommit
 	case report.Applied != nil:
 		w.applied(s, report.Applied)
+	case report.Recovered != nil:
+		w.recovered(s, report.Recovered)
+	case report.UsesThreshold:
+		if !w.reached[variedThreshold] {
+			noteEvent(object{}, "the snapshot threshold is %d entries", w.snapshotThreshold())
+		}
+		w.reach(variedThreshold)
 	case report.HasDiskError:
 		if !s.life.hasDiskError {
 			noteEvent(object{"server": s.id}, "server %d gets an error from the adapter's own fault", s.id)
@@ -129,9 +139,10 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		w.showsCommit, w.hasCommitted = true, w.hasCommitted || isNewCommit
 	}
 	note("state", fields)
-	if w.haveEnded && w.showsCommit {
+	if (w.haveEnded || len(w.cutOff) > 0) && w.showsCommit {
 		for _, entry := range l.log[:max(0, min(int64(len(l.log)), l.commit-l.first+1))] {
-			l.committedProbe = l.committedProbe || hasProbe(entry.Values)
+			l.committedProbe = l.committedProbe || w.hasProbe(entry.Values)
+			w.seeCommitted(entry.Values, "commits")
 		}
 	}
 	w.planner.seeChange(s, change, isNewCommit)
@@ -166,11 +177,14 @@ func (w *world) applied(s *server, applied *protocol.Application) {
 	note("applied", fields)
 	w.has[protocol.Applied] = true
 	if applied.IsRestore && s.life.isStarted { // an earlier one comes from the server's own disk
+		s.life.hasRestored = true
 		w.planner.afterRestore(s)
 	}
 	if applied.Values != "" {
 		w.showsApplied, w.hasCommitted = true, true
-		s.life.appliedProbe = s.life.appliedProbe || hasProbe(applied.Values)
+		s.life.appliedProbe = s.life.appliedProbe || w.hasProbe(applied.Values)
+		s.life.applications++
+		w.seeCommitted(applied.Values, "applies")
 		w.planner.seeApplication(s, applied.Values)
 	} else if !applied.IsRestore {
 		w.emptyApplications++
@@ -184,9 +198,9 @@ func orNull(text string) any {
 	return text
 }
 
-func hasProbe(values string) bool {
+func (w *world) hasProbe(values string) bool {
 	for value := range strings.SplitSeq(values, ",") {
-		if value >= protocol.Value(firstProbe) {
+		if value >= protocol.Value(w.firstProbe) {
 			return true
 		}
 	}
@@ -198,6 +212,9 @@ func (w *world) observeMessage(message messages.Message) {
 	w.hasDecoded = w.hasDecoded || message.Kind != messages.Other
 	if !message.IsReply {
 		w.lastRequest[route{message.From, message.To}] = now()
+	}
+	if message.Kind == messages.Snapshot && !message.IsReply {
+		w.seeSnapshot(w.server(message.To))
 	}
 	isNewLeader := false
 	if sender := w.server(message.From); message.Kind == messages.Append && !message.IsReply && sender.isUp() && sender.life.role == "" {

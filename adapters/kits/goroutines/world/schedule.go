@@ -20,6 +20,8 @@ const (
 	kill      = "kill"
 	power     = "power"
 	freeze    = "freeze" // stops a process for a while
+	// lateSnapshot delays the next snapshot for a server by Latency.
+	lateSnapshot = "late-snapshot"
 	// These make a server's calls on files fail while they last.
 	writeError = "write-error"
 	syncError  = "sync-error"
@@ -41,6 +43,9 @@ type item struct {
 	Text    string        `json:"text"`
 	Servers []int         `json:"servers"`
 	Lasts   time.Duration `json:"lasts,omitempty"`
+
+	// IsLasting makes a kill or a partition outlast the other faults; see majority.go.
+	IsLasting bool `json:"lasting,omitempty"`
 
 	Key    string `json:"key,omitempty"`
 	Value  string `json:"value,omitempty"`
@@ -74,6 +79,8 @@ func (w *world) schedule(it *item) {
 			it.Text, do = w.prepareLoad(it)
 		} else if _, isCall := callTexts[it.Kind]; isCall {
 			it.Text, do = w.prepareCall(it)
+		} else if it.IsLasting && (it.Kind == kill || it.Kind == partition) {
+			it.Text, do = w.prepareLasting(it)
 		} else {
 			it.Text, do = w.prepareFault(it)
 		}
@@ -81,6 +88,7 @@ func (w *world) schedule(it *item) {
 		note("item", it)
 		if do != nil {
 			w.hasInjected = w.hasInjected || !slices.Contains([]string{protocol.Write, protocol.Propose, protocol.Read, load}, it.Kind)
+			w.reach(it.Kind)
 			do()
 		}
 	}})

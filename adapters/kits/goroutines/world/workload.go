@@ -59,13 +59,15 @@ func (p *planner) call(s *server, delay time.Duration, it item) {
 func (p *planner) key(number int) string { return string(rune('a' + number%p.keys)) }
 
 // write takes the keys in turn, so that a lost write is overwritten late.
-func (p *planner) write(s *server, delay time.Duration) {
+func (p *planner) write(s *server, delay time.Duration) { p.writeAt(s, delay, p.key(p.written)) }
+
+func (p *planner) writeAt(s *server, delay time.Duration, key string) {
 	kind := protocol.Write
-	if !s.offers(kind) || s.offers(protocol.Propose) && p.Chance(0.2) {
+	if !s.offers(kind) || s.offers(protocol.Propose) && !p.isScripted && p.Chance(0.2) {
 		kind = protocol.Propose
 	}
 	if before := p.calls; p.written+1 < firstLoaded {
-		p.call(s, delay, item{Kind: kind, Key: p.key(p.written), Value: protocol.Value(p.written + 1)})
+		p.call(s, delay, item{Kind: kind, Key: key, Value: protocol.Value(p.written + 1)})
 		p.written += p.calls - before
 	}
 }

@@ -13,6 +13,7 @@ from model_check.conform.output.threads.text import threaded_notes, verdict_reas
 from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cause import Cause
+from model_check.findings.controls import ControlResult
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
@@ -123,6 +124,8 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """Warnings, such as on changed lines that no run has reached."""
     scope: ThreadedScope | None = None
     """Null for a library."""
+    controls: Sequence[ControlResult] = ()
+    """The results of the control runs, which are made only for a project that would pass."""
 
 
 def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
@@ -146,6 +149,7 @@ def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
         availability_limits=outcome.availability_limits,
         notes=[*map(str, threaded_notes(outcome))],
         scope=_scope_part(outcome),
+        controls=result.controls,
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from model_check.conform.threads import ThreadedOutcome
+from model_check.findings.controls import describe_noticed
 from model_check.present.text.allowed import ALLOWED
 from model_check.present.text.answer import Caveat
 from model_check.present.text.left_out import disk_phrases
@@ -39,10 +40,10 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
         yield from scope.checks_left_out
     is_full = _is_full(outcome)
     if is_full and harness.may_snapshot and not outcome.result.reached.get("runs with snapshots"):
-        how = "lower the Raft's threshold to a few entries, and call Restore"
+        how = "give the Raft s.SnapshotThreshold(), and call Restore"
         yield LeftOut(what="snapshots", why="no run shows one", how=how)
     if harness.doubted:
-        why = outcome.wire_doubt or "they were probably misread when the run was saved"
+        why = "they seem to be broken even without faults"
         yield LeftOut(what=f"{count(len(harness.doubted), 'rule')} on messages", why=why)
     if harness.weakened:
         why = "messages do not show the conditions of the profile's deviations"
@@ -50,10 +51,11 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
 
 
 def faults_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
-    """Yield the faults that the adapter lacks, or that have hit no call."""
+    """Yield the faults, commands and situations that no run has reached. Without a whole search,
+    those are only the ones that have a reason."""
     if (scope := outcome.result.scope) is None:
         return
-    yield from scope.faults_left_out
+    yield from (it for it in scope.unreached if _is_full(outcome) or it.why)
     if missing := [it for it in DISK_FAULTS if it not in {*scope.disk_faults, _REORDERED[1]}]:
         phrases = disk_phrases(missing if scope.disk_faults else DISK_FAULTS)
         yield LeftOut(what=", ".join(phrases), how="see Config.DiskFaults")
@@ -80,16 +82,7 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
     if (scope := outcome.result.scope) is None:
         return
     if not outcome.causes or outcome.status == "passed":
-        for judge, checks in judges_of(scope).items():
-            own = checks
-            if FIGURE_3.issubset(checks):
-                own = ["Figure 3", *(check for check in checks if check not in FIGURE_3)]
-            yield "judges", judge if own == [judge] else f"{judge} ({', '.join(own)})", judge
-        if not outcome.replay:
-            yield from (("not judged", *_wordings(it)) for it in checks_left_out(outcome))
-            yield from (("left out", *_wordings(it)) for it in faults_left_out(outcome))
-        warnings = scope.warnings.values()
-        yield from (("warning", f"in {count(runs, 'run')}, {text}") for text, runs in warnings)
+        yield from _extent(outcome, scope)
     elif outcome.wire_doubt:
         yield "hint", f"the messages were not judged in full, since {outcome.wire_doubt}"
     if scope.deviations:
@@ -110,10 +103,26 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
         )
 
 
+def _extent(outcome: ThreadedOutcome, scope: CheckScope) -> Iterator[Caveat]:
+    """Yield the rows that say how much a check without a failing cause has shown."""
+    for judge, checks in judges_of(scope).items():
+        own = checks
+        if FIGURE_3.issubset(checks):
+            own = ["Figure 3", *(check for check in checks if check not in FIGURE_3)]
+        yield "judges", judge if own == [judge] else f"{judge} ({', '.join(own)})", judge
+    if noticed := [it.control.damage for it in outcome.result.controls if it.noticed]:
+        yield "controls", describe_noticed(outcome.result.controls), ", ".join(noticed)
+    if not outcome.replay:
+        yield from (("not judged", *_wordings(it)) for it in checks_left_out(outcome))
+        yield from (("left out", *_wordings(it)) for it in faults_left_out(outcome))
+    warnings = scope.warnings.values()
+    yield from (("warning", f"in {count(runs, 'run')}, {text}") for text, runs in warnings)
+
+
 def _wordings(left_out: LeftOut) -> tuple[str, ...]:
     what, why, how = left_out.what, left_out.why, left_out.how
     whole = "; ".join(filter(None, (why, how)))
-    return tuple(dict.fromkeys([f"{what} ({whole})", f"{what} ({how})" if how else what, what]))
+    return tuple(dict.fromkeys(f"{what} ({it})" if it else what for it in (whole, how, "")))
 
 
 def replay_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:

@@ -26,7 +26,7 @@ _HARM_WORDS = {
     CLIENT_ANSWERS: "loses an acknowledged write",
     PROGRESS: "does not recover from its faults",
 }
-_WAIT = re.compile(r"^\S+ after the faults have ended, ")
+_WAIT = re.compile(r"^(\S+ after the faults have ended|in \S+(?= without server)),? ")
 _WEIGHTS: dict[EventKind, int] = {
     "command": 0,
     "ending": 1,
@@ -42,7 +42,9 @@ def harm_words(finding: RunFinding) -> str:
     harm = finding.harm or finding
     if harm.rule not in _HARM_WORDS:
         return f"breaks {harm.rule}"
-    words = f"{_HARM_WORDS[harm.rule]} ({harm.rule})"
+    needs_minority = harm.signature.key.startswith("majority-")
+    words = "stops with a healthy majority" if needs_minority else _HARM_WORDS[harm.rule]
+    words += f" ({harm.rule})"
     return f"{words}, after it breaks {finding.rule}" if finding.harm else words
 
 

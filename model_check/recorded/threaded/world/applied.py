@@ -14,6 +14,9 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations, pairwise
+from typing import NamedTuple
+
+from msgspec.structs import replace
 
 from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
 from model_check.recorded.threaded.world.notes import AppliedNote, LifeId, values_in
@@ -32,6 +35,28 @@ class Segment:
     notes: list[AppliedNote] = field(default_factory=list)
     values: list[tuple[str, AppliedNote]] = field(default_factory=list)
     """The clients' values in those entries."""
+
+
+class _Batch(NamedTuple):
+    """The commands that one life has applied at one index."""
+
+    note: AppliedNote
+    """The first note, but with all values."""
+    may_lack_start: bool
+    """Whether it begins a later life, whose durable state machine may have the first commands."""
+    may_lack_end: bool
+    """Whether it ends its segment, so that a crash or the end of the run may have cut it short."""
+
+    @property
+    def values(self) -> list[str]:
+        return values_in(self.note.value)
+
+    def is_part_of(self, other: _Batch) -> bool:
+        """Return whether ``other`` has these values, and further ones only where it may."""
+        own, others = self.values, other.values
+        starts = range(len(others) if own and self.may_lack_start else 1)
+        stop = len(own) if own and self.may_lack_end else None
+        return any(others[start:][:stop] == own for start in starts)
 
 
 class AppliedJudge:
@@ -120,26 +145,21 @@ class AppliedJudge:
 
     def _check_indexes(self) -> None:
         """Check entries that have their indexes. The commands of a batch share an index."""
-        first: dict[int, tuple[set[str], AppliedNote]] = {}
-        for segment in self.segments:
-            batches = defaultdict[int, list[AppliedNote]](list)
-            for note in segment.notes:
-                batches[note.index or 0].append(note)
-            for index, batch in batches.items():
-                values = {value for note in batch for value in values_in(note.value)}
-                known, other = first.setdefault(index, (values, batch[0]))
-                # A crash may cut a batch short.
-                if values != known and not (values and known and values & known):
-                    self._report_conflict(other, batch[0], f"at index {index}")
+        batches = [pair for segment in self.segments for pair in _batches(segment).items()]
+        longest: dict[int, _Batch] = {}
+        for index, batch in sorted(batches, key=lambda pair: -len(pair[1].values)):
+            known = longest.setdefault(index, batch)
+            if not batch.is_part_of(known):
+                self._report_conflict(known.note, batch.note, f"at index {index}")
         for segment in self.segments:
             for before, after in pairwise(_indexed_notes(segment)):
-                self._check_successor(before, after, first)
+                self._check_successor(before, after, longest)
 
     def _check_successor(
         self,
         before: AppliedNote,
         after: AppliedNote,
-        applied: Mapping[int, tuple[set[str], AppliedNote]],
+        applied: Mapping[int, _Batch],
     ) -> None:
         last, index = before.index or 0, after.index or 0
         what = "a snapshot up to index" if before.restore else "index"
@@ -152,7 +172,7 @@ class AppliedJudge:
                 self._report(_ORDER, "repeated", _moment(before), _moment(after, does))
         elif index > last + 1:
             # No-ops and configurations need not reach the state machine.
-            missed = (applied[at][1] for at in sorted(applied) if last < at < index)
+            missed = (applied[at].note for at in sorted(applied) if last < at < index)
             proved = (it for it in missed if it.value and self._is_proved(after, it.value))
             if skipped := next(proved, None):
                 text = f"{does}, and skips {skipped.value} at index {skipped.index}"
@@ -236,6 +256,22 @@ class AppliedJudge:
         alike = [found for found in self.findings if found.signature == new.signature]
         if all(new.time < found.time for found in alike):
             self.findings = [*(found for found in self.findings if found not in alike), new]
+
+
+def _batches(segment: Segment) -> dict[int, _Batch]:
+    """Return the batches of a segment by their indexes. `_check_successor` reports repetitions."""
+    notes = defaultdict[int, list[AppliedNote]](list)
+    for note in segment.notes:
+        notes[note.index or 0].append(note)
+    batches = {}
+    for index, own in notes.items():
+        values = dict.fromkeys(value for note in own for value in values_in(note.value))
+        batches[index] = _Batch(
+            replace(own[0], value=",".join(values) or None),
+            may_lack_start=own[0] is segment.notes[0] and segment.life[1] > 1,
+            may_lack_end=own[-1] is segment.notes[-1],
+        )
+    return batches
 
 
 def _indexed_notes(segment: Segment) -> list[AppliedNote]:

@@ -38,6 +38,7 @@ LIMITS = "spin", "memory", "unsure"
 """The kinds of failures at which the kit stops a server."""
 _WORDS = {
     "panic": "panics",
+    "recovered": "panics, and recovers",
     "exit": "exits",
     "start": "cannot start again",
     "spin": "has a goroutine that runs without end",

@@ -56,6 +56,7 @@ _CHECKS_BY_KEY = {
     **dict.fromkeys(("wrong-value", REPEATED_WRITE), "reads"),
     "falling-term": "LogMatching",
     "machines-differ": "state machines",
+    "minority": "",
     LOST_WRITE: "acknowledged writes",
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
 }
@@ -70,6 +71,8 @@ class WorldRun:
     has: frozenset[str] = frozenset()
     """The optional functions that the adapter has."""
     left_out: Sequence[LeftOut] = ()
+    lacks: Sequence[LeftOut] = ()
+    scenes: int = 0
     disk_faults: frozenset[str] = frozenset()
     """The names of the faults that the adapter has switched on."""
     warnings: Mapping[str, str] = field(default_factory=dict)
@@ -126,7 +129,11 @@ class _Judges:
         self._notes = notes = read_notes(ended.noted)
         self._world = world = next(notes_of(WorldNote, notes), WorldNote())
         items = [*notes_of(ItemNote, notes)]
-        self._messages = judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
+        self._messages = (
+            JudgedMessages(obstacle="the adapter sets Config.IgnoreMessages")
+            if world.ignores_messages
+            else judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
+        )
         self._states = states = StateJudge(notes, has_disk_faults=bool(world.disk_faults))
         may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
         self._applied = AppliedJudge(
@@ -159,6 +166,8 @@ class _Judges:
             checks=self._checks(),
             has=frozenset(world.has or ()),
             left_out=world.left_out or (),
+            lacks=world.lacks or (),
+            scenes=world.scenes,
             disk_faults=frozenset(world.disk_faults or ()),
             warnings=world.warnings,
             wire_obstacle=self._messages.obstacle,

@@ -46,6 +46,11 @@ class WorldNote(Note, kw_only=True):
     spares: list[int] | None = None
     has: list[str] | None = None
     left_out: list[LeftOut] | None = None
+    """The faults, commands and situations of the kit's list that this run has not reached."""
+    lacks: list[LeftOut] | None = None
+    """The parts of the adapter without which there is no pass."""
+    scenes: int = 0
+    ignores_messages: bool = False
     undecoded: str = ""
     """The reason why some connections were not recorded."""
     warnings: dict[str, str] = {}
@@ -137,7 +142,7 @@ class AcknowledgedNote(ServerNote, kw_only=True):
 class FailureNote(ServerNote, kw_only=True):
     """A server fails, which ends the run."""
 
-    kind: Literal["panic", "exit", "spin", "memory", "start", "unsure"]
+    kind: Literal["panic", "exit", "spin", "memory", "start", "unsure", "recovered"]
     """``unsure`` is a loop that the kit can neither run nor tell from a wait."""
     message: str = ""
     stack: str = ""

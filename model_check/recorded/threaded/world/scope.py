@@ -39,7 +39,8 @@ class CheckScope:
     differences: list[Difference] = field(default_factory=list)
     warnings: dict[str, tuple[str, int]] = field(default_factory=dict)
     """By kind, the first text of a warning, and the number of runs that have one."""
-    _left_out: Counter[LeftOut] = field(default_factory=Counter)
+    _left_out: dict[str, LeftOut] | None = None
+    _lacks: Counter[LeftOut] = field(default_factory=Counter)
     _wire_obstacles: Counter[str] = field(default_factory=Counter)
     _unjudged_gaps: int = 0
 
@@ -58,27 +59,38 @@ class CheckScope:
         for kind, text in run.warnings.items():
             first, runs = self.warnings.get(kind, (text, 0))
             self.warnings[kind] = first, runs + 1
-        self._left_out.update({*run.left_out})
+        self._lacks.update(run.lacks)
+        if run.servers:  # otherwise the run has not come to its end
+            own, before = {it.what: it for it in run.left_out}, self._left_out
+            self._left_out = {it: own[it] for it in own if before is None or it in before}
         self._wire_obstacles.update(filter(None, [run.wire_obstacle]))
         self._unjudged_gaps += run.has_unjudged_gap
 
-    def obstacle(self, reached: Mapping[str, int]) -> str:
-        """Return why these runs, which have ``reached`` such events, justify no pass."""
+    def obstacles(self, reached: Mapping[str, int]) -> Iterator[str]:
+        """Yield the reasons why these runs, which have ``reached`` such events, justify no pass."""
         if not self.checks:
             whys = (f" (messages: {why})" for why, _ in self._wire_obstacles.most_common(1))
             advice = "give the adapter a State, Applied, or Write and Read"
-            return f"no judge applies: {advice}{next(whys, '')}"
-        if not reached.get("committed entries"):
-            return (
+            yield f"no judge applies: {advice}{next(whys, '')}"
+        elif not reached.get("committed entries"):
+            yield (
                 "no run shows a committed command: if the Raft commits, give the adapter Write, "
                 "Applied, or a State with Log and Commit"
             )
-        return ""
+        else:
+            # A run that ends early may lack anything.
+            lacks = (lack for lack, runs in self._lacks.items() if 2 * runs > self.runs)
+            yield from (f"no run tests {it.what}, since {it.why}: {it.how}" for it in lacks)
 
     @property
-    def faults_left_out(self) -> list[LeftOut]:
-        """The kinds of faults that most runs lack. A run that ends early may lack any."""
-        return [fault for fault, runs in self._left_out.items() if 2 * runs > self.runs]
+    def mostly_judges_messages(self) -> bool:
+        """Whether the messages of nearly all runs were judged. A short run may have none."""
+        return bool(self.checks["messages"]) and 10 * self._wire_obstacles.total() <= self.runs
+
+    @property
+    def unreached(self) -> list[LeftOut]:
+        """The faults, commands and situations that no run has reached."""
+        return [*(self._left_out or {}).values()]
 
     @property
     def checks_left_out(self) -> Iterator[LeftOut]:
@@ -100,7 +112,6 @@ class CheckScope:
             why = f"a snapshot may explain them in {self._unjudged_gaps:,} runs"
             yield LeftOut(what="skipped entries", why=why, how="call Restore, or report the Log")
         lacking = self._wire_obstacles.total()
-        # A run that fails at once has no messages yet.
-        if lacking and (not self.checks["messages"] or 10 * lacking > self.runs):
+        if lacking and not self.mostly_judges_messages:
             what = f"messages of {lacking:,} runs" if self.checks["messages"] else "messages"
             yield LeftOut(what=what, why=self._wire_obstacles.most_common(1)[0][0])

@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import count, dropwhile, islice, pairwise, takewhile
+from itertools import chain, count, dropwhile, islice, pairwise, takewhile
 from typing import NamedTuple
 
 from msgspec import UNSET
@@ -129,12 +129,15 @@ class StateJudge:
     @property
     def properties(self) -> Iterator[str]:
         """The properties for which the samples have the parts."""
-        has_log = any(life.log for life in self.lives.values())
+        # A sentinel alone shows nothing: the adapter may be reading a copy of the server.
+        logs = (life.log.values() for life in self.lives.values())
+        has_log = any(map(_is_real, chain.from_iterable(logs)))
+        has_commits = any(_is_real(commit.entry) for commit in self.commits.values())
         yield from ["ElectionSafety"] * bool(self.elections)
         yield from ["LeaderAppendOnly"] * bool(self.elections and has_log)
         yield from ["LogMatching"] * has_log
-        yield from ["LeaderCompleteness"] * bool(self.elections and self.commits)
-        yield from ["StateMachineSafety"] * bool(self.commits)
+        yield from ["LeaderCompleteness"] * bool(self.elections and has_commits)
+        yield from ["StateMachineSafety"] * has_commits
 
     @property
     def first_committed(self) -> Iterator[tuple[str, StateNote]]:
@@ -174,7 +177,10 @@ class StateJudge:
         if note.log is None:
             life.log, life.has_log = {}, False
         # Before its start, a server's role may be the zero value of a type that lists leader first.
-        is_new_leader = life.role == "leader" and life.leads is None and (life.term or 0) > 0
+        # A Raft that bootstraps in term 0 shows its leader by a client's entry.
+        has_started = (life.term or 0) > 0 or any(_is_real(life.log[index]) for index in added)
+        is_new_leader = life.role == "leader" and life.leads is None and has_started
+        is_new_leader &= life.term is not None
         # Since the last sample, it can have won no term before the earliest.
         has_won = life.vote == life.server or earliest is None or earliest >= (life.term or 0)
         if is_new_leader and ((has_won and not was_leader) or self._creates_entry(life, added)):
@@ -347,8 +353,8 @@ class StateJudge:
         term, log, leader = life.leads, life.log, life.server
         if term is None or term <= commit.term or not life.has_log:
             return
-        # An entry without a term or a value is a sentinel, which another server may have dropped.
-        if log.get(index) == commit.entry or (commit.entry[0] <= 0 and not commit.entry[1]):
+        # Another server may have dropped a sentinel.
+        if log.get(index) == commit.entry or not _is_real(commit.entry):
             return
         # An empty log does not show where it ends, so it may stand for a snapshot of all entries.
         is_compacted = life.is_compacted or (not log and self.has_compaction)
@@ -376,6 +382,11 @@ class StateJudge:
         if rule not in self._findings:
             last = Moment(note.t, note.line, note.server if server is None else server, summary)
             self._findings[rule] = observed_finding(rule, key, *earlier, last)
+
+
+def _is_real(entry: ReportedEntry) -> bool:
+    """Return whether an entry has a term or a value, unlike a sentinel."""
+    return entry[0] > 0 or bool(entry[1])
 
 
 def _require_indexes(

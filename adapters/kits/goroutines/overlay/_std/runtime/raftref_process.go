@@ -23,6 +23,9 @@ var (
 //go:linkname RaftrefPanic
 var RaftrefPanic func()
 
+// RaftrefRecover is called by a goroutine that recovers from a panic, with its value.
+var RaftrefRecover func(any)
+
 // RaftrefIsKit returns whether a package is the kit's, and imports only the kit and Go's library.
 func RaftrefIsKit(path string) bool {
 	return stringslite.HasPrefix(path+"/", "raftref/goroutines/") && stringslite.Index(path, "/grpc") < 0

@@ -1,0 +1,77 @@
+// This file has the control runs, in which the world breaks Raft's assumptions on purpose. The checker
+// grants a pass only if its judges notice; see model_check/findings/controls.py.
+
+package main
+
+import (
+	"slices"
+
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
+)
+
+// The values of the setting CONTROL.
+const (
+	amnesia   = "amnesia"    // all servers forget their votes and their logs
+	oldAnswer = "old-answer" // a read returns no value for a key that another read has found
+)
+
+func control() string { return steering.Setting("CONTROL") }
+
+// forgetAll lets the cluster elect leaders and commit, replaces it by a new one on empty disks, and
+// repeats that. So terms get second leaders, and committed entries are lost. Any Raft can be made to do
+// so, even if it would refuse to join its peers without its files.
+func (p *planner) forgetAll() {
+	// No later write has this key, and so hides the loss from a read.
+	w, key := p.w, "w"
+	p.writeAt(p.leader, 0, key)
+	w.runFor(w.unit / 2)
+	p.call(p.leader, 0, item{Kind: protocol.Read, Key: key})
+	p.changeLeaders()
+	for _, s := range w.servers {
+		if s.isUp() {
+			w.stop(s, kill)
+		}
+	}
+	for i, old := range w.servers {
+		old.status = retired
+		old.disk.Remove()
+		// The judges take life 0 for a first life, as they do life 1.
+		w.servers[i] = w.newServer(old.id, map[bool]status{true: member, false: spare}[slices.Contains(w.Members, old.id)])
+		w.servers[i].lives = -1
+	}
+	w.hasCommitted, w.highestCommit, p.sightings = false, 0, newSightings(w.servers[0])
+	for _, s := range w.servers {
+		w.start(s)
+	}
+	if p.warmUp() {
+		p.call(p.leader, 0, item{Kind: protocol.Read, Key: key})
+		p.changeLeaders()
+	}
+}
+
+// changeLeaders deposes two leaders in turn, so that several terms have a leader.
+func (p *planner) changeLeaders() {
+	for range 2 {
+		p.settle()
+		holdNotes()
+		others := p.followers()
+		split := p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 4 * p.w.unit})
+		p.awaitElection(4*p.w.unit, others...)
+		p.w.shorten(split)
+		releaseNotes()
+		p.w.runFor(p.w.unit / 4)
+	}
+	p.settle()
+}
+
+// withOldAnswer returns the result of a read, or none in the control run for stale reads.
+func (w *world) withOldAnswer(read *operation) string {
+	isEarlier := func(op *operation) bool {
+		return op.Kind == protocol.Read && op.Key == read.Key && op.hasSucceeded() && op.answer.Value != "" && op.responded < read.invoked
+	}
+	if control() == oldAnswer && slices.ContainsFunc(w.operations, isEarlier) {
+		return ""
+	}
+	return read.answer.Value
+}

@@ -1,0 +1,86 @@
+// This file judges a lasting fault, which takes a minority of the servers away until the others have
+// shown that they need none of it: "fully functional as long as any majority of the servers are
+// operational" (§2 of the paper). The minority must commit nothing meanwhile.
+
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"raftref/goroutines/protocol"
+)
+
+// minority has the lasting faults that are in force.
+type minority struct {
+	lasting []*item
+	// cutOff has the values that clients have since given to servers behind a lasting partition.
+	cutOff map[string]int
+}
+
+func (w *world) lost() []*server { return w.those(func(s *server) bool { return s.loss != "" }) }
+
+// prepareLasting is prepareFault for a lasting kill or partition.
+func (w *world) prepareLasting(it *item) (text string, inject func()) {
+	text = "a lasting partition cuts off " + serverNames(it.Servers)
+	if it.Kind == kill {
+		text = serverNames(it.Servers) + " is killed, and stays down"
+	}
+	// After a change of the members, the world does not know which servers are a majority.
+	if 2*(len(w.lost())+len(it.Servers)) >= len(w.Members) || w.conditions[membershipChange] {
+		return text, nil
+	}
+	return text, func() {
+		for _, id := range it.Servers {
+			w.server(id).loss = it.Kind
+		}
+		if w.lasting = append(w.lasting, it); it.Kind == partition {
+			w.barriers = append(w.barriers, it)
+			w.network.Changed()
+		} else if s := w.server(it.Servers[0]); s.isUp() {
+			w.noteCondition("restart")
+			w.stop(s, kill)
+		}
+	}
+}
+
+// seeCommitted takes the joined values of which a server says that they are committed.
+func (w *world) seeCommitted(values, does string) {
+	for value := range strings.SplitSeq(values, ",") {
+		if id, isCutOff := w.cutOff[value]; isCutOff {
+			clear(w.cutOff)
+			note("finding", object{
+				"rule": "COMMIT-QUORUM", "key": "minority",
+				"summary": fmt.Sprintf("server %d %s %s, although no majority can have heard of it", id, does, value),
+			})
+		}
+	}
+}
+
+// awaitMajority checks that the cluster commits and reads while the lasting faults hold, and then ends
+// them. It reports whether the run can go on.
+func (w *world) awaitMajority() bool {
+	if len(w.lasting) == 0 {
+		return true
+	}
+	r, lost := w.newRecovery(), w.lost()
+	if r.awaitStarts(); !r.awaitCommit() || !r.readBack() {
+		return false
+	}
+	w.reach(map[string]string{kill: downMinority, partition: silentMinority}[w.lasting[0].Kind])
+	for _, s := range lost { // a deposed leader must not answer with what it has
+		if s.offers(protocol.Read) {
+			r.ask(s, item{Kind: protocol.Read, Key: probeKey})
+		}
+	}
+	w.runFor(w.unit / 2)
+	noteEvent(object{}, "the fault of %s ends", serverNames(ids(lost...)))
+	w.minority, w.firstProbe = minority{}, w.firstProbe+len(r.probes)
+	for _, s := range w.servers {
+		if s.loss = ""; s.isUp() {
+			s.life.appliedProbe, s.life.committedProbe = false, false
+		}
+	}
+	w.heal()
+	return true
+}

@@ -1,0 +1,106 @@
+// This file has the one list of the faults, commands and situations that a check should reach. A pass
+// names those that no run has reached.
+
+package main
+
+import (
+	"slices"
+
+	"raftref/goroutines/protocol"
+)
+
+// The situations. The other keys of the list are kinds of items.
+const (
+	downMinority     = "down-minority"
+	silentMinority   = "silent-minority"
+	blackout         = "blackout"
+	readAtNewLeader  = "read-at-new-leader"
+	outdatedSnapshot = "outdated-snapshot"
+	variedThreshold  = "varied-threshold"
+)
+
+// An omission is a fault, a command or a situation that a run has gone without.
+type omission struct {
+	What string `json:"what"`
+	Why  string `json:"why"`
+	How  string `json:"how"`
+}
+
+// A goal is an entry of the list. It counts as reached with any of its keys.
+type goal struct {
+	keys []string
+	omission
+}
+
+func (w *world) reach(key string) { w.reached[key] = true }
+
+// goals returns the list, with the reasons that this run knows for each gap.
+func (w *world) goals() []goal {
+	var goals []goal
+	add := func(what, why, how string, keys ...string) {
+		goals = append(goals, goal{keys, omission{What: what, Why: why, How: how}})
+	}
+	switchable := func(what string, fault protocol.Faults, name string, keys ...string) {
+		if w.Without&fault != 0 {
+			add(what, "the adapter switches them off", "remove "+name+" from Config.Without")
+		} else {
+			add(what, "", "", keys...)
+		}
+	}
+	add("partitions", "", "", partition)
+	add("one-way cuts", "", "", cut)
+	add("late packets", "", "", delays)
+	add("pauses of goroutines", "", "", pauses)
+	switchable("restarts", protocol.Restarts, "Restarts", kill, power)
+	if w.Without&protocol.Restarts == 0 {
+		switchable("power losses", protocol.PowerLosses, "PowerLosses", power)
+		add("a blackout", "", "", blackout)
+		add("commits while a minority is down", "", "", downMinority)
+	}
+	switchable("resets of connections", protocol.Resets, "Resets", reset)
+	switchable("long pauses", protocol.LongPauses, "LongPauses", freeze)
+	add("commits while a minority is silent", "", "", silentMinority)
+	add("long logs", "", "", load)
+	if w.has[protocol.Read] {
+		add("a read at a leader's election", "", "", readAtNewLeader)
+	}
+	if w.has[protocol.Add] && len(w.Spares) == 0 {
+		add("additions of servers", "the cluster has no spares", "set Config.Spares")
+	} else {
+		add("additions of servers", "", "set Raft.AddServer", protocol.Add)
+	}
+	add("removals of servers", "", "set Raft.RemoveServer", protocol.Remove)
+	if mayTakeSnapshots() {
+		add("different snapshot thresholds", "", "use s.SnapshotThreshold()", variedThreshold)
+		add("a snapshot that arrives after newer entries", "", "", outdatedSnapshot)
+	}
+	add("clock jumps and large commands", "the kit has none", "")
+	return goals
+}
+
+// unreached returns the goals that this run has not reached.
+func (w *world) unreached() []omission {
+	omissions := []omission{}
+	for _, goal := range w.goals() {
+		if !slices.ContainsFunc(goal.keys, func(key string) bool { return w.reached[key] }) {
+			omissions = append(omissions, goal.omission)
+		}
+	}
+	return omissions
+}
+
+// lacks returns what the adapter must give or declare before a check can pass.
+func (w *world) lacks() []omission {
+	omissions := []omission{}
+	// A Raft may write its first file with its first entry.
+	if w.Without&protocol.Restarts == 0 && !w.storesState() && w.hasCommitted {
+		omissions = append(omissions, omission{
+			What: "restarts", Why: "the servers seem to store nothing",
+			How: "if they are meant to survive a crash, set Config.ForceRestarts; if not, add Restarts to Config.Without",
+		})
+	}
+	if w.isProgressHidden {
+		omissions = append(omissions, omission{"progress", "the adapter shows no commit", "set Raft.Write or State.Commit, or call s.Apply"})
+	}
+	return omissions
+}

@@ -1,0 +1,74 @@
+"""Makes the control runs of the world, and says which damage the judges have noticed.
+
+The world's ``controls.go`` causes the damage. A judge counts only if it names the damage itself: a
+rule on restarts would notice lost files, but not a Raft that loses an entry in any other way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from model_check.findings.controls import Control, ControlResult
+from model_check.recorded.runner.process import RunSpec
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.runs import start_run
+from model_check.recorded.threaded.sources import STALE_READ, RunFinding
+from model_check.recorded.threaded.world.clients import LOST_WRITE
+from model_check.recorded.threaded.world.judges import judge_run
+from model_check.recorded.threaded.world.scope import CheckScope
+from model_check.targets.errors import TargetError
+
+MOST_ATTEMPTS = 8
+"""The most runs for one control. By chance, the same servers may lead the same terms twice."""
+_SIGNS = {
+    Control.LOST_ENTRY: {"LeaderCompleteness", "StateMachineSafety", LOST_WRITE, STALE_READ},
+    Control.FORGOTTEN_VOTE: {"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE"},
+    Control.STALE_READ: {STALE_READ, LOST_WRITE},
+}
+"""The rules or keys of the findings that show each damage."""
+_REMEDIES = {
+    Control.LOST_ENTRY: (
+        "give the adapter Write and Read, or call s.ApplyAt, or give a State with the running "
+        "server's Log and Commit"
+    ),
+    Control.FORGOTTEN_VOTE: (
+        "give the adapter a State with the running server's Term and Role, and two or more servers"
+    ),
+    Control.STALE_READ: "let Read return the Value of the last committed Command with that Key",
+}
+
+
+def control_results(
+    harness: Harness, options: Mapping[str, str], scope: CheckScope
+) -> list[ControlResult]:
+    """Return the result of each control that applies to the runs in ``scope``."""
+    runs = {"amnesia": [Control.LOST_ENTRY, Control.FORGOTTEN_VOTE]}
+    if "read" in scope.has:
+        runs["old-answer"] = [Control.STALE_READ]
+    results = list[ControlResult]()
+    for name, controls in runs.items():
+        missing = {*controls}
+        for finding in _findings(harness, options, name):
+            if finding.judge != "wire" or scope.mostly_judges_messages:
+                signs = {finding.rule, finding.signature.key}
+                missing -= {control for control in controls if signs & _SIGNS[control]}
+            if not missing:
+                break
+        results += (
+            ControlResult(it, it not in missing, _REMEDIES[it] * (it in missing)) for it in controls
+        )
+    return results
+
+
+def _findings(harness: Harness, options: Mapping[str, str], name: str) -> Iterator[RunFinding]:
+    """Yield the findings of a control's runs, which are made as they are needed."""
+    settings = {"OUTPUT": 0, "CONTROL": name}
+    for seed in range(MOST_ATTEMPTS):
+        # The damage may look like a mistake of the adapter. Such a run shows nothing.
+        with TemporaryDirectory(prefix="raft-ref-runs-") as folder, suppress(TargetError):
+            spec = RunSpec(seed=seed, is_calm=True)
+            ended = start_run(harness, spec, Path(folder), options, settings=settings)
+            yield from judge_run(ended, harness, Path(folder, "history")).found

@@ -1,0 +1,92 @@
+// This adapter runs the example with the glue and the bugs that the words in the variable CASE choose.
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"raftref/goroutines"
+)
+
+func is(word string) bool { return slices.Contains(strings.Fields(os.Getenv("CASE")), word) }
+
+func main() {
+	config := goroutines.Config{ElectionTimeout: maxElectionTimeout, IgnoreMessages: is("no-messages")}
+	if is("declares-memory") {
+		config.Without = goroutines.Restarts
+	}
+	goroutines.Main(config, start)
+}
+
+func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
+	node, err := Start(s.ID, s.Addresses(s.Members), s.Dir, func(index int, operation Operation) {
+		if is("apply") {
+			s.Apply(operation)
+		}
+		if operation.Value == "v0002" {
+			panicAndRecover(s)
+		}
+	})
+	if is("threshold") && s.SnapshotThreshold() < 2 {
+		panic("no threshold")
+	}
+	write := func(ctx context.Context, c goroutines.Command) error {
+		_, err := node.Execute(ctx, Operation{c.Key, c.Value})
+		return err
+	}
+	if raft.Write = write; is("propose") {
+		raft = goroutines.Raft{Propose: func(c goroutines.Command) error { go write(context.Background(), c); return nil }}
+	}
+	if is("read") {
+		raft.Read = func(ctx context.Context, key string) (string, error) { return node.Execute(ctx, Operation{Key: key}) }
+	} else if is("empty-read") {
+		raft.Read = func(context.Context, string) (string, error) { return "", nil }
+	}
+	n := node
+	if is("copied-state") {
+		n = &Node{role: node.role, log: slices.Clone(node.log[:1])}
+	}
+	if is("state") || is("copied-state") {
+		raft.State = func() goroutines.State {
+			return goroutines.State{Term: n.term, Role: n.role, Commit: goroutines.Field(n, "commitIndex"), Log: n.log, FirstIndex: 0}
+		}
+	} else if is("roles") {
+		raft.State = func() goroutines.State { return goroutines.State{Term: goroutines.Field(n, "term"), Role: n.role} }
+	}
+	return raft, err
+}
+
+// join waits until the first server has added this server.
+func join(id int) {
+	if is("joins-late") && id > 1 {
+		time.Sleep(20 * time.Second)
+	}
+}
+
+func panicAndRecover(s *goroutines.Server) {
+	defer func() { _ = recover() }()
+	var none []int
+	closed := make(chan int)
+	close(closed)
+	switch {
+	case is("recovers-bad-index"):
+		_ = none[s.ID]
+	case is("recovers-assertion"):
+		panic("the commit index has fallen")
+	case is("recovers-control-flow"):
+		_ = fmt.Sprint((*time.Time)(nil)) // package fmt recovers
+		go func() { defer func() { _ = recover() }(); closed <- 1 }()
+		panic(errReplaced)
+	case is("recovers-in-http"):
+		address := fmt.Sprint("127.0.0.1:", 8000+s.ID)
+		listener, _ := net.Listen("tcp", address)
+		go http.Serve(listener, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(errReplaced) }))
+		go http.Get("http://" + address)
+	}
+}

@@ -1,0 +1,138 @@
+"""A pass with goroutines is earned: by control runs, by scenes, and without a guess.
+
+Each check here has only two random runs, so the scenes and the controls decide it.
+"""
+
+import json
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.cli.options.library import LibraryOptions
+from model_check.recorded.threaded import search
+from model_check.targets.target import CommandTarget
+from tests.support.edits import edits_in
+from tests.support.go_world import WorldBuilder
+
+pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
+
+
+@pytest.fixture(scope="module")
+def harness(tmp_path_factory):
+    edits = edits_in(Path(__file__).with_name("careless_edits.toml"))["all"]
+    adapter = Path(__file__).with_name("careless_adapter.go")
+    return WorldBuilder(tmp_path_factory.mktemp("world")).example("careless", edits, adapter)
+
+
+@pytest.fixture
+def check(harness, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setitem(search.WORLD_RUNS, "quick", 2)
+    monkeypatch.setattr("model_check.recorded.threaded.examples.keeping.SHORTENING_RUNS", (0,))
+    Path("raft-ref.toml").write_text('[conform]\nadapter = "./adapter"\n')
+    target = replace(CommandTarget.of(harness.command), arguments=())
+    target = replace(target, has_threads=True, runs_in_world=True)
+    monkeypatch.setattr(LibraryOptions, "target", target)
+
+    def check(case, command="conform --workers 1 --depth quick --stop-at-first --save-schedule ./"):
+        monkeypatch.setenv("CASE", case)
+        run([*command.split(), "--json", "-"])
+        printed = capsys.readouterr()
+        assert printed.out, printed.err
+        return json.loads(printed.out)
+
+    return check
+
+
+def unnoticed(report):
+    return [it["control"] for it in report["controls"] if not it["noticed"]]
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        "read",
+        "no-messages state recovers-control-flow",
+        "no-messages roles propose apply",
+        "no-messages roles propose read",
+        "no-messages roles propose apply in-memory declares-memory",
+    ],
+)
+def test_a_correct_raft_passes_with_any_glue_that_can_show_the_damage(check, case):
+    report = check(case)
+    assert (report["verdict"], report["doubts"]) == ("conforms", [])
+    assert len(report["controls"]) == 2 + ("read" in case)
+
+
+@pytest.mark.parametrize(
+    ("case", "missing"),
+    [
+        ("no-messages roles", ["lost-entry"]),
+        ("no-messages read", ["forgotten-vote"]),
+        ("no-messages read copied-state", ["forgotten-vote"]),
+        ("no-messages state propose empty-read", ["stale-read"]),
+    ],
+)
+def test_glue_that_hides_the_damage_of_a_control_earns_no_pass(check, case, missing):
+    report = check(case, "adapter test")
+    assert report["verdict"] == "inconclusive"
+    assert (
+        "no judge applies" in report["shortfalls"][0] or "nothing could" in report["shortfalls"][0]
+    )
+    assert unnoticed(check(case)) == missing
+
+
+@pytest.mark.parametrize(
+    ("case", "reason"),
+    [
+        ("commits-alone propose", "no run tests progress"),
+        ("in-memory state read", "add Restarts to Config.Without"),
+    ],
+)
+def test_a_guess_costs_the_pass(check, case, reason):
+    report = check(case)
+    assert report["verdict"] == "inconclusive"
+    assert reason in " ".join(report["doubts"])
+
+
+@pytest.mark.parametrize(
+    ("case", "rule", "key"),
+    [
+        ("commits-alone no-messages copied-state", "COMMIT-QUORUM", "minority"),
+        ("needs-all", "Progress", "majority-no-commit"),
+        ("third-stores-nothing no-messages", "Progress", "majority-no-commit"),
+        ("stamped no-messages read", "LinearizableReads", "wrong-value"),
+        ("reads-early read", "LinearizableReads", "wrong-value"),
+        ("forgets-vote no-messages roles", "ElectionSafety", "two-leaders"),
+        ("recovers-bad-index", "Totality", "recovered: runtime error: index out of range"),
+        ("recovers-assertion", "Totality", "recovered: the commit index has fallen"),
+        ("recovers-in-http", "Totality", "recovered: another leader"),
+    ],
+)
+def test_a_gross_bug_shows_in_a_scene_and_again_in_its_replay(check, case, rule, key):
+    report = check(case)
+    cause = report["causes"][0]
+    assert (cause["violates"], cause["key"][: len(key)]) == (rule, key)
+    assert cause["seed"] >> 56 & 31
+    assert check(case, " ".join(cause["replay"][1:]))["causes"][0]["key"] == cause["key"]
+
+
+@pytest.mark.parametrize("word", ["disconnected", "timed out", "EOF"])
+def test_an_assertion_is_a_finding_whatever_its_words(check, word, monkeypatch):
+    monkeypatch.setitem(search.WORLD_RUNS, "quick", 200)
+    monkeypatch.setenv("WORD", word)
+    assert check("asserts state")["causes"][0]["key"].startswith("exit: assertion failed")
+
+
+def test_a_cluster_that_begins_with_one_voter_gets_time_to_form(check, monkeypatch):
+    monkeypatch.setitem(search.WORLD_RUNS, "quick", 0)
+    assert not check("joins-late no-messages in-memory declares-memory")["causes"]
+
+
+def test_a_pass_names_what_it_has_not_reached(check):
+    left_out = {it["what"] for it in check("read")["scope"]["faults_left_out"]}
+    assert {"removals of servers", "long logs"} & left_out == {"removals of servers"}
+    assert not {"a blackout", "commits while a minority is down"} & left_out
