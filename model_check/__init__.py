@@ -104,7 +104,7 @@ if TYPE_CHECKING:
     from model_check.raft.bounds import Bounds as Bounds
     from model_check.raft.check import check as check
     from model_check.raft.setup import Setup as Setup
-    from model_check.stateful.machines import adapter_machine as adapter_machine
+    from model_check.stateful.adapter_machine import adapter_machine as adapter_machine
     from model_check.stateful.machines import step_machine as step_machine
     from spec.monitor.run import rule_violations as rule_violations
     from spec.property_forms import GlobalProperty as GlobalProperty
@@ -119,7 +119,8 @@ else:
         "model_check.kernel.network": "Fifo Once Replayable",
         "model_check.kernel.state_graph": "GraphTooLarge state_graph",
         "model_check.kernel.system": "Node Outcome System",
-        "model_check.stateful.machines": "adapter_machine step_machine",
+        "model_check.stateful.adapter_machine": "adapter_machine",
+        "model_check.stateful.machines": "step_machine",
         "model_check.raft.bounds": "Bounds",
         "model_check.kernel.means": "Means",
         "model_check.raft.check": "check",

@@ -750,4 +750,6 @@ MOVED: dict[str, Homes] = {
     "model_check.rules.departures": "model_check.rules.deviations",
     # --- after a049b2b ---
     "model_check.stepped.stateful": "model_check.stateful",
+    "model_check.stateful.machines": "model_check.stateful.adapter_machine: adapter_machine",
+    "model_check.stateful.implementations": "model_check.stateful.of_adapter: OfAdapter",
 }

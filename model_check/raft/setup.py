@@ -22,8 +22,6 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.disk import disk_system
 from model_check.raft.identity import code_identity
 from model_check.raft.monitored import monitored_system, rule_properties
-from model_check.raft.mutants.node import MutantNode
-from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from raft_ref.features import all_events_of
 from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
@@ -168,8 +166,16 @@ class Setup:
 
     def node(self) -> RaftNode:
         """The servers, without disks and monitors."""
-        node = RaftNode(self.bounds, None if self.core is None else core_named(self.core))
+        node = RaftNode(self.bounds)
+        # Imported here, so that a check of the reference core loads no mutant.
+        if self.core is not None:
+            from model_check.raft.own_core import core_named
+
+            node = RaftNode(self.bounds, core_named(self.core))
         if self.mutant is not None:
+            from model_check.raft.mutants.node import MutantNode
+            from model_check.raft.own_core import mutant_named
+
             node = MutantNode(self.bounds, mutant_named(self.mutant))
         node.any_events, node.age = self.any_events, self.age
         return node

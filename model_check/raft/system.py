@@ -172,6 +172,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
     """Whether a run that is replayed may have events beyond the bounds."""
     age: ClusterAge | None = None
     """That of the cluster at the start."""
+    declares: tuple[str, ...] = ()
+    """What its adapter would declare besides its features, such as ``unique_ids``."""
 
     def __init__(self, bounds: Bounds, own_core: StepFunction | None = None) -> None:
         self.bounds = bounds

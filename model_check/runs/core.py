@@ -21,7 +21,6 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.disk import with_disks
 from model_check.raft.feature_bounds import settings_for
-from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import pending_reads
 from model_check.runs.ages import OLD_SHARE, draw_age, without_snapshot
 from model_check.runs.choosers.requests import VALUES
@@ -131,7 +130,7 @@ class CoreServers(Servers[Message]):
         # network.
         core = self.setup.node()
         self._node = with_disks(core, Fifo[Message]())
-        self.has_unique_ids = isinstance(core, MutantNode) and UNIQUE_IDS in core.mutant.declares
+        self.has_unique_ids = UNIQUE_IDS in core.declares
         self.initial = tuple(map(self._node.initial, range(1, self._count + 1)))
         self.events = events_with(on.union([ASYNC_DISK] if bounds.disk == "async" else []))
 

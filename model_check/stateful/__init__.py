@@ -1,10 +1,11 @@
 """Stateful tests with hypothesis, of any step function or adapter.
 
 An *example* is one run that hypothesis generates. `model_check.runs` takes and checks its steps.
+``tests/test_safety.py`` is a short test of this kind, for the core and three properties.
 
-- `machines`: the two public functions, which check their arguments.
+- `machines`, `adapter_machine`: the two public functions, which check their arguments.
 - `rules`: the state machine, by which hypothesis chooses what happens.
-- `implementations`: starts the servers of a step function or an adapter, and repeats a run.
+- `implementations`, `of_adapter`: start the servers of a step function or an adapter.
 - `cluster`: takes and checks the actions of one example.
 - `failure`: writes the message for a failing example.
 """

@@ -15,12 +15,11 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, cast
 
+from model_check.kernel.node import ExternalFailure
 from model_check.runs.configurations import change_towards, last_members
 from model_check.runs.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.runs.servers import Servers
 from model_check.runs.stabilize import Stabilized, deliveries, never, take_moves
-from model_check.stateful.failure import add_evidence
-from model_check.stepped.protocol.process import AdapterFailed
 from raft_ref import (
     ChangeRequest,
     ContactLost,
@@ -54,6 +53,8 @@ class Source(NamedTuple):
     profile: str
     fallbacks: Fallbacks
     """The deviations that are allowed automatically if a run needs them."""
+    explain: Callable[[ExternalFailure], None]
+    """Adds notes to a failure that is not one of Raft, such as that of an adapter."""
 
 
 class CheckedCluster:
@@ -223,8 +224,8 @@ class CheckedCluster:
             again = self._with_fallbacks(run)
             if again.violated is not None:
                 raise self._source.failure(again)
-        except AdapterFailed as failed:
-            add_evidence(failed)
+        except ExternalFailure as failed:
+            self._source.explain(failed)
             raise
         # A series of moves may still use this run object and its messages, so update it in place.
         run.servers, run.checker, run.violated = again.servers, again.checker, None

@@ -8,10 +8,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from hashlib import sha256
 from typing import Any
 
-from hypothesis import currently_in_test_context
-from hypothesis.control import current_build_context
-from hypothesis.errors import FailedHealthCheck
-
 from model_check.findings.promises import violation_details
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.user_cache import user_cache
@@ -20,7 +16,6 @@ from model_check.runs.shorten import shortened
 from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action
 from model_check.stepped.describe_violation import violation_title
 from model_check.stepped.protocol.observed import AdapterReplay
-from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.state_changes import changes
@@ -28,15 +23,6 @@ from raft_ref.entry.judge import run_command
 from spec.rules import RULES_BY_ID
 
 SHORTENING_SECONDS = 30.0
-
-
-class RaftViolation(AssertionError, FailedHealthCheck):
-    """A failure that ends the test at once: hypothesis never shrinks a failed health check."""
-
-
-def is_searching() -> bool:
-    """Whether hypothesis runs an example that it will not show."""
-    return currently_in_test_context() and not current_build_context().is_final
 
 
 def failure_of(
@@ -91,13 +77,3 @@ def _lines(run: Run[Any], replay: AnyReplay) -> Iterator[str]:
         if before is not None and outcome and (changed := changes(before, outcome.state)):
             yield f"       {'; '.join(changed)}"
         yield from (f"       note: {note}" for note in (outcome.notes if outcome else ()))
-
-
-def add_evidence(failed: AdapterFailed) -> None:
-    """Note what the adapter was asked, and what it wrote."""
-    if not hasattr(failed, "__notes__"):
-        failed.add_note("The adapter is at fault; this says nothing about its Raft.")
-        exchanged = ("request", failed.request), ("reply", failed.reply)
-        for name, line in (*exchanged, *(("stderr", each) for each in failed.stderr)):
-            if line:
-                failed.add_note(f"  {name}: {line}")

@@ -1,7 +1,7 @@
-"""Gives the stateful test its servers, from a step function or from an adapter.
+"""Gives the stateful test its servers from a step function.
 
-`OfStep` and `OfAdapter` differ in how they start servers (`_servers`), and how they confirm a
-violation (`_repeated`). Their base class builds the hypothesis `machine`, and starts a
+`OfStep` and `of_adapter.OfAdapter` differ in how they start servers (`_servers`), and how they
+confirm a violation (`_repeated`). Their base class builds the hypothesis `machine`, and starts a
 `CheckedCluster` for each example. Before the first example, it checks that the servers can commit
 at all (`_try_out`).
 """
@@ -9,18 +9,19 @@ at all (`_try_out`).
 from __future__ import annotations
 
 import traceback
-import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable
 from contextlib import closing
 from dataclasses import dataclass, fields, replace
-from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from hypothesis import Phase, settings
+from hypothesis import Phase, currently_in_test_context, settings
+from hypothesis.control import current_build_context
+from hypothesis.errors import FailedHealthCheck
 
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
+from model_check.kernel.node import ExternalFailure
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from model_check.raft.system import RaftNode, StepFunction
@@ -28,35 +29,33 @@ from model_check.runs.core import CoreServers, Swarm
 from model_check.runs.run import Run
 from model_check.runs.servers import Servers
 from model_check.stateful.cluster import CheckedCluster, Source
-from model_check.stateful.failure import (
-    RaftViolation,
-    add_evidence,
-    failure_of,
-    is_searching,
-    replay_advice,
-)
 from model_check.stateful.rules import RaftMachine
-from model_check.stepped.describe import AnyReplay
-from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.protocol.replies import InitOk
-from model_check.stepped.protocol.reuse import start_or_reuse
-from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
-from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import AdapterSetup, unjudged
 from raft_ref import Config, Event, Message, NodeState, Transition
-from raft_ref.features import EXCLUSIVE, MEMBERSHIP
+from raft_ref.features import EXCLUSIVE
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import profile_named
-from spec.properties import FIGURE_3, PROPERTY_NAMES, RUN_PROPERTIES, properties_of
+from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, properties_of
 from spec.rules import RULES_BY_ID, rules_of
+
+if TYPE_CHECKING:
+    from model_check.stepped.describe import AnyReplay
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
 
 
+class RaftViolation(AssertionError, FailedHealthCheck):
+    """A failure that ends the test at once: hypothesis never shrinks a failed health check."""
+
+
+def is_searching() -> bool:
+    """Whether hypothesis runs an example that it will not show."""
+    return currently_in_test_context() and not current_build_context().is_final
+
+
 @dataclass
-class _Implementation(ABC):
+class ClusterSource(ABC):
+    """Starts the clusters of a stateful test, and reports their failures."""
+
     setup: Setup
     """The network, and what to check."""
     sizes: tuple[int, ...]
@@ -79,6 +78,9 @@ class _Implementation(ABC):
         """Return the exception for ``run``. Shortening is costly, so only an example that
         hypothesis will show gets the full message. `RaftViolation` keeps hypothesis from shrinking.
         """
+        # Imported here, since the text of a run needs the adapter protocol.
+        from model_check.stateful.failure import failure_of
+
         if not is_searching():
             return AssertionError(failure_of(run, self._repeated, self._advice))
         if not self.shrinks and Phase.shrink in settings().phases:  # as in any user's own settings
@@ -88,6 +90,9 @@ class _Implementation(ABC):
     def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
         """The last lines of the message for a shortened ``run``."""
         return ()
+
+    def _explain(self, failed: ExternalFailure) -> None:  # noqa: B027 - only an adapter can fail
+        """Add notes to a failure that is not one of Raft."""
 
     def machine(self) -> type[RaftMachine]:
         """The hypothesis state machine that tests this implementation."""
@@ -104,8 +109,8 @@ class _Implementation(ABC):
                 self._try_out()
                 self._is_tried = True
             return self._cluster(shape, features)
-        except AdapterFailed as failed:
-            add_evidence(failed)
+        except ExternalFailure as failed:
+            self._explain(failed)
             raise
 
     def _cluster(self, shape: Bounds, features: Collection[str]) -> CheckedCluster:
@@ -114,7 +119,9 @@ class _Implementation(ABC):
             return self._servers(setup, frozenset(features))
 
         fallbacks = fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
-        return CheckedCluster(Source(servers, self._failure, self.setup.profile, fallbacks))
+        return CheckedCluster(
+            Source(servers, self._failure, self.setup.profile, fallbacks, self._explain)
+        )
 
     def _try_out(self) -> None:
         """Check that the servers commit without faults, since idle servers violate nothing."""
@@ -141,7 +148,7 @@ class _Implementation(ABC):
         """Tell the user about properties and rules that cannot be checked."""
 
 
-def _require_some(setup: Setup, features: frozenset[str], lacking: Collection[str] = ()) -> None:
+def require_some(setup: Setup, features: frozenset[str], lacking: Collection[str] = ()) -> None:
     """Refuse a choice of properties and rules if none of them can be checked."""
     names = {each.name for each in properties_of(features)} | {it.id for it in rules_of(features)}
     names.update(each.name for each in RUN_PROPERTIES)
@@ -186,7 +193,7 @@ class StepError(Exception):
 
 
 @dataclass
-class OfStep(_Implementation):
+class OfStep(ClusterSource):
     """A step function; if it is None, the core or mutant of ``setup``."""
 
     required: frozenset[str]
@@ -197,7 +204,7 @@ class OfStep(_Implementation):
         super().__post_init__()
         every = self.required.union(self.optional)
         profile_named(self.setup.profile).require(every)
-        _require_some(self.setup, every)
+        require_some(self.setup, every)
         if self.step is not None:
             given = {each.name: getattr(self.setup, each.name) for each in fields(Setup)}
             self.setup = _StepSetup(**given, step=self.step)
@@ -220,60 +227,3 @@ class OfStep(_Implementation):
 
     def _check_observed(self, cluster: CheckedCluster) -> None:
         """Do nothing: all of a step function's state is observable."""
-
-
-@dataclass
-class OfAdapter(_Implementation):
-    """The servers behind an adapter. Each cluster is a process."""
-
-    adapter: Adapter
-    optional: tuple[str, ...] = ()
-    shrinks = False  # it would take minutes, and `failure_of` gets a shorter run in a second
-
-    @cached_property
-    def _init(self) -> InitOk:
-        with closing(start_or_reuse(self.adapter)) as process:
-            return process.init
-
-    @property
-    def _declared(self) -> frozenset[str]:
-        return frozenset(self._init.features)
-
-    def _cluster(self, shape: Bounds, features: Collection[str]) -> CheckedCluster:
-        if size := self._init.fixed_servers:
-            shape = replace(shape, servers=size, voters=min(shape.voters or size, size))
-        return super()._cluster(shape, features)
-
-    def _try_out(self) -> None:
-        if (size := undeclared_size(self.adapter, self._init)) and self.sizes != (size,):
-            raise AssertionError(f"inconclusive: {describe_undeclared_size(size)}")
-        super()._try_out()
-
-    def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
-        return replay_advice(self._for_adapter(run.servers.setup), replay)
-
-    def _for_adapter(self, setup: Setup) -> AdapterSetup:
-        bounds = setup.bounds
-        if MEMBERSHIP.isdisjoint(self._declared) or bounds.voters == bounds.servers:
-            bounds = replace(bounds, voters=None)
-        return AdapterSetup(
-            adapter=replace(self.adapter, servers=bounds.servers),
-            space=replace(setup, bounds=bounds),
-            profile=profile_named(setup.profile),
-        ).declaring(self._declared)
-
-    def _servers(self, setup: Setup, features: frozenset[str]) -> AdapterServers:
-        return AdapterServers(self._for_adapter(setup))
-
-    def _repeated(self, run: Run[Any]) -> AnyReplay:
-        return confirmed(self._for_adapter(run.servers.setup), run).run
-
-    def _check_observed(self, cluster: CheckedCluster) -> None:
-        hidden = cluster.unobserved
-        if "disk" not in hidden and self.sizes[0] == 1:
-            raise ValueError("servers: with an asynchronous disk, give at least 2")
-        space = self._for_adapter(self.setup).space
-        lacking = {*unjudged(space, hidden)}
-        _require_some(space, self._declared, lacking)
-        if names := ", ".join(name for name in FIGURE_3 if name in lacking):
-            warnings.warn(f"the adapter shows too little to assert {names}", stacklevel=1)

@@ -1,25 +1,20 @@
-"""`step_machine` and `adapter_machine`, which create a stateful hypothesis test of a Raft.
+"""`step_machine`, which creates a stateful hypothesis test of a step function.
 
-hypothesis is optional, so it is imported only when either function is called.
+hypothesis is optional, so it is imported only when that function is called.
 """
 
 from __future__ import annotations
 
 import inspect
 import os
-import shlex
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any
 
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.setup import NETWORK_NAMES, NetworkName, Setup
 from model_check.raft.system import StepFunction
-from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.process import STEP_TIMEOUT
 from raft_ref.features import EXCLUSIVE, FEATURES
-from raft_ref.testing.classes import class_command
-from raft_ref.testing.conformance import option_pairs
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -68,61 +63,17 @@ def step_machine(
         ImportError: if hypothesis is not installed.
         TypeError, ValueError: if an argument is wrong.
     """
-    _require_hypothesis()
+    require_hypothesis()
     from model_check.stateful.implementations import OfStep
 
     _check_signature(step)
     required, drawn = _features(features, optional)
-    setup = _setup(network, only, ignore, profile)
-    return OfStep(setup, _sizes(servers), profile is None, required, drawn, step).machine()
+    setup = checked_setup(network, only, ignore, profile)
+    return OfStep(setup, checked_sizes(servers), profile is None, required, drawn, step).machine()
 
 
-def adapter_machine(
-    command: type | str | os.PathLike[str] | Sequence[str | os.PathLike[str]],
-    *,
-    options: Mapping[str, str] | None = None,
-    step_timeout: float = STEP_TIMEOUT,
-    servers: int | Iterable[int] = SIZES,
-    network: NetworkName = "replayable",
-    only: Iterable[str] | None = None,
-    ignore: Iterable[str] = (),
-    profile: str | None = None,
-) -> type[RaftMachine]:
-    """As `step_machine`, for the servers behind an adapter, with the features that it declares.
-
-    For a command, each example starts a process and ends it, however the example ends. If the
-    adapter is at fault, the test fails with `AdapterFailed`.
-
-    Args:
-        command: the words that start the adapter; a string is split as by a shell, and a path is
-            one word. Or a class, as for `raft_ref.testing.assert_conforms`.
-        options: what the adapter gets at ``init``, as with ``--option``.
-        step_timeout: the seconds within which it must answer each request.
-        servers: as for `step_machine`; by default, a class keeps its ``fixed_servers``.
-        network: as for `step_machine`.
-        only: likewise.
-        ignore: likewise.
-        profile: likewise.
-
-    Raises:
-        ImportError: if hypothesis is not installed.
-        TypeError, ValueError: if an argument is wrong.
-    """
-    _require_hypothesis()
-    from model_check.stateful.implementations import OfAdapter
-
-    sizes = _sizes((servers is SIZES and getattr(command, "fixed_servers", None)) or servers)
-    adapter = Adapter(
-        command=class_command(command) if isinstance(command, type) else _words(command),
-        servers=sizes[0],
-        options=option_pairs(options or {}),
-        step_timeout=_step_timeout(step_timeout),
-    )
-    setup = _setup(network, only, ignore, profile)
-    return OfAdapter(setup, sizes, profile is None, adapter).machine()
-
-
-def _require_hypothesis() -> None:
+def require_hypothesis() -> None:
+    """Raise `ImportError` if hypothesis is not installed."""
     import model_check.raft.strategies  # noqa: F401 - it says how to install hypothesis
 
 
@@ -138,32 +89,8 @@ def _check_signature(step: object) -> None:
         pass
 
 
-def _words(command: object) -> tuple[str, ...]:
-    try:
-        words = shlex.split(command) if isinstance(command, str) else command
-    except ValueError as error:
-        raise ValueError(f"command: cannot split {command!r} into words: {error}") from None
-    if isinstance(words, os.PathLike):
-        words = [words]
-    if not isinstance(words, Sequence) or not all(
-        isinstance(it, str | os.PathLike) for it in words
-    ):
-        raise TypeError(
-            f"command must be a class, a string or a list of words, not {command!r}; for a "
-            "function, use step_machine"
-        )
-    if not words:
-        raise ValueError("command is empty: give the words that start the adapter")
-    return tuple(map(os.fspath, words))
-
-
-def _step_timeout(seconds: object) -> float:
-    if not isinstance(seconds, int | float) or not seconds > 0:
-        raise ValueError(f"step_timeout must be above 0, in seconds, not {seconds!r}")
-    return seconds
-
-
-def _sizes(servers: Any) -> tuple[int, ...]:
+def checked_sizes(servers: Any) -> tuple[int, ...]:
+    """The cluster sizes that the argument ``servers`` gives."""
     sizes = tuple(servers) if isinstance(servers, Iterable) else (servers,)
     if not sizes or not all(type(each) is int and 1 <= each <= MOST_SERVERS for each in sizes):
         raise ValueError(
@@ -202,9 +129,10 @@ def _features(
     return required, tuple(name for name in known if name in drawn - required)
 
 
-def _setup(
+def checked_setup(
     network: NetworkName, only: Iterable[str] | None, ignore: Iterable[str], profile: str | None
 ) -> Setup:
+    """The setup that these arguments of `step_machine` give."""
     if network not in NETWORK_NAMES:
         raise ValueError(f"network must be one of {', '.join(NETWORK_NAMES)}, not {network!r}")
     known = (*PROPERTY_NAMES, *RULES_BY_ID)

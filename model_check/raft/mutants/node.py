@@ -29,7 +29,7 @@ class MutantNode(RaftNode):
 
     def __init__(self, bounds: Bounds, mutant: Mutant) -> None:
         super().__init__(bounds)
-        self.mutant = mutant
+        self.mutant, self.declares = mutant, mutant.declares
 
     def initial(self, node: NodeId) -> NodeState:
         first, own = super().initial(node).persistent, self.mutant.initial
