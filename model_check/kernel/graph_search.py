@@ -75,7 +75,7 @@ class GraphSearch(Generic[S, E, O, M, Q, H]):
         before, last = self._violating_step
         # Without a target, networkx takes the path found first, as the compiled engine does.
         path = nx.shortest_path(self.graph, source=self.system.initial())[before]
-        return [*(self.graph[u][v][0]["action"] for u, v in nx.utils.pairwise(path)), last]
+        return [*(self.graph.edges[u, v, 0]["action"] for u, v in nx.utils.pairwise(path)), last]
 
     def _precedes(self, violation: Violation) -> bool:
         """Whether to report ``violation``, just found, in place of the known violation."""

@@ -103,9 +103,9 @@ def _explored(
     system.check_pure(graph, deadline.check, are_all=not search.frontier)
     graph.graph.update(violation=first, complete=not search.frontier)
     _add_original_values(system, graph, deadline)
-    numbered: nx.MultiDiGraph[int] = nx.convert_node_labels_to_integers(graph)
+    numbered = nx.relabel_nodes(graph, {state: number for number, state in enumerate(graph)})
     graph.clear()  # its views refer to it, so only the garbage collector would free it
-    return numbered
+    return cast("nx.MultiDiGraph[int]", numbered)
 
 
 def _add_original_values(
