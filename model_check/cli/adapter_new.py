@@ -3,7 +3,8 @@
 ``_create`` writes a template adapter with a small Raft, the project file and a test, and prints the
 next commands. The adapter is either a plain *skeleton*, or in Go and Rust a short one on the *kit*,
 a library that does the common work. In an existing project, ``_extend`` only adds a GitHub
-workflow. With ``--library``, `adapter_copy` copies a shipped adapter instead.
+workflow. With ``--library``, `adapter_copy` copies a shipped adapter instead. A pure step
+function needs no adapter, so ``_for_core`` writes only a test and a workflow.
 """
 
 from __future__ import annotations
@@ -17,15 +18,22 @@ from model_check.adapters.kits import GOROUTINES, install_kits
 from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.options.profile import has_profile
+from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.output import usable
 from model_check.present.text.summary import as_rows
+from model_check.raft.own_core import core_named
 from model_check.targets.catalogue import libraries
 from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import PROJECT_FILE, Project, find_project
 from model_check.targets.projects.scaffold.files import Scaffold
 from model_check.targets.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
 from model_check.targets.projects.scaffold.plan import ON_KIT, plan_project
-from model_check.targets.projects.scaffold.workflow import add_workflow
+from model_check.targets.projects.scaffold.workflow import (
+    CORE_TEST,
+    add_core_test,
+    add_workflow,
+    core_commands,
+)
 from raft_ref.files.errors import InputError
 
 
@@ -36,6 +44,12 @@ from raft_ref.files.errors import InputError
     type=click.Choice([*libraries()]),
     help="Instead: copy the adapter that is shipped for this library, to change it with your "
     "checkout.",
+)
+@click.option(
+    "--core",
+    metavar="MODULE:FUNCTION",
+    help="Instead: write a stateful test of this function, which has the signature of "
+    "raft_ref.step and needs no adapter. With --workflow, CI also checks and proves it.",
 )
 @click.option(
     "--kit/--no-kit",
@@ -60,6 +74,7 @@ def new_command(
     *,
     lang: str | None,
     library: str | None,
+    core: str | None = None,
     kit: bool | None,
     threads: bool = False,
     workflow: bool,
@@ -72,6 +87,10 @@ def new_command(
 
     Exit codes: 0 it was written, 2 usage error.
     """
+    if core is not None:
+        refuse(given("lang", "library", "kit", "threads", "directory"), "does not go with --core")
+        _for_core(core, workflow=workflow)
+        return
     if threads and (lang != "go" or library or kit is False):
         raise click.UsageError(
             "--threads needs --lang go, and its kit. For threads in Python, subclass "
@@ -87,7 +106,7 @@ def new_command(
         return
     if library or not lang:
         raise click.UsageError(
-            f"give either --lang, with one of {', '.join(SKELETONS)}, or --library"
+            f"give either --lang, with one of {', '.join(SKELETONS)}, or --library or --core"
         )
     if kit and lang not in ON_KIT:
         raise click.UsageError("only go and rust have a kit: leave out --kit")
@@ -105,6 +124,24 @@ def new_command(
                 )
     except (TargetError, InputError) as error:
         raise click.ClickException(str(error)) from None
+
+
+def _for_core(core: str, *, workflow: bool) -> None:
+    scaffold, here = Scaffold(), Path.cwd()
+    with as_usage_error():
+        core_named(core)
+    try:
+        with usable(test := here / CORE_TEST):
+            has_test = test.is_file() and core in test.read_text("utf-8", "replace")
+            if not (workflow and has_test):  # else only the workflow is missing
+                add_core_test(scaffold, core, here)
+            if workflow:
+                add_workflow(scaffold, "python", here, core)
+            scaffold.write()
+    except TargetError as error:
+        raise click.ClickException(str(error)) from None
+    needs = "pytest, and raft-ref's extras strategies and proof"
+    _report(scaffold, [("needs", needs), *core_commands(core).items()])
 
 
 def _existing_project() -> Project | None:

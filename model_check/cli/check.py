@@ -19,6 +19,7 @@ from model_check.cli.answers import show_answer
 from model_check.cli.check_replay import show_run
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import BudgetOptions, deadline_of
 from model_check.cli.options.checkpoints import (
     CheckpointOptions,
@@ -219,6 +220,7 @@ class CheckOptions:
 
 @click.command("check", cls=LongCommand)
 @verbose_option
+@github_option
 @pass_options(CheckOptions)
 def check_command(options: CheckOptions, /) -> int:
     """Check the reference core, by a fixed plan of searches or exhaustively within bounds.
@@ -280,6 +282,7 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
         except UnsoundReductionError as error:
             raise click.UsageError(f"--forget is not possible: {error}") from None
     _downgrade_if_never_called(result)
+    annotate(partial(check_answer, result))
     if write_json(report(result), options.json_path):
         show_answer(partial(check_answer, result), partial(_show, result, options.show))
     _save(result, options.schedule_path)
@@ -320,8 +323,8 @@ def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
     settings = options.plan.settings(options.means)
     result = check_by_plan(subject, settings, deadline, plan_progress(), limit=options.profile)
     options.plan.write_junit(as_junit(result, describe_core_finding))
+    annotate(answer := partial(answer_of_core_plan, result, core_name(setup.core, setup.mutant)))
     if write_json(core_plan_report(result), options.json_path):
-        answer = partial(answer_of_core_plan, result, core_name(setup.core, setup.mutant))
         show_answer(answer, partial(_show_plan, result, show))
     if result.search_findings:
         _save(result.findings[0].counterexample, options.schedule_path)

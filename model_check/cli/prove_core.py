@@ -16,6 +16,7 @@ import click
 
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.output import live_status, require_writable, usable, write_json
@@ -174,6 +175,7 @@ def core_proof(
 @max_seconds_option
 @seed_option
 @verbose_option
+@github_option
 @json_option
 def core_command(
     *,
@@ -211,6 +213,7 @@ def core_command(
     report = ProveCoreReport(
         verdict=proof.verdict, solvers=solvers, seed=seed, core=core_part(proof)
     )
+    annotate(partial(core_answer, proof))
     if write_json(report, json_path):
         if show == "pytest" and proof.breach is not None:
             click.echo(pytest_text(proof, proof.breach))

@@ -10,6 +10,8 @@ not fail for this reason if only a selection of the runs was played, as with ``-
 The adapter may use another environment: ``--raft-adapter ".venv/bin/python adapter.py"``. For a
 supported library, give ``--raft-library`` and ``--raft-source`` instead. ``--raft-baseline FILE``
 accepts listed findings; ``raft-ref conform play --baseline FILE --update-baseline`` writes it.
+``--raft-github`` prints each failed test, such as one of `model_check.step_machine`, as an
+annotation of GitHub Actions.
 
 pytest loads this module in every environment in which raft-ref is installed. So it does not import
 the checker: if there is an adapter, a separate process judges its runs (see `raft_ref.entry`).
@@ -31,6 +33,7 @@ from typing import Any
 import pytest
 
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
+from raft_ref.entry.github import annotation
 from raft_ref.entry.installation import damage
 from raft_ref.entry.judge import INTERNAL_ERROR, SESSION_OPTIONS, JudgeProcess, Session
 from raft_ref.entry.systems import UnsupportedSystem, require
@@ -99,6 +102,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="Play the traces in this directory that have this number of servers (see raft-ref "
         "vectors). Other runs are played only with --raft-schedules.",
     )
+    group.addoption(
+        "--raft-github", action="store_true", help="Also print failures as GitHub annotations."
+    )
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """With ``--raft-github``, print an annotation for each test that has failed or cannot run."""
+    if terminalreporter.config.getoption("raft_github"):
+        stats = terminalreporter.stats
+        for report in (*stats.get("failed", ()), *stats.get("error", ())):
+            crash = getattr(report.longrepr, "reprcrash", None)
+            text = f"{report.nodeid}: {crash.message if crash else report.longreprtext}"
+            terminalreporter.write_line(annotation("test failed", text))
 
 
 def pytest_collection_modifyitems(session: pytest.Session, items: list[pytest.Item]) -> None:

@@ -1,9 +1,11 @@
 """``raft-ref adapter new``, as far as it needs no compiler; see also ``tests/integration/kits``."""
 
 import json
+import runpy
 import sys
 import textwrap
 import tomllib
+import unittest
 from importlib import metadata
 from pathlib import Path
 
@@ -12,7 +14,7 @@ import pytest
 from model_check.adapters.skeletons import SKELETONS, skeleton_files
 from model_check.cli.main import run
 from model_check.targets.projects.file import find_project
-from model_check.targets.projects.scaffold.workflow import WORKFLOW, install_source
+from model_check.targets.projects.scaffold.workflow import CORE_TEST, WORKFLOW, install_source
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.projects import commit, fake_raft_ref, write
 
@@ -256,3 +258,38 @@ def test_vendored_crates_without_serde_get_the_command_that_adds_it(crates, caps
     assert new("rust") == 0
     said = " ".join(capsys.readouterr().out.split())
     assert ("cargo vendor --sync raft-check/Cargo.toml deps" in said) == (crates == ["log"])
+
+
+@pytest.fixture
+def core(monkeypatch):
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    write({"own_step.py": "from raft_ref import step as my_step"})
+    return "own_step:my_step"
+
+
+@pytest.mark.parametrize("name", ["own_step:my_step", "own_step.py:my_step"])
+def test_a_core_gets_a_stateful_test_and_later_a_workflow(name, core):
+    assert run(["adapter", "new", "--core", name]) == 0
+    assert issubclass(runpy.run_path(CORE_TEST)["TestCore"], unittest.TestCase)
+    assert (Path("raft-ref.toml").exists(), Path(".github").exists()) == (False, False)
+
+    assert run(["adapter", "new", "--core", name, "--workflow"]) == 0
+    text = WORKFLOW.with_stem("raft-ref-core").read_text()
+    commands = f"raft-ref check --core {name}", f"pytest {CORE_TEST}", f"prove core --core {name}"
+    assert [each for each in commands if each not in text] == []
+
+
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        ("own_step:absent", "has no function 'absent'"),
+        ("own_step", "MODULE:FUNCTION"),
+        ("own_step:my_step --lang go", "does not go with --core"),
+        ("own_step:my_step --workflow", CORE_TEST),
+    ],
+)
+def test_nothing_is_written_for_a_wrong_core_or_over_another_test(words, said, core, capsys):
+    write({CORE_TEST: "# of another core"})
+    assert run(["adapter", "new", "--core", *words.split()]) == 2
+    assert said in capsys.readouterr().err
+    assert (Path(CORE_TEST).read_text(), Path(".github").exists()) == ("# of another core", False)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import sys
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
 from model_check.cli.main import run
+from raft_ref import figure_2
 from tests.cli.test_internal_errors import end_of, fail
+from tests.integration.packaging.shell import attempt
 from tests.support.paths import SUPPORT
 
 DIES = (sys.executable, "-S", "-c", "import sys; input(); sys.exit('100% broken')")
@@ -17,6 +20,15 @@ NEVER_ELECTS = (sys.executable, str(SUPPORT / "vacuous.py"), "never-times-out")
 
 def annotations(text):
     return [line for line in text.splitlines() if line.startswith("::")]
+
+
+def write_core(path, *, is_broken):
+    """Write a user's copy of Figure 2. The broken one forgets its vote in a restart."""
+    text = Path(figure_2.__file__).read_text("utf-8")
+    if is_broken:
+        text = text.replace("(state.persistent)", "(replace(state.persistent, voted_for=None))")
+        text = text.replace("from typing", "from dataclasses import replace\nfrom typing")
+    path.write_text(text, "utf-8")
 
 
 @pytest.mark.parametrize("command", ["conform", "conform play", "conform explore"])
@@ -80,3 +92,55 @@ def test_every_outcome_of_a_plan_in_junit_has_text(tmp_path):
     outcomes = [*suite.iter("error"), *suite.iter("skipped")]
     assert {each.tag for each in outcomes} == {"error", "skipped"}
     assert all(each.text == each.get("message") != "" for each in outcomes)
+
+
+@pytest.fixture
+def own_core(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    return tmp_path / "mine.py"
+
+
+SMALL_CHECK = "check --servers 2 --max-term 1 --values 1 --restarts --engine reference"
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize("command", [SMALL_CHECK, "prove core --figure-2 --jobs 1"])
+def test_a_broken_core_is_an_annotation_with_the_run(command, own_core, capsys):
+    write_core(own_core, is_broken=True)
+    assert run([*command.split(), "--core", f"{own_core}:step", "--github", "--json", "-"]) == 1
+    out, err = capsys.readouterr()
+    (line,) = annotations(err)
+    assert line.startswith("::error title=raft-ref violated::violated: ")
+    assert " restarts" in line.split("%0A")[-2]
+    assert annotations(out) == []
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("is_broken", "words", "code", "titles"),
+    [
+        (False, "--github", 0, []),
+        (True, "", 1, []),
+        (False, "--github --max-states 3", 4, ["::error title=raft-ref inconclusive"]),
+    ],
+)
+def test_a_check_annotates_only_a_failure_and_only_if_asked(
+    is_broken, words, code, titles, own_core, capsys
+):
+    write_core(own_core, is_broken=is_broken)
+    assert run([*SMALL_CHECK.split(), "--core", f"{own_core}:step", *words.split()]) == code
+    lines = annotations("".join(capsys.readouterr()))
+    assert [line[: line.index("::", 2)] for line in lines] == titles
+
+
+@pytest.mark.expensive
+def test_pytest_annotates_each_failed_test_and_each_error(tmp_path):
+    (tmp_path / "test_a.py").write_text(
+        "def test_passes(): pass\ndef test_fails(): raise AssertionError('1. S1\\n2. S2')"
+    )
+    (tmp_path / "test_b.py").write_text("import no_such_core")
+    command = [sys.executable, "-m", "pytest", "--continue-on-collection-errors", "--raft-github"]
+    failed, error = annotations(attempt(command, tmp_path).stdout)
+    assert failed.endswith("::test_a.py::test_fails: AssertionError: 1. S1%0A2. S2")
+    assert "no_such_core" in error

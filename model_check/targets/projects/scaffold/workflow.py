@@ -1,9 +1,10 @@
-"""Writes the GitHub workflow that checks each pull request against its base."""
+"""Writes the GitHub workflow that checks each pull request, and the stateful test of a core."""
 
 from __future__ import annotations
 
 import json
 import re
+import shlex
 from contextlib import suppress
 from importlib import metadata
 from pathlib import Path
@@ -14,18 +15,38 @@ from model_check.targets.projects.scaffold.files import Scaffold, render
 from model_check.targets.projects.scaffold.layout import relative
 
 WORKFLOW = Path(".github/workflows/raft-ref.yml")
+CORE_TEST = "test_raft_ref_core.py"
 
 
-def add_workflow(scaffold: Scaffold, language: str, project: Path) -> None:
-    """Add the workflow for the project file in the directory ``project``."""
+def add_core_test(scaffold: Scaffold, core: str, project: Path) -> None:
+    """Add a stateful test of ``core``, which is ``MODULE:FUNCTION`` or ``FILE.py:FUNCTION``."""
+    place, _, function = core.rpartition(":")
+    file = place if place.endswith(".py") else ""
+    scaffold.files[project / CORE_TEST] = render(
+        "python/test_core.py.jinja", core=core, module=place, file=file, function=function
+    )
+
+
+def core_commands(core: str) -> dict[str, str]:
+    """The commands that check ``core``, by label."""
+    return {
+        "check": shlex.join(["raft-ref", "check", "--core", core]),
+        "test": f"python3 -m pytest {CORE_TEST}",
+        "prove": shlex.join(["raft-ref", "prove", "core", "--core", core, "--figure-2"]),
+    }
+
+
+def add_workflow(scaffold: Scaffold, language: str, project: Path, core: str | None = None) -> None:
+    """Add the workflow for the directory ``project``: for its project file, or for its ``core``."""
     root, source = repository_root(project) or project, install_source()
-    path = root / WORKFLOW
+    path = root / (WORKFLOW.with_stem("raft-ref-core") if core else WORKFLOW)
     if project != root and path.exists():  # for another project of the repository
         path = path.with_stem(re.sub(r"[^\w.]+", "-", f"{path.stem}-{relative(project, root)}"))
     scaffold.files[path] = render(
         "workflow.yml.jinja",
         name=path.stem,
         language=language,
+        commands=core and core_commands(core),
         source=source,
         directory=relative(project, root),
         branches=_default_branches(root),
