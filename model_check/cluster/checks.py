@@ -10,6 +10,8 @@ from typing import Literal, TypeAlias
 from model_check.cluster.history import as_history, miscounts
 from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import (
+    NO_SUCCESS,
+    InconclusiveHistory,
     Linearizable,
     NotLinearizable,
     SearchBudget,
@@ -82,6 +84,8 @@ def linearizable(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
         case NotLinearizable():
             details = tuple(explain(found))
             return ClusterJudgement(question, "violated", headline(found), details, work.seconds)
+        case InconclusiveHistory():
+            return ClusterJudgement(question, "inconclusive", NO_SUCCESS)
         case UndecidedHistory(keys):
             undecided = f"undecided for {len(keys):,} of {work.keys:,} keys"
             return ClusterJudgement(question, "inconclusive", undecided, (), work.seconds)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Generic, TypeAlias
 
-from model_check.linearizability.history import A, ClientOperation, R, partitioned
+from model_check.linearizability.history import A, ClientOperation, Completed, R, partitioned
 from model_check.linearizability.models import Model, S
 from model_check.linearizability.search import (
     Exhausted,
@@ -20,6 +20,7 @@ from model_check.linearizability.witness import refutation
 
 MOST_STATES = 5_000_000
 """The default number of search states for one key, which take about a gigabyte."""
+NO_SUCCESS = "no operation has succeeded, so nothing was checked"
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +71,11 @@ class UndecidedHistory:
     work: Work
 
 
+@dataclass(frozen=True, slots=True)
+class InconclusiveHistory(UndecidedHistory):
+    """No operation has an answer, so any service would have passed. ``keys`` is empty."""
+
+
 LinearizabilityVerdict: TypeAlias = NotLinearizable[A, S, R] | Linearizable[A, R] | UndecidedHistory
 
 
@@ -91,6 +97,8 @@ def check(
         WitnessError: if an order that was found does not explain the history.
     """
     parts = partitioned(history, model.key)
+    if not any(isinstance(operation, Completed) for operation in history):
+        return InconclusiveHistory({}, Work(len(parts), len(history), 0, 0.0))
     checker = _KeyChecker(model, budget or SearchBudget(), remaining=len(parts))
     # The smallest keys first: the time that they leave goes to the larger ones.
     for key, part in sorted(parts.items(), key=lambda item: len(item[1])):

@@ -30,6 +30,7 @@ from model_check.linearizability.stores.check import (
     StoreVerdict,
     check_lines,
 )
+from model_check.linearizability.vacuity import why_vacuous
 from model_check.linearizability.values import InferredModel, inferred_model
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import listed
@@ -48,6 +49,8 @@ class JudgedHistory(NamedTuple):
     """Initial values, other than that of the `model`, with which `found` would be no violation."""
     may_be_right: bool = False
     """Whether those values are plausible, so that the history shows no violation."""
+    vacuous: str = ""
+    """If the history has an order, but is no evidence of a working service: the reason."""
 
 
 class UnreadHistory(NamedTuple):
@@ -77,7 +80,7 @@ def verdict_of(outcome: HistoryOutcome) -> VerdictOnHistory:
         return outcome.verdict
     if isinstance(outcome.found, UndecidedHistory):
         return "undecided"
-    if outcome.may_be_right:
+    if outcome.may_be_right or outcome.vacuous:
         return "inconclusive"
     return "linearizable" if isinstance(outcome.found, OrderedLines) else "not-linearizable"
 
@@ -141,6 +144,8 @@ def judge_history(
             raise event_error([*answers.values()][-1], cause, "end the line, or remove it")
     pending = [line.responded for line in lines].count(None)
     judged = JudgedHistory(history, model, found, len(lines), pending)
+    if isinstance(found, OrderedLines):
+        judged = judged._replace(vacuous=why_vacuous(lines, model.initial, history.failed))
     if isinstance(found, RefutedLines) and not is_start_known:
         judged = _with_any_start(judged, found, budget or SearchBudget())
     if history.unread_key and isinstance(found, RefutedLines):
@@ -189,6 +194,8 @@ def _is_plausible(found: OtherInitialValues, history: LoadedHistory) -> bool:
 
 def _agreed(register: JudgedHistory, keyed: JudgedHistory) -> JudgedHistory:
     """The verdict of both readings. Raises `InputError` if they differ."""
+    if isinstance(register.found, OrderedLines) and isinstance(keyed.found, OrderedLines):
+        return register._replace(vacuous=register.vacuous or keyed.vacuous)
     one, other = (verdict_of(each).replace("-", " ") for each in (register, keyed))
     if one != other:
         is_lock = has_named_locks(register.history.calls)

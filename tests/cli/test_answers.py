@@ -237,7 +237,7 @@ def test_linearizable(answer, tmp_path):
     text = answer(1, "linearizable --initial nil", STALE)
     assert "b: GET x -> '1' (from time 22 to 24) ^ the answer should be '2'" in flat(text)
     answer(1, "", *replay_in(text))
-    (path := tmp_path / "first.ndjson").write_text(STALE.read_text().splitlines()[0])
+    (path := tmp_path / "first.ndjson").write_text("\n".join(STALE.read_text().splitlines()[:2]))
     assert answer(0, "linearizable", path).startswith("linearizable: ")
 
 

@@ -172,7 +172,7 @@ def test_clients_that_wrote_a_file_each_make_one_history(
     first, second = tmp_path / "a", tmp_path / "b"
     first.write_bytes(b"".join(lines[:2]))
     second.write_bytes(lines[2])
-    assert run(["linearizable", str(first)]) == 0
+    assert run(["linearizable", str(first)]) == 4  # it has only writes
     assert run(["linearizable", str(first), str(second)]) == 1
     second.write_bytes(b"?")
     assert run(["linearizable", str(first), str(second)]) == 2

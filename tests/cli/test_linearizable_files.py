@@ -138,7 +138,7 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
         (["txn [[:read :x nil]] -> ok [[:read :x 0]]"], 0),
         (["txn nil -> ok [[:r :x 0] [:r :y nil]]"], 4),
         (["write [7 [[:w 1 2]]]", "read [8 [[:r 1 nil]]] -> ok [8 [[:r 1 2]]]"], 1),
-        (["write 1 -> fail 1"], 0),
+        (["write 1 -> fail 1"], 4),
     ],
     ids=str,
 )
@@ -209,7 +209,7 @@ def test_an_error_names_its_place_and_its_cause(text, complaint, judge):
     ],
 )
 def test_a_history_that_is_cut_off_anywhere_in_its_last_line_is_not_accused(calls, judge):
-    text = columns(*calls)
+    text = columns("write 7", "read nil -> ok 7", *calls)
     assert {judge(text[:-lost])[0] for lost in range(1, 20)} == {0, 2}
 
 
@@ -436,7 +436,7 @@ def random_value(chance, depth=3):
 def test_no_history_in_a_store_is_left_out(name, tmp_path):
     (tmp_path / "run" / "again").mkdir(parents=True)
     (tmp_path / "run" / "history.edn").write_text("")
-    (tmp_path / "run" / "history.txt").write_text(columns("write 1"))
+    (tmp_path / "run" / "history.txt").write_text(columns("write 1", "read nil -> ok 1"))
     (tmp_path / "run" / "latency.png").write_bytes(bytes(range(256)))
     assert run(["linearizable", str(tmp_path)]) == 0
     (tmp_path / name).write_text(maps(columns("read nil -> ok 1")))
@@ -482,7 +482,9 @@ def test_unusual_completions_are_not_accused(calls, code, judge):
 def test_operations_with_a_loggers_context(judge):
     request = {"level": "info", "operation": "set", "client": "a", "key": "x", "value": 1}
     done = request | {"node-id": 3, "invoked": "1", "responded": 2, "result": True}
-    assert judge(f"{json.dumps(request)}\n{json.dumps(done)}\n")[0] == 0
+    read = {"operation": "get", "client": "a", "key": "x", "invoked": 3, "responded": 4}
+    lines = request, done, read | {"result": 1}
+    assert judge("".join(f"{json.dumps(line)}\n" for line in lines))[0] == 0
     code, printed = judge(json.dumps(request | {"invoked": 1, "respnded": 2}))
     assert (code, "respnded" in printed) == (2, True)
 
@@ -522,3 +524,20 @@ def fuzz(seeds, path):
 @pytest.mark.expensive
 def test_damage_is_never_an_internal_error(tmp_path):
     assert 20 < fuzz(range(300), tmp_path / "history") < 280
+
+
+@pytest.mark.parametrize(
+    ("calls", "code", "words"),
+    [
+        (["write 1 -> info 1", "read nil -> info nil"], 4, "no operation has succeeded"),
+        (["write 1", "write 2", "read nil -> fail nil"], 4, "only writes have succeeded"),
+        (["txn [[:w :x 1]]"], 4, "only writes have succeeded"),
+        (["write 1 -> info 1", "read nil -> ok nil"], 4, "no write has succeeded or was read"),
+        (["write 1 -> fail 1", "read nil -> ok nil"], 4, "no write has succeeded or was read"),
+        (["write 1 -> info 1", "read nil -> ok 1"], 0, "explains every answer"),
+        (["read nil -> ok nil", "write 1"], 0, "a store that keeps no write"),
+    ],
+)
+def test_a_history_passes_only_if_it_could_have_failed(calls, code, words, judge):
+    found, said = judge(columns(*calls))
+    assert (found, words in said) == (code, True)

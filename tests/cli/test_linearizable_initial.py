@@ -45,7 +45,7 @@ def native(*operations):
         *((form(STARTS_AT_0), "0") for form in (str, maps)),
         (json.dumps(objects(STARTS_AT_0)), "0"),
         (columns("cas [3 7] -> fail [3 7]", "read nil -> ok 7", "write 7"), "7"),
-        (columns("write 0 -> fail 0", "read nil -> ok 0"), "0"),
+        (columns("write 0 -> fail 0", "read nil -> ok 0", "write 1"), "0"),
         (columns("cas [4 1]", "read nil -> ok 1"), "4"),
         (columns("read nil -> ok :none"), ":none"),
         (columns("read nil -> ok [1 2 3]"), "'\"[1 2 3]\"'"),

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given, settings
 
 from model_check.linearizability.check import (
+    InconclusiveHistory,
     Linearizable,
     NotLinearizable,
     SearchBudget,
@@ -17,7 +18,7 @@ from model_check.linearizability.check import (
     check,
 )
 from model_check.linearizability.explanation import explain, headline
-from model_check.linearizability.history import ClientOperation, Completed
+from model_check.linearizability.history import ClientOperation, Completed, Pending
 from model_check.linearizability.models import (
     CompareAndSet,
     Delete,
@@ -46,6 +47,9 @@ SET_1, SET_2, SET_3 = Set("x", "1"), Set("x", "2"), Set("x", "3")
 
 def found_linearizable(history: KeyValueHistory) -> bool:
     found = check(history, STORE)
+    if all(isinstance(operation, Pending) for operation in history):
+        assert isinstance(found, InconclusiveHistory)
+        return True
     assert not isinstance(found, UndecidedHistory)
     return isinstance(found, Linearizable)
 

@@ -26,6 +26,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
+from model_check.linearizability.vacuity import VACUOUS_ADVICE
 from model_check.present.json.report import Count, Report, ReportPart
 
 
@@ -73,8 +74,8 @@ class HistoryReport(Report, frozen=True, kw_only=True):
 
 
 class MalformedHistoryReport(HistoryReport, frozen=True, kw_only=True):
-    """The history cannot be read; if `inconclusive`, time or memory did not suffice for it, or
-    only other initial values explain it."""
+    """The history cannot be read; if `inconclusive`, time or memory did not suffice for it, only
+    other initial values explain it, or it could not have shown a lost write."""
 
     verdict: Literal["malformed", "inconclusive"] = "malformed"
     reason: str
@@ -144,8 +145,9 @@ def _history_report(outcome: HistoryOutcome) -> HistoryReport:
     files = names_of(outcome)
     if isinstance(outcome, UnreadHistory):
         return MalformedHistoryReport(files=files, verdict=outcome.verdict, reason=outcome.reason)
-    if outcome.may_be_right:
-        reason = f"{initial_explanation(outcome)}: {initial_advice(outcome)}"
+    if outcome.may_be_right or outcome.vacuous:
+        advice = VACUOUS_ADVICE if outcome.vacuous else initial_advice(outcome)
+        reason = f"{outcome.vacuous or initial_explanation(outcome)}: {advice}"
         return MalformedHistoryReport(files=files, verdict="inconclusive", reason=reason)
     history, found = outcome.history, outcome.found
     common: dict[str, Any] = {

@@ -25,6 +25,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
+from model_check.linearizability.vacuity import VACUOUS_ADVICE, shows_write
 from model_check.present.text.rows import as_rows
 from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
@@ -54,8 +55,8 @@ def outcome_lines(outcomes: Sequence[HistoryOutcome]) -> Iterator[str]:
                 yield from as_rows([("not read", listed(outcome.names, width=200))])
             continue
         yield from as_rows(history_rows(outcome))
-        if outcome.may_be_right:
-            yield from as_rows([("next", initial_advice(outcome))])
+        if advice := inconclusive_advice(outcome):
+            yield from as_rows([("next", advice)])
         elif isinstance(outcome.found, RefutedLines):
             yield ""
             yield from details(outcome.found)
@@ -80,8 +81,8 @@ def history_reason(outcome: HistoryOutcome) -> str:
     if outcome.may_be_right:
         return initial_explanation(outcome)
     match outcome.found:
-        case OrderedLines() if outcome.operations == outcome.pending:
-            return "no operation has succeeded, so there is no answer to explain"
+        case OrderedLines() if outcome.vacuous:
+            return outcome.vacuous
         case OrderedLines():
             return "each key has an order of its operations that explains every answer"
         case RefutedLines(found):
@@ -91,6 +92,13 @@ def history_reason(outcome: HistoryOutcome) -> str:
             if list(keys) == [None]:  # a single register
                 return advice
             return f"keys {listed([repr(key) for key in keys], KEYS_SHOWN)}: {advice}"
+
+
+def inconclusive_advice(judged: JudgedHistory) -> str:
+    """Return what would settle a history that is inconclusive; empty for any other."""
+    if judged.vacuous:
+        return VACUOUS_ADVICE
+    return initial_advice(judged) if judged.may_be_right else ""
 
 
 def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
@@ -116,6 +124,8 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
         f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
         f"configurations, in {work.seconds:.1f} s",
     )
+    if verdict_of(judged) == "linearizable" and not shows_write(history.lines(), initial):
+        yield "limits", "a store that keeps no write would have given the same answers"
     if isinstance(judged.found, RefutedLines) and not judged.may_be_right:
         yield "note", initial_explanation(judged)
         yield "answer", place_of_wrong_answer(history, judged.found, explains_times=True)

@@ -17,7 +17,6 @@ from model_check.linearizability.explanation import SHOWN, headline
 from model_check.linearizability.failed_writes import failed_writes
 from model_check.linearizability.format import GetLine
 from model_check.linearizability.history import Completed
-from model_check.linearizability.initial_text import initial_advice
 from model_check.linearizability.judging import (
     NOT_FURTHEST,
     HistoryOutcome,
@@ -39,6 +38,7 @@ from model_check.present.text.answer import (
 from model_check.present.text.linearizable import (
     history_headline,
     history_rows,
+    inconclusive_advice,
     place_of_wrong_answer,
     tally,
 )
@@ -96,8 +96,8 @@ def _advice(outcomes: Sequence[HistoryOutcome]) -> str:
     if verdict == "not-linearizable":
         return "--html FILE draws the operations on a timeline"
     for outcome in outcomes if verdict == "inconclusive" else ():
-        if isinstance(outcome, JudgedHistory) and outcome.may_be_right:
-            return initial_advice(outcome)
+        if isinstance(outcome, JudgedHistory) and (advice := inconclusive_advice(outcome)):
+            return advice
     stops = (outcome.stopped_by for outcome in outcomes if isinstance(outcome, UnreadHistory))
     stopped_by = next(filter(None, stops), None) if verdict == "inconclusive" else None
     return advice_after_stop(
@@ -114,10 +114,9 @@ def _file_names(outcome: HistoryOutcome) -> Sequence[str]:
 def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[Caveat]:
     """Yield the rows that weaken the verdict: unchecked histories, and what was left out."""
     for outcome in outcomes:
-        is_empty = isinstance(outcome, JudgedHistory) and outcome.operations == outcome.pending
         is_decided = verdict_of(outcome) in ("linearizable", "not-linearizable")
-        if len(outcomes) > 1 and (is_empty or not is_decided):
-            reason, word = history_headline(outcome), "empty" if is_empty else verdict_of(outcome)
+        if len(outcomes) > 1 and not is_decided:
+            reason, word = history_headline(outcome), verdict_of(outcome)
             yield (
                 "not judged",
                 f"{listed(_file_names(outcome), 1)}: {reason}",

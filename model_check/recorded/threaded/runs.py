@@ -238,7 +238,8 @@ def _judge_library_run(
     if noted := ended.notes.get("history"):
         history = _checked_history(noted, history_file)
         found += history_findings(history)
-        if verdict_of(history) == "linearizable" and (reads := ended.notes.get("unconfirmed")):
+        is_ordered = history.vacuous or verdict_of(history) == "linearizable"
+        if is_ordered and (reads := ended.notes.get("unconfirmed")):
             found = _with_stale_read(found, [noted[0], reads[0]], history_file)
         if verdict_of(history) == "undecided":
             reasons.append("its history is too hard to check")
