@@ -365,7 +365,7 @@ class EntryTree:
         if run and run.low <= index:
             if index <= run.high:
                 return True
-            if term == log.last_term:
+            if term == log.last_term and term >= self._origins.first_term:
                 run.high, run.high_line = index, line
                 return True
         if self._contradicts(log, request, index, term):
@@ -406,7 +406,8 @@ class EntryTree:
                     key="contradicting-terms",
                 )
                 return True
-        if self._origins.first_term <= term <= request.term:
+        lowest = 0 if index <= self._origins.bootstrap else self._origins.first_term
+        if lowest <= term <= request.term:
             return False
         summary = f"{shows}, which no entry of its log can have"
         self._findings.add(

@@ -219,6 +219,8 @@ class MessageReader:
             # The first few entries show whether the log begins with a dummy entry.
             if runs and (index <= 1 or not signs.has_plain_entries) and kind == "append":
                 signs.entries(request, islice(self.entries.of(request), 3))
+            if runs and index_term == 0:
+                signs.entries_after_term_0(request, self.entries.of(request))
         elif kind == "vote":
             signs.request(request)
             first = self.campaigns.setdefault((sender, term), request)

@@ -2,7 +2,8 @@
 
 The *origin* of an index field is its value for an empty log: 0 in the paper, and -1 if the first
 entry has index 0. Some logs also begin with a *placeholder*, a dummy entry whose term is below any
-real term. So origins are expected between -1 and 1.
+real term. So origins are expected between -1 and 1. Other logs begin with *bootstrap entries*:
+real entries of term 0, which were written before the first election.
 
 `OriginEvidence` sees each request, and `OriginEvidence.origins` then decides. In a new cluster, the
 first RequestVote shows the origin of lastLogIndex, the request with the first entry that of
@@ -22,7 +23,7 @@ its lastLogIndex and lastLogTerm. Its ``runs`` are its entries, which go up to t
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from model_check.recorded.wire.calls import NO_TERM, TappedApply, TappedItem, TappedRequest
@@ -45,13 +46,15 @@ class WireOrigins:
     lastIncludedIndex and the index of an applied command."""
 
     first_term: int
-    """The lowest real term. An entry with a lower term is a placeholder."""
+    """The lowest real term. An entry with a lower term is a placeholder, or a bootstrap entry."""
     empty: int
     """The index at which an empty log ends, in ``prevLogIndex``."""
     last: IndexShift
     commit: IndexShift
     snapshot: IndexShift
     apply: IndexShift
+    bootstrap: int = NO_TERM
+    """The index of the last bootstrap entry. A log that has any has no placeholder."""
 
     def names_no_entry(self, request: TappedRequest) -> bool:
         """Whether a leader's request is a heartbeat that leaves its previous entry unset."""
@@ -89,8 +92,12 @@ class OriginEvidence:
         """The first command that is applied."""
         self.predates_recording = False
         """Whether the cluster is known to be older than the wire."""
-        self.has_entries = False
-        """Whether the logs are known not to be empty at the start."""
+        self.bootstrap = 0
+        """The number of entries that the user, or a candidate before the first leader, has shown to
+        precede all elections."""
+        self._before_first_term: int | None = None
+        """The index of the entry of term 0 that an entry of a real term follows in some request."""
+        self._has_leader = False
         self.has_placeholders = False
         self.has_plain_entries = False
         """Whether the entries of some request begin without a placeholder."""
@@ -113,7 +120,7 @@ class OriginEvidence:
         election is for term 1 or 2 and nothing shows that the cluster is older.
         """
         first = self.first
-        if first is None or first.kind != "vote" or self.has_entries:
+        if first is None or first.kind != "vote" or self.bootstrap:
             return first is None
         # Some implementations count a placeholder, or begin with one entry of the term before.
         is_new = not self.predates_recording and first.term <= _MAX_FIRST_TERM
@@ -122,12 +129,20 @@ class OriginEvidence:
     @property
     def is_new_cluster(self) -> bool:
         """Whether nothing has happened before the wire."""
-        return self.begins_empty and not self.predates_recording
+        first = self.first
+        is_bootstrapped = bool(self.bootstrap and first and first.term <= _MAX_FIRST_TERM)
+        return (self.begins_empty or is_bootstrapped) and not self.predates_recording
 
     @property
     def has_unusual_start(self) -> bool:
         """Whether some message shows that terms or indexes do not begin as in the paper."""
-        return min(self.first_term, self._placeholder_term) < 1 or (self._lowest_commit or 0) < 0
+        placeholder_term = 1 if self._last_bootstrap_entry else self._placeholder_term
+        return min(self.first_term, placeholder_term) < 1 or (self._lowest_commit or 0) < 0
+
+    @property
+    def _last_bootstrap_entry(self) -> int:
+        """The index of the last bootstrap entry, or 0."""
+        return 0 if self.begins_empty else self.bootstrap or self._before_first_term or 0
 
     def request(self, request: TappedRequest) -> None:
         """Record the terms and indexes in a request of a candidate or a leader.
@@ -139,6 +154,7 @@ class OriginEvidence:
             first = self.first = request
         if request.term < self.first_term:
             self.first_term = request.term
+        self._before_first_leader(request, first)
         if first.term > _MAX_FIRST_TERM:
             # The cluster is also older if this log has an entry from before all recorded terms,
             # which the log of the first request's sender lacks.
@@ -156,6 +172,16 @@ class OriginEvidence:
             self._highest_index = request.end
         if request.index <= 1 and request.index_term >= self.first_term and request.index > 0:
             self._first_real = min(self._first_real, request.index)
+
+    def _before_first_leader(self, request: TappedRequest, first: TappedRequest) -> None:
+        """Count the bootstrap entries in a candidate's log."""
+        self._has_leader |= request.kind != "vote"
+        if self._has_leader or not first.index_term == request.index_term == 0 < self.first_term:
+            return
+        # A placeholder takes at most index 1, and the same index in every log.
+        shorter, longer = sorted((first.index, request.index))
+        if longer > 1 or longer > shorter >= 0:
+            self.bootstrap = max(self.bootstrap, longer)
 
     def entries(self, request: TappedRequest, entries: Iterable[TappedItem]) -> None:
         """Record the placeholders that begin an AppendEntries, and the position of its first real
@@ -185,6 +211,20 @@ class OriginEvidence:
                 self._before_first_entry, self._placeholders = before, placeholders
                 self._first_command = entry.command
             return
+
+    def entries_after_term_0(self, request: TappedRequest, entries: Iterable[TappedItem]) -> None:
+        """Record where the bootstrap entries end, if an AppendEntries with prevLogTerm=0 shows it.
+
+        A single entry of term 0 may be a placeholder that takes no index, unless it states one.
+        """
+        index, is_certain = request.index, True
+        for count, entry in enumerate(entries):
+            if entry.term != 0:
+                if is_certain and index > 0 and self._before_first_term is None:
+                    self._before_first_term = index
+                return
+            index += 1
+            is_certain = count > 0 or entry.own_index == index
 
     def origins(self, given: Mapping[Any, int]) -> WireOrigins:
         """Return the inferred origins. Those ``given`` by the user take precedence.
@@ -223,7 +263,9 @@ class OriginEvidence:
             "commit": (empty, empty + 1 if commit_may_count else empty),
             "apply": (max(empty, 0),),
         }
-        return _with_shifts(min(self.first_term, 1), empty, possible, given)
+        origins = _with_shifts(min(self.first_term, 1), empty, possible, given)
+        last = self._last_bootstrap_entry
+        return replace(origins, bootstrap=last) if last > max(empty, 0) else origins
 
 
 def _with_shifts(

@@ -121,8 +121,8 @@ class WireRecording:
         if cluster and cluster.bootstrap is not None:
             return max(cluster.bootstrap, empty)
         if self.origin_evidence.is_new_cluster or not first:
-            return empty
-        return max(first.commit or 0, empty)
+            return max(empty, self.origins.bootstrap)
+        return max(first.commit or 0, empty, self.origins.bootstrap)
 
     @property
     def begins_late(self) -> bool:
@@ -202,7 +202,7 @@ class WireRecording:
         is_possible = request.index == origins.empty or (
             request.index > origins.empty and not self.origin_evidence.has_plain_entries
         )
-        if request.runs and is_possible:
+        if request.runs and is_possible and origins.bootstrap <= origins.empty:
             try:
                 if next(self.entries.of(request)).term < origins.first_term:
                     drop_first_entry(request)
@@ -262,7 +262,7 @@ class WireRecording:
 
     def _cluster(self, line: int, record: ClusterRecord) -> None:
         self.roster.declare(line, record, is_late=self.origin_evidence.first is not None)
-        self.origin_evidence.has_entries = bool(record.bootstrap)
+        self.origin_evidence.bootstrap = record.bootstrap or 0
 
     def _gap(self, line: int, record: GapRecord) -> None:
         self.gap = self.gap or (line, record.reason)

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypeAlias, get_args
 
 from msgspec import field
+from msgspec.structs import replace
 
 from model_check.present.json.report import Count, Report, ReportPart
 
@@ -116,6 +117,9 @@ class WireReport(Report, frozen=True, kw_only=True):
 
 
 def wire_report(wires: Sequence[WireVerdict]) -> WireReport:
-    """Return the report on one or more runs."""
+    """Return the report on one or more runs. They are no pass unless one of them has a leader."""
+    if all(wire.verdict == "conforms" and not wire.reached["leaders"] for wire in wires):
+        why = ["no server acts as a leader, so only votes were checked"]
+        wires = [replace(wire, verdict="inconclusive", reasons=why, withheld=why) for wire in wires]
     worst = min((wire.verdict for wire in wires), key=get_args(WireVerdictName).index)
     return WireReport(verdict=worst, wires=wires)
