@@ -17,7 +17,7 @@ from model_check.kernel.stop_reason import StopReason
 from model_check.recorded.maelstrom import cluster
 from model_check.recorded.maelstrom.answer import maelstrom_answer
 from model_check.recorded.maelstrom.runs import MaelstromOptions, check_nodes
-from model_check.recorded.maelstrom.steering import FAULTS
+from model_check.recorded.maelstrom.steering import FAULTS, SCENES
 from spec import formats
 from tests.support.maelstrom_node import BUGS, StoreNode
 from tests.support.maelstrom_runs import DIALECTS, judged_nodes, shown_by, terse, virtual_start
@@ -217,4 +217,4 @@ def test_a_stopped_run_gets_the_advice_for_its_limit(tmp_path):
 
 def test_every_fault_is_documented():
     page = (ROOT / "docs/how-to/check-recorded-messages.md").read_text("utf-8")
-    assert all(f"| {name} |" in page for name in FAULTS)
+    assert all(f"| {name} |" in page for name in (*FAULTS, *SCENES))

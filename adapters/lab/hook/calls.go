@@ -13,7 +13,7 @@
 //	tap.go      records a test of the lab
 //	cluster.go  the servers of a steered run; network.go carries their calls
 //	service.go  the state machine above each of them
-//	steer.go    the plan of a steered run
+//	steer.go    the plan of a steered run; scenes.go has the scripted runs
 package raftrefhook
 
 import (

@@ -45,6 +45,10 @@ type cluster struct {
 	positions  parameters
 	lives      []*life
 	persisters []interface{} // of the next life of each server
+	// Only in scripted runs:
+	absent      map[int]bool  // the servers that need not agree
+	sceneEnd    chan struct{} // closed when they may come back
+	isForgetful bool          // whether a restart loses the persister
 	network
 	service
 }
@@ -93,7 +97,7 @@ func (c *cluster) start(server int) {
 // restart crashes a server now, and starts it after a while. The caller holds mu.
 func (c *cluster) restart(server int, downtime time.Duration) {
 	node := c.lives[server]
-	if !c.isUp(server) || !hasRestarts {
+	if !c.isUp(server) || !hasRestarts && !c.isForgetful {
 		return
 	}
 	node.recordCrash()
@@ -101,13 +105,20 @@ func (c *cluster) restart(server int, downtime time.Duration) {
 	if node.raft.Kind() == reflect.Ptr {
 		crashed[node.raft.Pointer()] = true
 	}
+	isForgetful, isAbsent, sceneEnd := c.isForgetful, c.absent[server], c.sceneEnd
 	go func() {
-		persister := copyOf(node.persister)
+		persister := NewPersister()
+		if !isForgetful {
+			persister = copyOf(node.persister)
+		}
 		locked(func() { c.persisters[server] = persister })
 		if killable, hasKill := node.raft.Interface().(interface{ Kill() }); hasKill {
 			go killable.Kill()
 		}
 		time.Sleep(downtime)
+		if isAbsent {
+			<-sceneEnd
+		}
 		c.start(server)
 	}()
 }

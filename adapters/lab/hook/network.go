@@ -26,6 +26,9 @@ func (c *cluster) call(conn link, method string, args, reply interface{}) bool {
 		return value.Kind() == reflect.Slice && value.Len() > 0
 	})
 	answer := c.carry(sent, func(sent flight) interface{} { return c.deliver(sent, asked) })
+	if answer == nil {
+		c.awaitSilence(conn.to)
+	}
 	conn.from.parkIfDown()
 	if answer != nil {
 		receive(method, answer.(response), reply)

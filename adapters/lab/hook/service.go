@@ -122,7 +122,7 @@ func (c *cluster) execute(node *life, value reflect.Value, line int) {
 		if node.isDown || !isCommand && !isNext { // a no-op may be announced as no command
 			return
 		}
-		if c.isExact() && !isNext || order != "" && index > c.highest[node.server]+1 {
+		if c.isExact() && !isNext || c.skips(node, index) {
 			c.fail(node, "order", fmt.Sprintf("applies index %d after index %d", index, node.applied), line)
 		}
 		if index <= node.applied {
@@ -142,6 +142,17 @@ func (c *cluster) execute(node *life, value reflect.Value, line int) {
 	if snapshot != nil {
 		node.invoke("Snapshot", index, snapshot)
 	}
+}
+
+// skips says whether a server leaves out an index that it must apply. If its tester allows gaps, as
+// for no-ops, it must still apply each command that another server has. The caller holds mu.
+func (s *service) skips(node *life, index int) bool {
+	for left := s.highest[node.server] + 1; left < index; left++ {
+		if order != "" || s.interval == 0 && s.commands[left] != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // install handles an ApplyMsg with a snapshot, and checks that its content matches its index.

@@ -36,9 +36,14 @@ var NewPersister func() interface{}
 func Steer(constructor interface{}) {
 	isCalm := number("CALM") != 0
 	c := newCluster(reflect.ValueOf(constructor), isCalm)
-	if isCalm {
+	switch script := setting("SCRIPT"); {
+	case isCalm:
 		c.calmRun()
-	} else {
+	case script == "scenes":
+		c.scenes()
+	case script == "control":
+		c.control()
+	default:
 		c.faultyRun()
 	}
 	mu.Lock()
@@ -52,7 +57,9 @@ func newCluster(construct reflect.Value, isCalm bool) *cluster {
 	servers := 3
 	var offset time.Duration
 	locked(func() {
-		if !isCalm {
+		if given := int(number("SERVERS")); given > 0 {
+			servers = given
+		} else if !isCalm {
 			servers = int(pick(3, 3, 3, 5))
 			if hasSnapshots {
 				c.interval = int(pick(0, 3, 7, 10))
@@ -170,12 +177,13 @@ func (c *cluster) agree() bool {
 	return isAgreed
 }
 
-// haveApplied reports whether some command from firstCommand on is applied at all servers.
+// haveApplied reports whether some command from firstCommand on is applied at all servers that
+// are not absent.
 func (c *cluster) haveApplied(firstCommand int) bool {
 	for command := firstCommand; command <= c.lastCommand; command++ {
 		index, isEverywhere := c.indexOf[command]
 		for server, node := range c.lives {
-			isEverywhere = isEverywhere && c.isUp(server) && node.applied >= index
+			isEverywhere = isEverywhere && (c.absent[server] || c.isUp(server) && node.applied >= index)
 		}
 		if isEverywhere {
 			return true

@@ -12,6 +12,7 @@ is the course's own test code.
 - `program`: builds the copy. ``virtual/`` joins the hook in virtual time. ``timeline/`` is a stub
   for a module that the course's tests import.
 - `runs`: makes all runs with `model_check.recorded.runner`, and decides the verdict.
+- `scripts`: describes the scenes and the control run.
 - `failures`: explains panics, deadlocks and failed tests.
 - `statuses`: reads replies that have a status in place of a success flag.
 - `report` and `reasons` hold the result. `answer` shows it briefly, and `text` in full.

@@ -40,6 +40,9 @@ _ADVICE: Mapping[ReasonKind | None, str] = {
     "nothing persisted": "persist the term, the vote and the log; until then, add --no-restarts",
     "no agreement": "check that a lagging server gets entries or a snapshot, and applies "
     "them; raft-ref explore --wire FILE shows where the recording stalls",
+    "no majority": "check that elections and commits count a majority of all servers, and that "
+    "nothing waits for the reply of every server",
+    "control": "elections are all that was checked; check again once entries are replicated",
     "run cut short": "look in the run's output for a loop that never sleeps, or try --real-time",
 }
 """The advice after the verdict ``inconclusive``, by the kind of its reason."""

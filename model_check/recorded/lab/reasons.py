@@ -8,7 +8,13 @@ from __future__ import annotations
 from typing import Literal, Self, TypeAlias
 
 ReasonKind: TypeAlias = Literal[
-    "no requests", "no leader", "nothing persisted", "no agreement", "run cut short"
+    "no requests",
+    "no leader",
+    "nothing persisted",
+    "no agreement",
+    "run cut short",
+    "no majority",
+    "control",
 ]
 """The ways in which a run can show too little, although it breaks no rule."""
 

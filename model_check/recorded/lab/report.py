@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 
 from msgspec import field
 
+from model_check.findings.controls import ControlResult
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.recorded.wire.report import WireVerdict
 
@@ -62,10 +63,18 @@ class LabReport(Report, frozen=True, kw_only=True):
     seed: int | None = None
     """The seed of the first run. Each further run has the next number."""
     runs: Count = 0
-    """The number of checked runs, not counting the first run, which has no faults."""
+    """The number of checked runs, not counting the first run, which has no faults, and the scripted
+    runs."""
     planned: Count = 0
     reached: Mapping[str, Count] = field(default_factory=dict)
     """The numbers of events such as elected leaders and committed entries, summed over all runs."""
+    scenes: Mapping[str, Count] = field(default_factory=dict)
+    """For each scripted situation, the number of runs in which the servers have committed in it."""
+    not_injected: Sequence[str] = ()
+    """The kinds of faults that the runs have left out."""
+    controls: Sequence[ControlResult] = ()
+    """Whether the checks noticed the damage that was done on purpose. Empty if the runs have ended
+    early."""
     notes: Sequence[str] = ()
     run: LabRun | None = None
     wire: WireVerdict | None = None

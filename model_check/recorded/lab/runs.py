@@ -2,11 +2,12 @@
 
 A run is one of the course's tests, or is *steered*: the hook injects random faults. Before steered
 runs, `LabRuns.make_all` makes a *calm* run, without faults. It shows whether the Raft works at all
-and whether its messages are understood, and adapts the later runs.
+and whether its messages are understood, and adapts the later runs. The `scripts` follow.
 
 `_weigh` then takes the runs in order. The first that fails, cannot be judged, or breaks a rule
 harmfully decides the verdict. A harmless finding or a stall is only remembered, since a later run
 may show something worse. If none does, a finding gives ``violates``, and a stall ``inconclusive``.
+A pass also needs the damage of each control to be noticed.
 
 The hook's notes include ``stall`` if the servers reach no agreement, ``forgetful`` if they persist
 nothing, and ``cut`` if the recording ends early. The verdict on a wire has ``findings`` (broken
@@ -31,12 +32,14 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from model_check.findings.consequence import risks_no_data
+from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.lab.checkout import LabCheckout
 from model_check.recorded.lab.failures import failure_of, standstill_cause
 from model_check.recorded.lab.program import LabProgram
-from model_check.recorded.lab.reasons import NO_LEADER, InconclusiveReason, after_stop
+from model_check.recorded.lab.reasons import NO_LEADER, InconclusiveReason, ReasonKind, after_stop
 from model_check.recorded.lab.report import LabFailure, LabReport, LabRun, LabVerdictName
+from model_check.recorded.lab.scripts import SCENES, ScriptedSpec, control_results
 from model_check.recorded.lab.statuses import is_proved, learnt_successes
 from model_check.recorded.runner.process import EndedRun, RunSpec, run_once
 from model_check.recorded.runner.series import (
@@ -45,6 +48,7 @@ from model_check.recorded.runner.series import (
     keep_directory,
     results_in_order,
 )
+from model_check.recorded.wire.controls import noticed_in, noticed_in_record
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.elections import VOTE_FOR_WINNER
 from model_check.recorded.wire.files import check_wire_file
@@ -132,6 +136,9 @@ class LabRuns:
         self._specs = (RunSpec(seed=seed, test=test) for seed in seeds for test in tests)
         self._progress = RunProgress(planned=count * len(tests))
         self._reached: Counter[str] = Counter()
+        self._scenes = Counter(dict.fromkeys(SCENES, 0))
+        self._noticed: set[Control] = set()
+        self._controls: list[ControlResult] = []
         self._fullest_reading: WireVerdict | None = None
         """The verdict with the most kinds of messages. A pass shows how it read their fields."""
         self._inconclusive_reason: InconclusiveReason | None = None
@@ -161,12 +168,13 @@ class LabRuns:
             LabError: if the hook does not fit the checkout.
         """
         try:
-            if self._options.test is None and (report := self._calm_run()):
+            if self._options.test is None and (report := self._calm_run() or self._scripted_runs()):
                 return report
             with closing(self._make_runs(self._specs)) as runs:
                 for run in self._progress.track(runs, deadline, on_progress):
                     if report := self._weigh(run):
                         return report
+            self._controls = control_results(self._noticed, is_test=bool(self._options.test))
         except KeyboardInterrupt as interrupt:
             stopped_by = deadline.interrupted(interrupt)
             self._inconclusive_reason = after_stop(stopped_by, self._inconclusive_reason)
@@ -174,9 +182,18 @@ class LabRuns:
             if self._inconclusive_reason:
                 self._notes.append(str(self._inconclusive_reason))
             return self._violation_report(self._harmless_run)
-        if self._inconclusive_reason:
-            return self._report("inconclusive", self._inconclusive_reason, self._inconclusive_run)
         passes = "" if self._options.test is None else "the test passes, and "
+        reason = self._inconclusive_reason
+        # A Raft that cannot replicate yet also stalls, but the control says more.
+        if (unshown := why_inconclusive(self._controls)) and not (
+            reason and self._settings["AGREES"]
+        ):
+            only_elects = self._noticed == {Control.FORGOTTEN_VOTE}
+            shown = "the elections break no rule" if only_elects else "no rule is broken"
+            kind: ReasonKind | None = "control" if only_elects else None
+            reason = InconclusiveReason(f"{passes}{shown}, but {unshown[0]}", kind)
+        if reason:
+            return self._report("inconclusive", reason, self._inconclusive_run)
         return self._report("conforms", f"{passes}no run breaks a rule", None)
 
     def _calm_run(self) -> LabReport | None:
@@ -208,7 +225,24 @@ class LabRuns:
                 self._inconclusive_reason = InconclusiveReason(
                     "the Raft persists nothing yet; --no-restarts accepts that", "nothing persisted"
                 )
+        self._stage_control(run)
         return self._weigh(run)
+
+    def _stage_control(self, calm: CheckedLabRun) -> None:
+        """Make the control run, if the calm run conforms. Only the broken rules are kept, since the
+        run's findings and failures are not the student's."""
+        if calm.wire.verdict == "conforms" and not calm.failure:
+            ended = self._run_program(
+                ScriptedSpec(seed=self._options.seed, script="control"), Event()
+            )
+            self._noticed |= noticed_in(check_wire_file(ended.wire, self._corrections))
+
+    def _scripted_runs(self) -> LabReport | None:
+        """Play the scenes with three and five servers. Return the report if they decide it."""
+        sizes, seed = (3, 5) if self._settings["AGREES"] else (), self._options.seed
+        specs = (ScriptedSpec(seed=seed, script="scenes", servers=size) for size in sizes)
+        with closing(self._make_runs(specs)) as runs:
+            return next(filter(None, map(self._weigh, runs)), None)
 
     def _reread_with_statuses(self, calm: CheckedLabRun) -> CheckedLabRun:
         """Check the calm run again, with a guess at which status of a reply means success.
@@ -256,6 +290,8 @@ class LabRuns:
                 return self._report("inconclusive", unjudged, run)
             self._notes.append(unjudged)
             return self._violation_report(self._harmless_run)
+        # This serves a test of the lab, and a Raft that has resisted the control run.
+        self._noticed |= noticed_in_record(ended.wire, wire, self._corrections, self._noticed)
         if (reason := _inconclusive_reason_of(ended)) and self._inconclusive_run is None:
             self._inconclusive_reason, self._inconclusive_run = reason, run
         else:
@@ -264,6 +300,7 @@ class LabRuns:
 
     def _add_to_totals(self, run: CheckedLabRun) -> None:
         self._reached.update(event_counts(run.wire))
+        self._scenes.update(run.ended.notes.get("scene", ()))
         fullest = self._fullest_reading
         if fullest is None or len(run.wire.reading) > len(fullest.reading):
             self._fullest_reading = run.wire
@@ -278,13 +315,19 @@ class LabRuns:
             jobs *= REAL_TIME_RUNS_PER_JOB
 
         def start(spec: RunSpec) -> Future[EndedRun]:
-            return pool.submit(run_once, program, spec, self._settings, program.binary.parent, stop)
+            return pool.submit(self._run_program, spec, stop)
 
         with ThreadPoolExecutor(jobs) as pool:
             try:
                 yield from map(self._check, results_in_order(start, specs, jobs))
             finally:
                 stop.set()
+
+    def _run_program(self, spec: RunSpec, stop: Event) -> EndedRun:
+        settings = self._settings
+        if isinstance(spec, ScriptedSpec):
+            settings = settings | {"SCRIPT": spec.script, "SERVERS": spec.servers}
+        return run_once(self._program, spec, settings, self._program.binary.parent, stop)
 
     def _make_run(self, spec: RunSpec) -> CheckedLabRun:
         (run,) = self._make_runs([spec])
@@ -317,6 +360,9 @@ class LabRuns:
             runs=self._progress.done,
             planned=self._progress.planned,
             reached=dict(self._reached),
+            scenes={} if self._options.test else dict(self._scenes),
+            not_injected=[] if self._options.has_duplicates else ["duplicated requests"],
+            controls=self._controls,
             notes=list(dict.fromkeys(self._notes)),
             run=kept,
             wire=wire,
@@ -357,6 +403,14 @@ def _inconclusive_reason_of(ended: EndedRun) -> InconclusiveReason | None:
     if "stall" not in ended.notes:
         return None
     waited, _, indexes = ended.notes["stall"][0].partition("\t")
+    if "majority" in ended.notes:
+        scene, _, servers = ended.notes["majority"][0].partition("\t")
+        absent = ", ".join(f"server {server}" for server in servers.strip("[]").split())
+        return InconclusiveReason(
+            f"no rule is broken, but with {scene} ({absent}), the other servers agree on no "
+            f"command in {waited}, although they are a majority",
+            "no majority",
+        )
     when = "on a calm network" if ended.spec.is_calm else "after the faults have ended"
     return InconclusiveReason(
         f"no rule is broken, but {when}, no command reaches all servers in {waited}: they have "

@@ -9,6 +9,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterator, Mapping
 
+from model_check.findings.controls import describe_noticed
 from model_check.present.text.rows import as_line, as_rows
 from model_check.recorded.lab.report import LabFailure, LabReport, LabRun
 from model_check.recorded.wire.text import (
@@ -70,8 +71,13 @@ def lab_rows(report: LabReport) -> Iterator[tuple[str, str]]:
         "reached",
         ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count),
     )
-    if lacking := [name for name in _EXPECTED_EVENTS if not report.reached.get(name)]:
+    lacking = [name for name in _EXPECTED_EVENTS if not report.reached.get(name)]
+    if report.verdict in ("conforms", "inconclusive"):
+        lacking += [name for name, count in report.scenes.items() if not count]
+        lacking += report.not_injected
+    if lacking:
         yield not_reached_row(lacking)
+    yield "controls", describe_noticed(report.controls)
     if report.run:
         yield from _run_rows(report.run, report)
     yield from (("note", note) for note in report.notes)

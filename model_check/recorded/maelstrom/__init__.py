@@ -11,5 +11,6 @@ history for linearizability. The entry point is `runs.check_nodes`.
 - `network` carries the messages, and `steering` decides which are delayed or lost.
 - `cluster` is the event loop of one run.
 - `conventions` and `pairing` convert the log of a run into a wire.
+- `controls` alters the record of a run, to show that the checks could have failed.
 - `report`, `text` and `answer` present the verdict.
 """

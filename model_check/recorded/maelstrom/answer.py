@@ -29,6 +29,9 @@ _ADVICE: dict[InconclusiveKind | None, str] = {
     "no-fault": "run it again with a longer --time-limit",
     "undecided-history": "run raft-ref linearizable on the history in the files",
     "unchecked-wire": CHECK_FIELDS,
+    "control": CHECK_FIELDS,
+    "no-majority": "check that elections, commits and answers to clients wait for a majority of "
+    "all nodes, and for no more",
 }
 """The advice after an inconclusive verdict. For other kinds of reasons, it is `_READ_LOGS`.
 "The files" refers to the answer's row ``files``, which names the run's directory."""

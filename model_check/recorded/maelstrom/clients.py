@@ -12,7 +12,7 @@ import json
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import count
+from itertools import count, takewhile
 from random import Random
 from typing import Any
 
@@ -71,6 +71,11 @@ class LinKvClients:
         self._latest: dict[int, int] = {}
         """The last value whose write was acknowledged, for each key."""
         self.writes_done, self.last_success = 0, 0.0
+        self._last_key = _FIRST_KEY
+        self.only_reads = False
+        """Whether each request is a read of the key that was written last."""
+        self.last_invoked: dict[str, float] = {}
+        """By type, when the latest operation that has got a result was invoked."""
         self.errors: Counter[str] = Counter()
         """The number of errors by code and text, except missing keys and failed comparisons."""
         self.oddities: dict[str, str] = {}
@@ -82,7 +87,7 @@ class LinKvClients:
     def request(self, node: str, now: float) -> NodeMessage | None:
         """Return a new random request to a node; None if too many of its kind are pending there."""
         self._waiting = [pending for pending in self._waiting if now < pending.invoked + TIMEOUT]
-        is_read = self._random.random() < 0.4
+        is_read = self.only_reads or self._random.random() < 0.4
         alike = (
             pending for pending in self._waiting if (pending.body["type"] == "read") == is_read
         )
@@ -99,6 +104,8 @@ class LinKvClients:
     def _random_read(self) -> dict[str, Any]:
         """Return a read, mostly of the two newest keys, sometimes of any key or a missing key."""
         keys, chance = list(self._latest), self._random.random()
+        if self.only_reads:
+            return {"type": "read", "key": self._last_key}
         if not keys or chance < 0.05:
             return {"type": "read", "key": _UNWRITTEN}
         return {"type": "read", "key": self._random.choice(keys[-2:] if chance < 0.85 else keys)}
@@ -124,6 +131,9 @@ class LinKvClients:
         elif not call.is_answered:
             self._record_answer(call, body, now)
             call.is_answered = True
+            if call.responded is not None:
+                kind = call.body["type"]
+                self.last_invoked[kind] = max(call.invoked, self.last_invoked.get(kind, 0))
             if call in self._waiting:
                 self._waiting.remove(call)
                 # A client whose operation may still happen is not used again.
@@ -147,7 +157,8 @@ class LinKvClients:
             self._note_malformed(f"an answer to a {kind} is neither {kind}_ok nor error", body)
         elif kind != "read":
             call.responded, call.result = now, "OK" if kind == "write" else 1
-            self._latest[call.body["key"]] = _written_value(call)
+            self._last_key = call.body["key"]
+            self._latest[self._last_key] = _written_value(call)
             self.writes_done, self.last_success = self.writes_done + 1, now
         elif "value" in body:
             # Only integers are written. A history would take "1" and 1.0 for 1.
@@ -159,6 +170,15 @@ class LinKvClients:
 
     def _note_malformed(self, what: str, body: object) -> None:
         self.oddities.setdefault(what, shortened(json.dumps(body), 200))
+
+    def writes_at(self, node: str, since: float) -> list[bool]:
+        """Return, for each write that a node has got after ``since``, whether it has succeeded."""
+        calls = takewhile(lambda call: call.invoked > since, reversed(self._calls.values()))
+        return [
+            call.responded is not None
+            for call in calls
+            if call.node == node and call.body["type"] == "write"
+        ]
 
     def outcomes(self) -> dict[str, int]:
         """How many operations had each outcome."""

@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 
 from msgspec import field
 
+from model_check.findings.controls import ControlResult
 from model_check.linearizability.judging import VerdictOnHistory
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.recorded.wire.report import WireVerdict
@@ -66,6 +67,10 @@ class MaelstromRunPart(ReportPart, frozen=True, kw_only=True):
     """The numbers of messages between nodes that were sent, late and lost."""
     faults: Mapping[str, Count] = field(default_factory=dict)
     """For each kind of injected fault, how often it had its intended effect on the cluster."""
+    scenes: Mapping[str, Count] = field(default_factory=dict)
+    """For each scripted situation, how often it was brought about."""
+    served: Sequence[str] = ()
+    """The types of client requests that have got a result."""
     hints: Sequence[str] = ()
     """Patterns in the answers to clients that suggest a bug, but prove no violation."""
     notes: Sequence[str] = ()
@@ -84,3 +89,6 @@ class MaelstromReport(Report, frozen=True, kw_only=True):
     runs: Sequence[MaelstromRunPart]
     shown: Count
     """The position in `runs` of the run that has this verdict, from 0."""
+    controls: Sequence[ControlResult] = ()
+    """Whether the checks noticed the damage that was done on purpose to the record of a run. Empty
+    unless all runs conform."""

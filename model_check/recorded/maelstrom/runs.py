@@ -5,6 +5,7 @@ little, for example because no write succeeds, is inconclusive rather than a pas
 
 A *fault* delays, holds or loses messages to bring about a situation, such as two rival candidates.
 It counts only if that situation arises. If no fault counts in any run, the verdict is inconclusive.
+A pass also needs the damage of each of the `controls` to be noticed in some run.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import Literal, NamedTuple, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
+from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
@@ -26,6 +28,7 @@ from model_check.linearizability.judging import JudgedHistory, details, judge_hi
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.present.text.linearizable import history_reason
 from model_check.recorded.maelstrom.cluster import MaelstromCluster
+from model_check.recorded.maelstrom.controls import control_results, noticed_in_history
 from model_check.recorded.maelstrom.pairing import write_wire
 from model_check.recorded.maelstrom.processes import last_errors, started
 from model_check.recorded.maelstrom.protocol import NodeFailed, NodeGroup
@@ -35,7 +38,8 @@ from model_check.recorded.maelstrom.report import (
     MaelstromRunPart,
     NodeFailurePart,
 )
-from model_check.recorded.maelstrom.steering import FAULTS, MIN_ELECTION_WAIT, FaultOrder
+from model_check.recorded.maelstrom.steering import FAULTS, MIN_ELECTION_WAIT, SCENES, FaultOrder
+from model_check.recorded.wire.controls import noticed_in_record
 from model_check.recorded.wire.corrections import FieldCorrections, corrections_text
 from model_check.recorded.wire.files import check_wire_file
 from model_check.recorded.wire.hints import MIN_REPEATS, STALL_HINTS
@@ -51,7 +55,14 @@ _SEARCH_SECONDS = 60.0
 LEAST_RUNS, MOST_RUNS = 3, 6
 
 InconclusiveKind: TypeAlias = Literal[
-    "stopped", "flood", "no-progress", "no-fault", "undecided-history", "unchecked-wire"
+    "stopped",
+    "flood",
+    "no-progress",
+    "no-fault",
+    "undecided-history",
+    "unchecked-wire",
+    "no-majority",
+    "control",
 ]
 """The kind of reason for an inconclusive verdict, by which the advice to the user is chosen."""
 
@@ -102,12 +113,13 @@ def check_nodes(
     faults = FaultOrder(Random(options.seed)) if has_faults else None  # noqa: S311
     runs: list[MaelstromRunPart] = []
     shown, history = 0, None
+    noticed: set[Control] = set()
     inconclusive_kind: InconclusiveKind | None = None
     for number in range(options.runs or MOST_RUNS):
         if options.runs is None and number >= LEAST_RUNS and not (faults and faults.is_first_round):
             break
         on_progress(f"run {number + 1}")
-        current = _NodesRun(options, number, deadline)
+        current = _NodesRun(options, number, deadline, noticed)
         run, run_history, run_kind = current.run_and_check(faults)
         runs.append(run)
         has_found = run.verdict not in ("conforms", "inconclusive")
@@ -120,8 +132,17 @@ def check_nodes(
     if verdict == "conforms" and has_faults and not any(any(run.faults.values()) for run in runs):
         verdict, reason = "inconclusive", "no fault has run its course; raise --time-limit"
         inconclusive_kind = "no-fault"
+    controls: list[ControlResult] = control_results(noticed) if verdict == "conforms" else []
+    if unshown := why_inconclusive(controls):
+        verdict, reason = "inconclusive", f"nothing unsafe was seen, but {unshown[0]}"
+        inconclusive_kind = "control"
     report = MaelstromReport(
-        verdict=verdict, reason=reason, node=options.command, runs=runs, shown=shown
+        verdict=verdict,
+        reason=reason,
+        node=options.command,
+        runs=runs,
+        shown=shown,
+        controls=controls,
     )
     return MaelstromResult(report, history, inconclusive_kind)
 
@@ -129,7 +150,11 @@ def check_nodes(
 class _NodesRun:
     """One run of a new cluster, with its own seed and directory."""
 
-    def __init__(self, options: MaelstromOptions, number: int, deadline: Deadline) -> None:
+    def __init__(
+        self, options: MaelstromOptions, number: int, deadline: Deadline, noticed: set[Control]
+    ) -> None:
+        """The run adds to ``noticed`` the controls that its record shows."""
+        self._noticed = noticed
         self._options, self._deadline, self._seed = options, deadline, options.seed + number
         count = options.nodes or (3 if self._seed % 3 else 5)
         self._names = [f"n{index}" for index in range(count)]
@@ -218,6 +243,9 @@ class _NodesRun:
             wire = replace(
                 wire, verdict=word, findings=findings, reasons=[why_incomplete, *wire.reasons]
             )
+        self._noticed |= noticed_in_record(path, wire, corrections, self._noticed)
+        if history and Control.STALE_READ not in self._noticed:
+            self._noticed |= noticed_in_history(history)
         # If writes succeed in the end, the injected faults explain any signs of a stall.
         if not _is_stalled(cluster):
             wire = replace(
@@ -244,6 +272,8 @@ class _NodesRun:
             operations=clients.outcomes(),
             messages={name: cluster.network.counts[name] for name in ("sent", "late", "lost")},
             faults={name: reached[name] for name in FAULTS},
+            scenes={name: cluster.steering.played[name] for name in SCENES},
+            served=sorted(clients.last_invoked),
             hints=list(_hints(cluster)),
             notes=notes,
         )
@@ -315,4 +345,6 @@ def _inconclusive_reason(
     if run.wire.verdict != "conforms":
         reason = f"the history is linearizable, but the wire was not judged: {run.wire.reasons[0]}"
         return "unchecked-wire", reason
+    if broken := cluster.steering.broken_promise:
+        return "no-majority", f"no rule is broken, but {broken}"
     return None

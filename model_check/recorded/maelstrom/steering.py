@@ -5,22 +5,34 @@ Timeouts differ a hundredfold between implementations, so a fault lasts until th
 reacted, not for a fixed time. Each fault is a generator: it yields the events for which the event
 loop must wait, and returns whether it has brought its situation about. The recorded messages are
 checked elsewhere, after the run.
+
+The *scenes* come before the faults. They test Raft's own promise: any majority serves clients.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator, Sequence
+from math import inf
 from random import Random
 from typing import NamedTuple, TypeAlias
 
 from model_check.recorded.maelstrom.clients import LinKvClients
-from model_check.recorded.maelstrom.network import AT_ONCE, HELD, LOST, MessageInFlight, NodeNetwork
+from model_check.recorded.maelstrom.network import (
+    AT_ONCE,
+    HELD,
+    LOST,
+    MessageInFlight,
+    NodeNetwork,
+)
 
 MIN_ELECTION_WAIT = 8.0
 """The minimum time limit for an election, in seconds. Maelstrom's own demos take up to four."""
 REACTION_SECONDS = 0.3
 """The time that a node is given to react to a message."""
+SCENES = "a silent minority", "a read at a new leader"
+"""The situations that `FaultSteering.scenes` brings about."""
+_SPARE_SCENES = 3
 
 
 class AwaitedEvent(NamedTuple):
@@ -53,6 +65,10 @@ class FaultSteering:
         """A node that clients ask as often as the leader."""
         self.reached: Counter[str] = Counter()
         """By fault, how often it has brought its situation about."""
+        self.played: Counter[str] = Counter()
+        """The same, by scene."""
+        self.broken_promise = ""
+        """How a scene has failed: a majority did not serve clients, or a minority did."""
         self.healed = now()
         """The time at which the last fault ended."""
 
@@ -63,6 +79,12 @@ class FaultSteering:
         self._end = self._start + seconds
         self._heal()
         works = yield from self._wait_for_writes(3, seconds)
+        if works and faults and len(self._names) not in faults.sizes_with_scenes:
+            faults.sizes_with_scenes.add(len(self._names))
+            # The scenes wait as long as they need, but take at most a fifth of the faults' time.
+            end, left, self._end = self._end, self._end - self._now(), inf
+            works = yield from self.scenes()
+            self._end = max(end, self._now() + 0.8 * left)
         while works and self._now() < self._end:
             if faults is None or len(self._names) < 2:
                 yield from self._wait(lambda: False, seconds)
@@ -81,6 +103,9 @@ class FaultSteering:
             end, self._end = self._end, self._now() + 2 * self._election_wait
             works = yield from self._wait_for_writes(3, 2 * self._election_wait)
             self._end = end
+        if works and not self._clients.has_read_value:  # slow nodes may have got few requests
+            self._clients.only_reads, self._end = True, inf
+            yield from self._wait(lambda: self._clients.has_read_value)
 
     @property
     def _election_wait(self) -> float:
@@ -94,6 +119,7 @@ class FaultSteering:
         self._network.fate = lambda _: AT_ONCE
         self._network.release(self._now())
         self.is_paused, self.favourite, self.healed = False, None, self._now()
+        self._clients.only_reads = False
 
     def _wait(self, has_come: Callable[[], object], seconds: float | None = None) -> _Steered:
         """Wait for a condition, by default as long as for an election; return whether it holds."""
@@ -126,6 +152,64 @@ class FaultSteering:
             return HELD if is_kept and len(network.held) < 4 * len(self._names) else LOST
 
         network.fate = fate
+
+    def scenes(self) -> _Steered:
+        """Silence each node in turn, with others up to the largest minority, and a leader among
+        them. Return whether writes succeed afterwards."""
+        names, size, network = self._names, (len(self._names) - 1) // 2, self._network
+        # The leader comes last, so that a single election suffices. But a node that returns may
+        # depose it, so further leaders are tried until a scene has had one.
+        order = sorted(names, key=lambda name: name == network.leader) * 2
+        left = [order[first : first + size] for first in range(0, len(names), size)] if size else []
+        for _ in range(len(left) + _SPARE_SCENES if left else 0):
+            minority = left.pop(0) if left else [network.leader or names[0]]
+            self.played[SCENES[0]] += yield from self._silent_minority(minority)
+            self._heal()
+            if self.broken_promise or (not left and (self.played[SCENES[1]] or not network.leader)):
+                break
+        return (yield from self._wait_for_writes(3, 2 * self._election_wait))
+
+    def _silent_minority(self, minority: Sequence[str]) -> _Steered:
+        """Cut a minority off just after a write has succeeded. The minority must acknowledge no
+        further write, while the other nodes must serve a write and a read (§2)."""
+        network, clients, limit = self._network, self._clients, 2 * self._election_wait
+        before = clients.writes_done
+        network.fate = lambda flight: (
+            LOST if clients.writes_done > before and flight.crosses(*minority) else AT_ONCE
+        )
+        if not (yield from self._wait_for_writes(1, limit)):
+            self.broken_promise = f"no write has succeeded in {limit:.0f} s between two partitions"
+            return False
+        since = self._now()
+        self.favourite = asked = max(minority, key=lambda node: node == network.leader)
+        yield from self._wait(lambda: clients.writes_at(asked, since))
+        if asked == network.leader and not self.played[SCENES[1]]:
+            self.played[SCENES[1]] += yield from self._read_at_new_leader(minority)
+        start, invoked = self._now(), clients.last_invoked
+        has_served = yield from self._wait(
+            lambda: min(invoked.get("write", 0), invoked.get("read", 0)) > start, limit
+        )
+        when = f"with {' and '.join(minority)} cut off"
+        if alone := [node for node in minority if any(clients.writes_at(node, since))]:
+            self.broken_promise = f"{when}, {alone[0]} has acknowledged a write without a majority"
+        elif not has_served:
+            self.broken_promise = (
+                f"{when}, the other nodes have not served a write and a read in {limit:.0f} s, "
+                "although they are a majority"
+            )
+        return not self.broken_promise
+
+    def _read_at_new_leader(self, minority: Sequence[str]) -> _Steered:
+        """Read the last key that was written from the successor of a silenced leader. That
+        successor cannot commit yet, and so may not know of the last commit (§8)."""
+        network, clients, silenced = self._network, self._clients, self._network.fate
+        network.fate = lambda flight: LOST if flight.meaning.entries else silenced(flight)
+        self.is_paused = clients.only_reads = True
+        is_elected = yield from self._wait(lambda: network.leader not in minority)
+        self.is_paused = False
+        yield from self._wait(lambda: False, REACTION_SECONDS)
+        network.fate, clients.only_reads = silenced, False
+        return is_elected
 
     def overtaken_entries(self, leader: str) -> _Steered:
         """Deliver an AppendEntries after its follower has acknowledged later ones (§5.3). Then
@@ -277,6 +361,8 @@ class FaultOrder(Iterator[str]):
     def __init__(self, random: Random) -> None:
         self._random, self._left = random, list(FAULTS)
         self.is_first_round = True
+        self.sizes_with_scenes: set[int] = set()
+        """The sizes of the clusters so far. Only the first cluster of a size plays the scenes."""
 
     def __next__(self) -> str:
         if not self._left:

@@ -10,6 +10,7 @@ import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
+from model_check.findings.controls import describe_noticed
 from model_check.present.text.rows import as_line, as_rows
 from model_check.recorded.maelstrom.report import MaelstromReport
 from model_check.recorded.wire.text import (
@@ -79,7 +80,13 @@ def _reached_rows(report: MaelstromReport) -> Iterator[tuple[str, str]]:
         yield label, ", ".join(f"{name} {count:,}" for name, count in counts.items() if count)
     lacking = [name for name in ("leaders", "committed entries", "snapshots") if not reached[name]]
     lacking += [name for name, count in faults.items() if not count]
-    yield not_reached_row([*lacking, "restarts"])  # nodes are never restarted
+    lacking += [name for name, count in _total(run.scenes for run in runs).items() if not count]
+    served = {kind for run in runs for kind in run.served}
+    lacking += [
+        f"a {kind} with a result" for kind in ("read", "write", "cas") if kind not in served
+    ]
+    yield not_reached_row([*lacking, "restarts", "duplicated messages"])  # never injected
+    yield "controls", describe_noticed(report.controls)
 
 
 def _total(parts: Iterable[Mapping[str, int]]) -> Counter[str]:

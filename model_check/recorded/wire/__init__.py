@@ -38,5 +38,6 @@ The second pass, `all_checks`, replays the translated events:
 - `late_start` allows for messages that were sent before the recording began.
 - `hints` suggests why a run commits nothing.
 
+`controls` alters a recording, to show that the checks could have failed.
 `report`, `text` and `answer` present the verdict.
 """

@@ -80,6 +80,11 @@ def read_and_check_wire(
     return wire, replace(verdict, verdict="inconclusive", findings=(), reasons=reasons)
 
 
+def records_of(path: Path) -> Iterator[WireRecord]:
+    """Yield the records in a file that is known to be a valid recording."""
+    return (record for _, record in _records_in(InputFile(path), Skipped(), []))
+
+
 def _records_in(
     source: InputFile, skipped: Skipped, notes: list[str]
 ) -> Iterator[tuple[int, WireRecord]]:

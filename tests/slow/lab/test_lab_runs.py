@@ -14,8 +14,14 @@ from model_check.recorded.lab.program import build
 from model_check.recorded.lab.runs import LabOptions, LabRuns
 from model_check.recorded.lab.text import lab_lines
 from model_check.recorded.runner import process
+from model_check.recorded.wire.checks import WireFindings
 from model_check.targets.go import find_go
 from tests.support.labs import CHECKOUT, PLANTED, contents, laid_out, line_of, replace_in
+
+ELECTION_TEST = """package raft
+import ("testing"; "time")
+func TestElection(t *testing.T) { newBench(t); time.Sleep(3 * time.Second) }
+"""
 
 
 @pytest.fixture(scope="module")
@@ -81,12 +87,61 @@ def test_the_correct_raft_conforms_in_runs_that_reach_everything(options, judged
     assert (report.verdict, report.runs, report.notes) == ("conforms", report.planned, [])
     for name in ("leaders", "committed entries", "applied commands", "restarts", "snapshots"):
         assert report.reached[name] > report.runs
+    assert [result.noticed for result in report.controls] == [True, True]
+    assert list(report.scenes.values()) == ([] if "test" in options else [2, 2, 2])
+
+
+def test_the_control_run_alone_shows_its_damage(judged, monkeypatch):
+    monkeypatch.setattr("model_check.recorded.lab.runs.noticed_in_record", lambda *_: set())
+    for seed in range(5):
+        assert judged("", seed=seed, runs=1).verdict == "conforms"
+
+
+def test_checks_that_see_no_second_vote_give_no_pass(judged, monkeypatch):
+    add = WireFindings.add
+
+    def add_unless_of_votes(findings, rule, *rest, **named):
+        if rule not in ("RESTART-VOTE", "VOTE-ONCE", "ElectionSafety"):
+            add(findings, rule, *rest, **named)
+
+    monkeypatch.setattr(WireFindings, "add", add_unless_of_votes)
+    report = judged("", runs=1)
+    assert report.verdict == "inconclusive"
+    assert "nothing could have shown a second vote" in report.reason
+
+
+def test_a_leader_that_commits_alone_is_found_before_the_random_runs(judged):
+    report = judged("commits-alone")
+    assert (report.verdict, report.runs) == ("violates", 0)
+
+
+def test_a_test_of_elections_claims_only_elections(lab, tmp_path):
+    raft = laid_out("module", tmp_path / "elects")
+    (raft / "elect_test.go").write_text(ELECTION_TEST)
+    code, text = lab(raft, "--test", "TestElection", "--runs", "2", "--json", "-")
+    report = json.loads(text)
+    assert (code, [it["noticed"] for it in report["controls"]]) == (4, [True, False])
+    assert report["reason"].startswith("the test passes, and the elections break no rule, but")
+
+
+def test_a_skipped_command_is_found_although_the_tester_checks_no_order(lab, tmp_path):
+    raft = laid_out("module", tmp_path / "skips")
+    replace_in(raft / "harness.go", "out of order", "too early")
+    replace_in(raft / "harness.go", "lastApplied", "seen")
+    assert lab(raft, "--runs", "2")[0] == 0
+    skip = "r.applied++; if r.me == 2 && r.applied%5 == 0 { continue }"
+    replace_in(raft / "raft.go", "r.applied++", skip)
+    code, text = lab(raft, "--runs", "2")
+    assert (code, "server 2 applies index 6 after index 4" in text) == (1, True)
 
 
 def test_restarts_and_snapshots_can_be_left_out(judged):
     report = judged("forgets-vote", runs=5, has_restarts=False, has_snapshots=False)
     assert report.verdict == "conforms"
-    assert "  not reached  restarts, snapshots: the verdict" in "\n".join(lab_lines(report))
+    assert (
+        "  not reached  restarts, snapshots, a minority that is down, a crash of all servers, dup"
+        in "\n".join(lab_lines(report))
+    )
 
 
 @pytest.mark.parametrize(
@@ -116,6 +171,9 @@ def test_a_test_of_the_lab_is_judged_by_its_messages(judged):
     ("bug", "reason"),
     [
         ("skeleton", "no leader is elected"),
+        ("only-elects", "the elections break no rule, but nothing could have shown a lost entry"),
+        ("needs-all", "with a silent minority (server 0), the other servers agree on no command"),
+        ("needs-server-1", "with a silent minority (server 1)"),
         ("stores-nothing", "persists nothing"),
         ("never-sends-snapshots", "no command reaches all servers"),
     ],

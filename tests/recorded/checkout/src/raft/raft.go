@@ -66,9 +66,12 @@ func Make(peers []*labrpc.ClientEnd, me int, disk *Persister, out chan ApplyMsg)
 func (r *Raft) Start(command interface{}) (int, int, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.role == "leader" {
+	if r.role == "leader" && bug != "only-elects" {
 		r.Log = append(r.Log, Entry{r.Term, command})
 		r.store()
+		if bug == "commits-alone" {
+			r.learn(r.last())
+		}
 		r.broadcast()
 	}
 	return r.last(), r.Term, r.role == "leader"
@@ -283,6 +286,9 @@ func (r *Raft) replicate(peer, term, end int, method string, request interface{}
 			if match >= index {
 				holders++
 			}
+		}
+		if bug == "needs-all" && holders < len(r.peers) || bug == "needs-server-1" && r.me != 1 && r.match[1] < index {
+			continue
 		}
 		if 2*holders > len(r.peers) && (r.termAt(index) == r.Term || bug == "commits-old-term") {
 			r.learn(index)
