@@ -232,13 +232,15 @@ class ThreadedCheck:
     ) -> ThreadedResult:
         """Return ``result`` with its control runs, unless it is no pass anyway. A ``doubt`` about
         the messages costs the pass, too."""
-        if not result.scope or result.inconclusive_reasons or any(it.fails for it in result.causes):
+        if not result.scope or any(it.fails for it in result.causes):
             return result
-        with self.observer.status("making control runs"):
-            controls = control_results(harness, result.search.options, result.scope)
+        controls = []
+        if not result.inconclusive_reasons:
+            with self.observer.status("making control runs"):
+                controls = control_results(harness, result.search.options, result.scope)
         remedy = "fix that, or set Config.IgnoreMessages if their fields mean something else"
         doubts = [f"the messages were not judged in full, since {doubt}; {remedy}"] * bool(doubt)
-        reasons = [*doubts, *why_inconclusive(controls)]
+        reasons = [*doubts, *result.inconclusive_reasons, *why_inconclusive(controls)]
         return replace(result, controls=controls, inconclusive_reasons=reasons)
 
     def _search(self, runs: int) -> ThreadedSearch:

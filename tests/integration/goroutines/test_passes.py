@@ -89,6 +89,7 @@ def test_glue_that_hides_the_damage_of_a_control_earns_no_pass(check, case, miss
     ("case", "reason"),
     [
         ("commits-alone propose", "no run tests progress"),
+        ("commits-alone propose", "even without faults they seem to break COMMIT-QUORUM"),
         ("in-memory state read", "add Restarts to Config.Without"),
     ],
 )

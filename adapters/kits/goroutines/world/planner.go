@@ -41,7 +41,7 @@ type features struct {
 func (w *world) drawFeatures() features {
 	d := w.kindDice("features")
 	if w.scene != nil || control() == amnesia {
-		return features{keys: 8, isScripted: true, beginsEarly: w.scene != nil && w.scene.beginsEarly}
+		return features{keys: 8, isScripted: true}
 	}
 	if steering.Number("CALM") != 0 {
 		return features{keys: 2}
@@ -99,9 +99,7 @@ func (w *world) plan() {
 	case control() == amnesia:
 		p.forgetAll()
 	case p.isScripted:
-		if !p.beginsEarly {
-			p.settle()
-		}
+		p.settle()
 		w.scene.play(p)
 	case p.phases == 0:
 		p.serve(3*w.unit, 0.3, 0, 0)

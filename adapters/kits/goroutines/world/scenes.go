@@ -24,22 +24,21 @@ type scene struct {
 	servers int
 	// threshold is the result of Server.SnapshotThreshold.
 	threshold int
-	// beginsEarly skips the wait for the first commit.
-	beginsEarly bool
-	play        func(*planner)
+	play      func(*planner)
 }
 
+// Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
 // The three minorities together have every server, so each server is needed in some scene.
 var scenes = [sceneCount]scene{
+	{servers: 3, threshold: neverCompacts, play: (*planner).blackOut},
+	{servers: 3, threshold: 5, play: (*planner).restartVoters},
 	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, kill) }},
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.loseMinority(1, kill) }},
 	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(2, partition) }},
 	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, partition) }},
 	{servers: 5, threshold: 20, play: func(p *planner) { p.loseMinority(0, partition) }},
-	{servers: 3, threshold: neverCompacts, play: (*planner).blackOut},
 	{servers: 3, threshold: 5, play: (*planner).readAtNewLeader},
 	{servers: 3, threshold: 20, play: (*planner).delaySnapshot},
-	{servers: 3, threshold: 5, beginsEarly: true, play: (*planner).restartVoters},
 }
 
 // sceneOf returns the scene of a seed, or nil.
@@ -161,11 +160,29 @@ func (p *planner) delaySnapshot() {
 	}
 }
 
-// restartVoters crashes a voter after its vote in each of the first elections, and lets a second
-// candidate ask in the same term; see afterCandidacy.
+// restartVoters holds an election while a minority is down, cuts off the winner, and restarts its voters.
+// The minority returns a little earlier, so it stands first, and in the winner's term (§5.2 of the paper).
 func (p *planner) restartVoters() {
-	p.phases, p.atCandidacy, p.hasKills = 1, 1, p.w.Without&protocol.Restarts == 0
-	p.w.runFor(4 * p.w.unit)
+	w := p.w
+	for attempt := 0; attempt < 3 && w.mayRestart() && len(w.Members) >= 3; attempt++ {
+		absent, returnAt := p.followers()[:(len(w.Members)-1)/2], now()+2*w.unit
+		for _, s := range absent {
+			p.stage(item{Kind: kill, Servers: ids(s), Lasts: returnAt - now()})
+		}
+		p.stage(item{Kind: kill, Servers: ids(p.leader), Lasts: w.unit / 10})
+		p.onElection = func(winner *server) {
+			p.onElection = nil
+			p.stage(item{Kind: partition, Servers: ids(winner), Lasts: returnAt + 3*w.unit/2 - now()})
+			for _, s := range slices.DeleteFunc(p.followers(), func(s *server) bool { return slices.Contains(absent, s) }) {
+				p.stage(item{Kind: kill, Servers: ids(s), Lasts: returnAt + 2*w.unit/5 - now()})
+			}
+		}
+		w.runFor(returnAt - now())
+		p.onElection = nil
+		w.runFor(3 * w.unit)
+		p.write(p.leader, 0)
+		w.runFor(w.unit / 2)
+	}
 }
 
 // lateSnapshots has the state of the fault that delays a snapshot.
