@@ -54,6 +54,8 @@ def test_public_histories_get_their_verdicts(pattern):
     assert paths, f"no {HISTORIES / pattern}: see docs/how-to/run-the-tests.md#public-histories"
     for path in paths:
         expected = "linearizable" if IS_LINEARIZABLE[pattern](path) else "not-linearizable"
+        if ":ok" not in path.read_text("utf-8"):  # four of Knossos' good histories have no success
+            expected = "inconclusive"
         assert verdict_of(judge_history(read_history(find_runs([path])[0]))) == expected, path
 
 
