@@ -12,24 +12,20 @@ import io
 import os
 import re
 import shlex
-import shutil
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import redirect_stdout, suppress
+from contextlib import redirect_stdout
 from pathlib import Path
-from tempfile import mkdtemp
 
 import click
 
 from model_check.cli.verbose import is_verbose
-from model_check.kernel.user_cache import user_cache
+from model_check.kernel.user_cache import new_result_directory
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.layout import command_lines, fitted_answer
 from model_check.present.text.paragraph import INDENT, WIDTH
 from raft_ref.entry import FINDINGS_DIRECTORY
 from raft_ref.files.text import printable, shortened
 
-KEPT_ANSWERS, KEPT_BYTES = 100, 100 << 20
-"""Older answers are removed beyond either limit."""
 MOST_COMMAND_LINES = 3
 """A longer command is saved as a script."""
 DETAILS, SCRIPT = "details.txt", "replay.sh"
@@ -120,11 +116,7 @@ def _shell_path(path: Path) -> str:
 
 def saved_in_cache(files: Mapping[str, str]) -> Path:
     """Write ``files`` to a new private directory in the user's cache, and return it."""
-    root = user_cache() / "runs"
-    root.mkdir(parents=True, exist_ok=True)
-    with suppress(OSError):  # another process is removing the same directories
-        _remove_oldest(root)
-    return _saved_in(Path(mkdtemp(prefix="", dir=root)), files)
+    return _saved_in(new_result_directory("runs"), files)
 
 
 def _saved_in(directory: Path, files: Mapping[str, str]) -> Path:
@@ -132,12 +124,3 @@ def _saved_in(directory: Path, files: Mapping[str, str]) -> Path:
     for name, text in files.items():
         (directory / name).write_text(text, "utf-8", errors="backslashreplace")
     return directory
-
-
-def _remove_oldest(root: Path) -> None:
-    size = 0
-    newest_first = sorted(root.glob(f"*/{DETAILS}"), key=lambda each: -each.stat().st_mtime_ns)
-    for number, details in enumerate(newest_first, start=1):
-        size += sum(each.stat().st_size for each in details.parent.iterdir())
-        if number >= KEPT_ANSWERS or size > KEPT_BYTES:
-            shutil.rmtree(details.parent, ignore_errors=True)

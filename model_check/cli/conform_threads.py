@@ -25,10 +25,13 @@ from model_check.conform.output.threads.text import (
 from model_check.conform.threads import ThreadedCheck
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.text.layout import command_lines, fitted_answer
-from model_check.recorded.threaded.examples.saved import read_saved
+from model_check.recorded.threaded.examples.keeping import names_file
+from model_check.recorded.threaded.examples.saved import REMEDY, read_saved
+from model_check.recorded.threaded.runs import BadSchedule
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.self_test.checks import SelfTestVerdict
 from model_check.targets.target import Target
+from raft_ref.files.errors import InputError
 
 _APPLICABLE = frozenset(
     {
@@ -56,7 +59,7 @@ def prepare_threaded_check(target: Target, seed: int, recordings: Path | None) -
         click.echo(f"using {file}", err=True)
     if seed > _LARGEST_SEED:
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
-    if recordings is not None:
+    if recordings is not None and not (target.has_own_adapter and names_file(recordings)):
         with usable(recordings):
             recordings.mkdir(parents=True, exist_ok=True)
 
@@ -80,7 +83,11 @@ def replay_threads(target: Target, name: str, options: CheckOptions, sinks: Sink
         refuse(given("baseline_path"), "does not apply to the replay of a run with threads")
         with readable(Path(name)):
             saved = read_saved(Path(name))
-        return sinks.write(check.replay_file(saved))
+            try:
+                outcome = check.replay_file(saved)
+            except BadSchedule as error:
+                raise InputError(str(error), REMEDY, file=name) from None
+        return sinks.write(outcome)
     if is_seed:
         refuse(given("baseline_path"), "does not apply to the replay of a seed")
         return sinks.write(check.replay_seed())

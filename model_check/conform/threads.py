@@ -171,7 +171,7 @@ class ThreadedCheck:
     def replay_file(self, saved: SavedRun) -> ThreadedOutcome:
         """Return the outcome of a saved run. Options of the user's replace those in the file."""
         search = self._search(1)
-        harness = replace(search.harness, servers=saved.servers, doubted=frozenset(saved.unchecked))
+        harness = saved.harness_from(search.harness)
         search = replace(search, harness=harness, options={**saved.options, **search.options})
         with self.observer.status("repeating the run"):
             result, replay = replay_saved(saved, search)

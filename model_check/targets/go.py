@@ -48,6 +48,8 @@ class GoInstallation:
     """The name of the release, such as ``go1.22.3``."""
     host_os: str
     host_arch: str
+    failed_download: str = ""
+    """The error of Go if it could not download the release that was asked for."""
 
     @property
     def minor(self) -> int:
@@ -121,6 +123,7 @@ def find_go(directory: Path, *, may_switch: bool = True) -> GoInstallation:
     names = "GOROOT", "GOVERSION", "GOHOSTOS", "GOHOSTARCH"
     local = os.environ | {"GOTOOLCHAIN": "local", "GOWORK": "off", "GOFLAGS": " "}
     lines: list[str] = []
+    failed_download = ""
     for environment in [dict(os.environ), local] if may_switch else [local]:
         try:
             exit_code, output = run_tool([program, "env", *names], directory, environment)
@@ -128,12 +131,13 @@ def find_go(directory: Path, *, may_switch: bool = True) -> GoInstallation:
             raise GoUnusable(f"cannot start {program}: {error.strerror}") from None
         lines = output.splitlines()
         if exit_code or len(lines) < len(names):
+            failed_download = " ".join(output.partition("go: download ")[2].split())
             continue
         root, version, host_os, host_arch = lines[-len(names) :]  # warnings come first
         if (minor_in(version) or 0) >= OLDEST_MINOR:
             in_root = Path(root, "bin", "go")
             chosen = in_root if in_root.exists() else Path(program)
-            return GoInstallation(chosen, Path(root), version, host_os, host_arch)
+            return GoInstallation(chosen, Path(root), version, host_os, host_arch, failed_download)
     problem = f"{program} does not work, or is older than 1.{OLDEST_MINOR}"
     if lines and lines[0].startswith("go: "):
         problem += f" ({lines[0]})"

@@ -13,7 +13,7 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from model_check.cli import answers, maelstrom, output
+from model_check.cli import maelstrom, output
 from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
@@ -288,9 +288,9 @@ def test_an_unwritable_cache_keeps_the_verdict(answer, tmp_path):
     assert "  replay " not in text
 
 
-@pytest.mark.parametrize(("limit", "kept"), [("KEPT_ANSWERS", 2), ("KEPT_BYTES", 1)])
+@pytest.mark.parametrize(("limit", "kept"), [("KEPT_RESULTS", 2), ("KEPT_BYTES", 1)])
 def test_old_answers_are_removed(answer, monkeypatch, tmp_path, limit, kept):
-    monkeypatch.setattr(answers, limit, 2)
+    monkeypatch.setattr(f"model_check.kernel.user_cache.{limit}", 2)
     texts = [answer(1, "linearizable", STALE) for _ in range(4)]
     assert len([*tmp_path.glob(".cache/raft-ref/runs/*")]) == kept
     assert details_in(texts[-1])

@@ -22,6 +22,8 @@ func (c Config) describe(count int) *protocol.Description {
 		mistake("Config.DiskFaults is %d: join constants such as WriteErrors by |", c.DiskFaults)
 	case c.DiskFaults&(ReorderedWrites|TornRecords) != 0 && c.Without&(Restarts|PowerLosses) != 0:
 		mistake("ReorderedWrites and TornRecords need power losses: remove them from Config.DiskFaults, or Restarts and PowerLosses from Config.Without")
+	case c.BarePOSIX && c.DiskFaults&ReorderedWrites == 0:
+		mistake("Config.BarePOSIX needs ReorderedWrites: add that to Config.DiskFaults")
 	case c.DiskFaults&BadRecords != 0 && c.Without&Restarts != 0:
 		mistake("BadRecords needs restarts: remove it from Config.DiskFaults, or Restarts from Config.Without")
 	case c.Servers > 0:
@@ -30,7 +32,7 @@ func (c Config) describe(count int) *protocol.Description {
 	description := &protocol.Description{
 		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts, MessageTypes: c.MessageTypes,
 		DiskFaults: c.DiskFaults, DurableMachine: c.DurableMachine, RecoversFromErrors: c.RecoversFromErrors, RepairsDamage: c.RepairsDamage,
-		IgnoreMessages: c.IgnoreMessages, Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
+		IgnoreMessages: c.IgnoreMessages, BarePOSIX: c.BarePOSIX, Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
 	}
 	for i := range count + c.Spares {
 		id := i + 1

@@ -46,6 +46,9 @@ type Config struct {
 	ForceRestarts bool
 	// DiskFaults switches on faults of the disk, as in WriteErrors | SyncErrors.
 	DiskFaults DiskFaults
+	// BarePOSIX, with ReorderedWrites, lets even a synced file lose its name until its directory is
+	// synced. POSIX allows that, but ext4 and XFS do not do it.
+	BarePOSIX bool
 	// DurableMachine says that the state machine outlasts a crash. Each start must call Server.Resume.
 	DurableMachine bool
 	// RecoversFromErrors and RepairsDamage claim that a server which goes on after such a fault catches

@@ -2,12 +2,25 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Literal
 
 from model_check.recorded.wire.checks import REASONS, RECOGNISED_DEVIATIONS
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
+
+FIRST_DATE = datetime(2026, 1, 1, tzinfo=UTC)
+"""The servers' date in 0.7.0."""
+_DATE_STEP = timedelta(microseconds=6 * (2**31 - 1))
+"""About 3.6 hours. Go's ``math/rand`` takes its seed modulo 2^31 - 1, so a Raft that seeds it with
+``time.Now().UnixNano()`` makes the same runs on every day."""
+
+
+def coming_date() -> datetime:
+    """Return a date within the next few hours, at which a certificate made now is valid."""
+    return FIRST_DATE + ((datetime.now(UTC) - FIRST_DATE) // _DATE_STEP + 1) * _DATE_STEP
 
 
 @dataclass(frozen=True)
@@ -32,6 +45,10 @@ class Harness:
     """The rules for which the messages are probably misread."""
     may_snapshot: bool = True
     """Whether the Raft may have snapshots."""
+    date: datetime = field(default_factory=coming_date)
+    """The servers' date at the start of each run."""
+    disk_model: Literal[1, 2] = 2
+    """1 for the disk of 0.7.0, on which its saved runs are repeated."""
 
     @classmethod
     def of(cls, program: Path) -> Harness:

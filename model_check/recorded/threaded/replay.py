@@ -14,9 +14,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from model_check.findings.cause import numbered
-from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingTally
-from model_check.recorded.threaded.examples.keeping import with_saved_runs
+from model_check.recorded.threaded.examples.keeping import findings_directory, with_saved_runs
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check, varied
 from model_check.recorded.threaded.search import ThreadedResult, ThreadedSearch, causes_of
@@ -49,7 +48,7 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
                 if saved.is_shown_by(other := play(variations + 1)):
                     shown = other
                 variations += 1
-        keep = keep_directory(search.keep, "raft-ref-findings-")
+        keep = findings_directory(search.keep)
         output = shutil.copyfile(shown.files["harness"], keep / "output.txt")
         tally = FindingTally((), search.unusual)
         tally.add(shown)

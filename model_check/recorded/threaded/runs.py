@@ -62,6 +62,10 @@ class RefusedSettings(TargetError):
     """The harness does not take the options of a run, or the world cannot run the adapter."""
 
 
+class BadSchedule(RefusedSettings):
+    """An item of the schedule is malformed."""
+
+
 class RunManner(NamedTuple):
     """How the world makes a run."""
 
@@ -149,6 +153,8 @@ def start_run(
             "SNAPSHOTS": int(harness.may_snapshot),
             "SCHEDULE": "",
             "CONTROL": variables.get("CONTROL", ""),
+            "DATE": round(harness.date.timestamp() * 1e6),
+            "DISK_MODEL": harness.disk_model,
         }
     file = work_directory / f"{spec.name}.schedule"
     if schedule:
@@ -156,6 +162,8 @@ def start_run(
         variables["SCHEDULE"] = file
     ended = run_once(program, spec, variables, work_directory, Event())
     file.unlink(missing_ok=True)
+    for text in ended.notes.get("bad_item", ()):
+        raise BadSchedule(msgspec.json.decode(text))
     for text in ended.notes.get("refused", ()):
         raise RefusedSettings(msgspec.json.decode(text) if text.startswith('"') else text)
     return ended

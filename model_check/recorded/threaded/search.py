@@ -30,7 +30,7 @@ from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
-from model_check.recorded.runner.series import RunProgress, keep_directory, results_in_order
+from model_check.recorded.runner.series import RunProgress, results_in_order
 from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
 from model_check.recorded.threaded.causes import (
     FindingGroup,
@@ -38,7 +38,11 @@ from model_check.recorded.threaded.causes import (
     RunCounts,
     consequence_of,
 )
-from model_check.recorded.threaded.examples.keeping import shortened_examples, with_saved_runs
+from model_check.recorded.threaded.examples.keeping import (
+    findings_directory,
+    shortened_examples,
+    with_saved_runs,
+)
 from model_check.recorded.threaded.examples.merging import merged, without_foreign_harm
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.reduce import simpler_examples
@@ -84,7 +88,7 @@ class ThreadedSearch:
     stop_at_first: bool = False
     baseline: Baseline = ()
     keep: Path | None = None
-    """The directory for the recordings of findings; by default, a new temporary one."""
+    """The directory for the recordings of findings; by default, a new one in the cache."""
     options: Mapping[str, str] = field(default_factory=dict)
     """The settings that the user has fixed for all runs."""
     base: ThreadedBase | None = None
@@ -505,7 +509,7 @@ def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> 
     """Copy each example's files to ``directory``, and return groups that name the copies."""
     if not groups:
         return []
-    directory = keep_directory(directory, "raft-ref-findings-")
+    directory = findings_directory(directory)
     kept = []
     for group in groups:
         # Every group has a recording, though that of a store or transport alone is empty.

@@ -17,7 +17,7 @@ from pathlib import Path
 from model_check.adapters.kits import GOROUTINES, KITS, update_file
 from model_check.targets.errors import TargetError
 from model_check.targets.go import find_go
-from model_check.targets.go_overlay import make_overlay
+from model_check.targets.go_overlay import SUPPORTED, make_overlay
 from model_check.targets.processes import run_tool
 from model_check.targets.projects.file import WORLD, Project
 from model_check.targets.projects.go_modules import adapter_manifest, go_version, version_numbers
@@ -48,7 +48,12 @@ def threaded_environment(
         remedy = "raft-ref adapter new --lang go --threads DIR writes such an adapter"
         raise project.error("threads", cause, remedy)
     place, kit = project.directory / _OVERLAY, project.directory / KITS / GOROUTINES
-    overlay = make_overlay(find_go(manifest.parent).root, place, [kit])
+    if (go := find_go(manifest.parent)).failed_download:  # the build would try it again
+        raise TargetError(
+            f"Go cannot download the toolchain that GOTOOLCHAIN or go.mod asks for "
+            f"({go.failed_download}): check GOPROXY and the network, or install Go {SUPPORTED}"
+        )
+    overlay = make_overlay(go.root, place, [kit])
     own = {str(path): str(source) for path, source in _main_files(project, manifest.parent)}
     overlay = replace(overlay, replacements={**overlay.replacements, **vendored, **own})
     # Without paths, all projects and their copies share the compiled standard library.

@@ -48,6 +48,7 @@ func configured(config goroutines.Config) goroutines.Config {
 	if has("no-faults") {
 		config.DiskFaults = 0
 	}
+	config.BarePOSIX = has("posix")
 	config.DurableMachine, config.RecoversFromErrors, config.RepairsDamage = has("machine"), has("recovers"), has("repairs")
 	return config
 }

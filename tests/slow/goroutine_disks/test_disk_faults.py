@@ -26,7 +26,7 @@ FAULTY = {
     "unreadable-is-end": "EIO from a read of raft.log",
     "one-file unreadable-is-missing": "EIO from",
     "interface ignores-entry": " from a ",
-    "no-dir-sync": "the creation of raft.log (its directory was not synced)",
+    "posix no-dir-sync": "the creation of raft.log (its directory was not synced)",
     "one-file no-dir-sync": "its directory was not synced",
     "one-file renames-unsynced": "unsynced bytes of snapshot",
     "keys overwrites-first": "restarts with",
@@ -45,6 +45,7 @@ FAULTY = {
 CORRECT = [
     *("panics stores-commit machine", "stays-silent", "rewrites", "refuses recovers", "keys"),
     *("interface", "interface in-memory", "damage snapshots", "damage abstains", "damage one-file"),
+    *("posix", "no-dir-sync"),
 ]
 
 

@@ -21,6 +21,8 @@ type descriptor struct {
 	knownFailures int
 	// nextErrors has the errors for the rest of a short write or read.
 	nextErrors [classes]syscall.Errno
+	// realEntries has the rest of a private directory's listing; see list.
+	realEntries [][]byte
 }
 
 var descriptors = map[int]*descriptor{}
@@ -124,7 +126,7 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	d.file.wrote(span{start, end})
 	changed(Change{Write, d.path, start/sector != (end-1)/sector})
 	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Int(0)] == d { // O_SYNC includes this bit
-		if errno := d.file.sync(d, span{}); errno != 0 {
+		if errno := d.file.sync(d, pagesOf(span{start, end})); errno != 0 {
 			if descriptors[c.Int(0)] == d && (c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV) {
 				must(syscall.Seek(c.Int(0), start, 0)) // a write that fails does not move the position
 			}

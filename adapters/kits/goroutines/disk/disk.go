@@ -7,10 +7,8 @@
 //	synced/   for each file that this life may have changed, its content at the last sync
 //	removed   the real paths that the server believes it has removed
 //
-// The model reports no store that is correct on ext4, XFS or Btrfs. Sectors are atomic, and an
-// append leaves no holes. Names are durable at once, so no directory needs a sync. A killed process
-// loses nothing, not even by a later power loss. An adapter may ask for more: see errors.go, names.go
-// and damage.go.
+// The model of a power loss is that of all kits: see docs/reference/power-loss.md. An adapter may ask
+// for more faults: see errors.go, names.go and damage.go.
 package disk
 
 import (
@@ -39,8 +37,12 @@ type Settings struct {
 	Seed uint64
 	// Sync is the mean duration of a sync.
 	Sync time.Duration
-	// ReordersNames makes a name durable only by a sync of its directory.
-	ReordersNames bool
+	// ReordersNames makes a name durable only by a sync of its file or its directory. With IsBarePOSIX,
+	// only the latter counts.
+	ReordersNames, IsBarePOSIX bool
+	// IsFirstModel repeats the runs that 0.7.0 has saved: it implies IsBarePOSIX, a sync of some pages
+	// holds for all writes, a Unix socket has no file, and a listing has real files or private ones.
+	IsFirstModel bool
 }
 
 // A Kind is a kind of Change.

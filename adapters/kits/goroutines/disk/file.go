@@ -2,6 +2,7 @@ package disk
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"syscall"
 )
@@ -111,26 +112,43 @@ func (f *file) replaces(descriptor int) {
 	content{synced.descriptor, 0}.write(f.header.bytes(), 0)
 }
 
-// keep makes the size and the writes durable, and what mappings have changed within a span.
-func (f *file) keep(mapped span) {
+// keep makes the file's names durable, its changes of size, and its pages within a span. Appended
+// bytes before the span are kept too, since an append leaves no holes.
+func (f *file) keep(pages span) {
+	keepNamesOf(f.inode)
 	if f.isNew = false; len(f.unsynced) == 0 && !f.isMapped && !f.header.IsResized {
 		return // some Rafts sync in a loop
 	}
 	synced, size := f.openSynced(), f.live.size()
 	defer synced.close()
+	allocated := synced.size()
 	if f.header.IsResized {
+		allocated = f.header.Allocated
 		synced.resize(f.header.Kept)
 		f.header = header{HasDropped: f.header.HasDropped}
 		content{synced.descriptor, 0}.write(f.header.bytes(), 0)
 	}
+	kept := span{min(pages.from, allocated), pages.to}
+	if settings.IsFirstModel {
+		kept = everything
+	}
+	size = min(size, max(allocated, kept.to))
 	synced.resize(size)
+	var rest []span
 	for _, s := range f.unsynced {
-		synced.copyFrom(f.live, span{s.from, min(s.to, size)})
+		synced.copyFrom(f.live, span{max(s.from, kept.from), min(s.to, kept.to, size)})
+		rest = append(rest, span{s.from, min(s.to, kept.from)}, span{max(s.from, kept.to), s.to})
 	}
+	f.unsynced = slices.DeleteFunc(rest, func(s span) bool { return s.from >= s.to })
 	if f.isMapped {
-		synced.copyFrom(f.live, f.live.extents(span{mapped.from, min(mapped.to, size)})...)
+		synced.copyFrom(f.live, f.live.extents(span{pages.from, min(pages.to, size)})...)
 	}
-	f.unsynced = f.unsynced[:0]
+}
+
+// pagesOf returns the whole pages in which a span lies.
+func pagesOf(s span) span {
+	const page = 4096
+	return span{s.from / page * page, (s.to + page - 1) / page * page}
 }
 
 // drop forgets the unsynced writes, as Linux marks their pages clean after an error.
@@ -142,9 +160,9 @@ func (f *file) drop() {
 	content{synced.descriptor, 0}.write(f.header.bytes(), 0)
 }
 
-// sync makes the file durable, and takes the time for that. As on Linux, each descriptor learns once
+// sync makes some pages durable, and takes the time for that. As on Linux, each descriptor learns once
 // of dropped data.
-func (f *file) sync(d *descriptor, mapped span) syscall.Errno {
+func (f *file) sync(d *descriptor, pages span) syscall.Errno {
 	if f.live.size() > 0 { // a file that is synced holds state, whatever it looks like
 		f.isLog, f.isSynced = false, true
 		noteStore()
@@ -155,7 +173,7 @@ func (f *file) sync(d *descriptor, mapped span) syscall.Errno {
 	known := d.knownFailures
 	syncing(d.path, func() {
 		if s == nil || s.Effect == AllEffect {
-			f.keep(mapped)
+			f.keep(pages)
 		}
 	})
 	var errno syscall.Errno

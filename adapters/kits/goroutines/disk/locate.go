@@ -89,9 +89,29 @@ func toCreate(name string) string {
 // noteRead records that the server has opened a real regular file.
 func noteRead(name string, size int64) {
 	readReally[name] = true
-	if base := strings.ToLower(path.Base(name)); size > 0 && !isShared(name) && hasAny(base, stateNames) && !hasAny(path.Ext(base), settingsTypes) {
+	if size > 0 && !isShared(name) && isNamedBy(name, stateNames) {
 		readState[path.Dir(name)] = name
 	}
+}
+
+// isNamedBy returns whether a file has one of some words in its name, and is no file of settings.
+func isNamedBy(name string, words []string) bool {
+	base := strings.ToLower(path.Base(name))
+	return hasAny(base, words) && !hasAny(path.Ext(base), settingsTypes)
+}
+
+// mayBeState returns whether a real path may be left from a real server, by its name or as it is binary.
+func mayBeState(name string) bool {
+	head := make([]byte, sector)
+	if realType(name) == syscall.S_IFREG {
+		if number, err := syscall.Open(name, syscall.O_RDONLY, 0); err == nil {
+			defer syscall.Close(number)
+			if count, _ := syscall.Read(number, head); slices.ContainsFunc(head[:max(count, 0)], func(char byte) bool { return char < '\t' }) {
+				return true
+			}
+		}
+	}
+	return isNamedBy(name, stateNames) || isNamedBy(name, stateWords)
 }
 
 func hasAny(text string, words []string) bool {

@@ -1,6 +1,5 @@
-// This file keeps the changes of names that no sync of their directory has made durable, if
-// Settings.ReordersNames is set. A power loss may undo any of them, but keeps the order of those
-// that concern one name.
+// This file keeps the changes of names that no sync has made durable, if Settings.ReordersNames is
+// set. A power loss may undo any of them, but keeps the order of those that concern one name.
 
 package disk
 
@@ -29,6 +28,8 @@ type nameChange struct {
 	Names []string
 	// Saved is a link to the file that had the path before, if any.
 	Saved string
+	// IsFileSynced says that only bare POSIX can undo the change.
+	IsFileSynced bool
 	// dirs has the inodes of the directories of the Names.
 	dirs []uint64
 	// isDurable is set for a change that cannot be undone.
@@ -108,6 +109,20 @@ func keepDir(inode uint64) {
 	keepNames(func(c *nameChange) bool { return slices.Contains(c.dirs, inode) })
 }
 
+// keepNamesOf makes the names of a synced file durable, as ext4 and XFS do.
+func keepNamesOf(inode uint64) {
+	hasChanged := false
+	for _, c := range unsyncedNames {
+		var status syscall.Stat_t
+		if !c.IsFileSynced && syscall.Lstat(private(c.Names[0]), &status) == nil && status.Ino == inode {
+			c.IsFileSynced, hasChanged = true, true
+		}
+	}
+	if hasChanged {
+		keepNames(func(c *nameChange) bool { return c.IsFileSynced && !settings.IsBarePOSIX && !settings.IsFirstModel })
+	}
+}
+
 // keepNames makes some changes durable, and writes the others down for the world.
 func keepNames(isKept func(*nameChange) bool) {
 	if len(unsyncedNames) == 0 {
@@ -151,6 +166,7 @@ func (d *Disk) loseNames(random *rand.Rand) (losses Losses) {
 	var changes []*nameChange
 	check(json.Unmarshal(must(data, err), &changes))
 	keeps := []float64{0, 0, 0.3, 0.5, 1}[random.IntN(5)]
+	commonlyLost := undoable(changes, func(c *nameChange) bool { return c.IsFileSynced })
 	place := func(name string) string { return filepath.Join(d.root, private(name)) }
 	for _, c := range slices.Backward(undoable(changes, func(*nameChange) bool { return random.Float64() < keeps })) {
 		name, what := c.Names[0], "removal of"
@@ -166,8 +182,8 @@ func (d *Disk) loseNames(random *rand.Rand) (losses Losses) {
 			check(os.Rename(filepath.Join(d.root, c.Saved), place(name)))
 		}
 		// The earliest loss of each kind and name stands for the later ones.
-		loss := Loss{File: d.shortened(name), Change: what}
-		losses = slices.Insert(slices.DeleteFunc(losses, func(other Loss) bool { return other == loss }), 0, loss)
+		loss := Loss{File: d.shortened(name), Change: what, NeedsBarePOSIX: !slices.Contains(commonlyLost, c)}
+		losses = slices.Insert(slices.DeleteFunc(losses, func(other Loss) bool { return other.File == loss.File && other.Change == what }), 0, loss)
 	}
 	return losses
 }

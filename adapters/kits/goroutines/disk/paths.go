@@ -193,6 +193,13 @@ func makeNode(c wall.Call, name string) (uintptr, syscall.Errno) {
 	return 0, errno
 }
 
+// Bind makes the file of a Unix socket, and returns whether its name was free. A file of an earlier
+// life stays until the server removes it.
+func Bind(name string) bool {
+	hasFile := workingDir != "" && !settings.IsFirstModel && !strings.HasPrefix(name, "@")
+	return !hasFile || syscall.Mknod(name, syscall.S_IFSOCK|0o755, 0) != syscall.EEXIST
+}
+
 func unlink(c wall.Call, name string) (uintptr, syscall.Errno) {
 	pause()
 	const removeDir = 0x200 // AT_REMOVEDIR, which os.Remove tries after any error

@@ -20,6 +20,8 @@ type Loss struct {
 	IsTorn bool
 	// Change, unless empty, says that a change of the file's name is lost instead, such as "creation of".
 	Change string
+	// NeedsBarePOSIX says that ext4 and XFS would have kept the change.
+	NeedsBarePOSIX bool
 }
 
 // Losses are the losses of one disk.

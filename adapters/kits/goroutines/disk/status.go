@@ -63,9 +63,10 @@ func statfs(c wall.Call) (uintptr, syscall.Errno) {
 	return 0, errno
 }
 
-// list sorts each batch of a directory's entries by name.
+const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
+
+// list sorts each batch of a directory's entries by name. The private ones come before the real ones.
 func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
-	const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
 	if d.isPrivate {
 		if errno := failure(Reads, "a listing of", d.path); errno != 0 {
 			return 0, errno
@@ -75,13 +76,47 @@ func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if errno != 0 {
 		return 0, errno
 	}
-	batch := unsafe.Slice((*byte)(c.Pointers[1]), count)
-	var entries [][]byte
+	batch := unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
+	if count > 0 {
+		copy(batch, bytes.Join(sortedEntries(batch[:count]), nil))
+		if d.isPrivate && !settings.IsFirstModel {
+			d.realEntries = realEntries(d.path)
+		}
+		return count, 0
+	}
+	for ; len(d.realEntries) > 0 && len(d.realEntries[0]) <= len(batch[count:]); d.realEntries = d.realEntries[1:] {
+		count += uintptr(copy(batch[count:], d.realEntries[0]))
+	}
+	return count, 0
+}
+
+// realEntries returns the entries of a real directory that the server has neither replaced nor removed,
+// except for the state of a real server.
+func realEntries(dir string) [][]byte {
+	if realType(dir) != syscall.S_IFDIR {
+		return nil
+	}
+	number, err := syscall.Open(dir, syscall.O_RDONLY, 0)
+	if err != nil {
+		return nil
+	}
+	defer syscall.Close(number)
+	var all []byte
+	for count := 1; count > 0; all = append(all, buffer[:max(count, 0)]...) {
+		count, _ = syscall.ReadDirent(number, buffer[:])
+	}
+	return slices.DeleteFunc(sortedEntries(all), func(entry []byte) bool {
+		base, _, _ := bytes.Cut(entry[nameAt:], []byte{0})
+		name := dir + "/" + string(base)
+		return !isReal(name) || mayBeState(name)
+	})
+}
+
+func sortedEntries(batch []byte) (entries [][]byte) {
 	for rest := bytes.Clone(batch); len(rest) > 0; {
 		length := binary.NativeEndian.Uint16(rest[lengthAt:])
 		entries, rest = append(entries, rest[:length]), rest[length:]
 	}
 	slices.SortFunc(entries, func(a, b []byte) int { return bytes.Compare(a[nameAt:], b[nameAt:]) })
-	copy(batch, bytes.Join(entries, nil))
-	return count, 0
+	return entries
 }

@@ -56,6 +56,7 @@ const (
 type settings struct {
 	Seed, Memory uint64
 	Rest, Spin   time.Duration
+	Date         int64 // in microseconds since 1970
 	Pauses       scheduler.Pauses
 	CopyOutput   bool
 }

@@ -26,10 +26,6 @@ var (
 	ending    bool
 )
 
-// date is the time of day at which each run begins. It is recent, since certificates and generators of
-// ids refuse a date before their own.
-var date = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
-
 // Connected returns whether a world has started this process.
 func Connected() bool { return connected }
 
@@ -157,7 +153,7 @@ func start() {
 	*beforeExit = func(code int) { sayLastWords(fmt.Sprint(exitPrefix, code)) }
 	chosen := scheduler.Settings{
 		Seed: given.Seed, Pauses: given.Pauses, Rest: given.Rest, Host: string(host),
-		Spin: given.Spin, Memory: given.Memory, Date: date,
+		Spin: given.Spin, Memory: given.Memory, Date: time.UnixMicro(given.Date),
 		ShortStep: 500 * time.Microsecond, // each step of a server may cost an exchange
 	}
 	scheduler.Limit(chosen)

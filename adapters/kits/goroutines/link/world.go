@@ -53,6 +53,9 @@ type Process struct {
 
 var processes []*Process
 
+// Date is the servers' time of day at the start of the run.
+var Date = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // World makes this program the world. From now on, whenever all its goroutines are blocked, the
 // process that is due runs, or the clock moves to the next timer.
 func World(seed uint64) {
@@ -105,7 +108,7 @@ func Start(options Options) (*Process, error) {
 		return nil, fmt.Errorf("cannot start %s: %w", options.Command[0], err)
 	}
 	given := options.Scheduler
-	fixed := settings{given.Seed, given.Memory, given.Rest, given.Spin, given.Pauses, options.Output != nil}
+	fixed := settings{given.Seed, given.Memory, given.Rest, given.Spin, Date.UnixMicro(), given.Pauses, options.Output != nil}
 	p.unsent = appendRecord(nil, kindSettings, 0, append(encode(fixed), given.Host...))
 	for channel, data := range options.Start {
 		p.unsent = appendRecord(p.unsent, kindStart, Channel(channel), data)

@@ -31,8 +31,7 @@ func init() {
 func (k *kernel) Open(network string, family, sotype int) net.RaftrefSocket {
 	s := k.open(family, sotype)
 	if s == nil {
-		wall.Refuse(fmt.Sprintf("opens a socket of the network %q", network),
-			"Only tcp, udp and unix are simulated; choose one of them in the adapter.")
+		wall.Refuse(fmt.Sprintf("opens a socket of the network %q", network), simulatedNetworks)
 	}
 	return s
 }
@@ -63,6 +62,9 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	s := k.sockets[int(c.Args[0])-firstDescriptor]
 	if s == nil {
 		return ^uintptr(0), syscall.EBADF
+	}
+	if s.isUnixgram && c.Trap == syscall.SYS_SENDMSG {
+		return ^uintptr(0), syscall.ENOENT
 	}
 	n, errno := 0, syscall.Errno(0)
 	switch c.Trap {

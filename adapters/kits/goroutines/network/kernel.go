@@ -51,9 +51,9 @@ func newKernel(send func([]byte)) *kernel {
 func (k *kernel) open(family, sotype int) *socket {
 	s := &socket{kernel: k, number: 2*k.opened + 1, family: family, options: defaultOptions}
 	switch {
-	case sotype == syscall.SOCK_STREAM && family == syscall.AF_UNIX:
-		s.local.protocol = unix
-	case sotype == syscall.SOCK_DGRAM && family != syscall.AF_UNIX:
+	case family == syscall.AF_UNIX && (sotype == syscall.SOCK_STREAM || sotype == syscall.SOCK_DGRAM):
+		s.local.protocol, s.isUnixgram = unix, sotype == syscall.SOCK_DGRAM
+	case sotype == syscall.SOCK_DGRAM:
 		s.local.protocol = udp
 	case sotype != syscall.SOCK_STREAM:
 		return nil

@@ -9,7 +9,9 @@ import (
 	"syscall"
 	"time"
 
+	"raftref/goroutines/disk"
 	"raftref/goroutines/scheduler"
+	"raftref/goroutines/wall"
 )
 
 const (
@@ -18,6 +20,8 @@ const (
 	window = 4 << 20
 	// maxDatagram is the most that UDP carries over IPv4.
 	maxDatagram = 65507
+
+	simulatedNetworks = "Only tcp, udp and unix are simulated; choose one of them in the adapter."
 )
 
 // A socket is the server's half of a connection, a listener, or a UDP socket.
@@ -46,6 +50,8 @@ type socket struct {
 	sharesPort bool
 	// isWriting keeps the bytes of a blocked write together.
 	isWriting bool
+	// isUnixgram marks a socket for the journal or syslog. The machine has neither, so it reaches nobody.
+	isUnixgram bool
 
 	reads, writes direction
 }
@@ -156,6 +162,9 @@ func (s *socket) Connect(ctx context.Context, local, remote syscall.Sockaddr) er
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if s.isUnixgram {
+		return syscall.ENOENT
+	}
 	s.remote = addressOf(s.local.protocol, remote)
 	if s.local.protocol != unix && s.remote.ip.IsUnspecified() {
 		s.remote.ip = loopback
@@ -195,6 +204,12 @@ func (s *socket) Connect(ctx context.Context, local, remote syscall.Sockaddr) er
 func (s *socket) Listen(local syscall.Sockaddr) error {
 	scheduler.Pause()
 	s.local = addressOf(s.local.protocol, local)
+	if s.isUnixgram {
+		if len(s.local.path) > len("@") {
+			wall.Refuse("listens for datagrams on the Unix socket "+s.local.path, simulatedNetworks)
+		}
+		return nil
+	}
 	var isAnyPort int64
 	if s.local.protocol != unix && s.local.port == 0 {
 		if s.isConnected {
@@ -202,7 +217,7 @@ func (s *socket) Listen(local syscall.Sockaddr) error {
 		} else {
 			s.local.port, isAnyPort = s.kernel.freePort(s.local), 1
 		}
-	} else if s.kernel.isInUse(s.local, s.sharesPort) {
+	} else if s.kernel.isInUse(s.local, s.sharesPort) || s.local.protocol == unix && !disk.Bind(s.local.path) {
 		return syscall.EADDRINUSE
 	}
 	s.isKnown, s.isListening = true, true
@@ -266,6 +281,8 @@ func (s *socket) ReadFrom(p []byte) (n int, sender syscall.Sockaddr, err error) 
 // write is the system call.
 func (s *socket) write(p []byte, to address) (int, syscall.Errno) {
 	switch {
+	case s.isUnixgram:
+		return 0, syscall.ENOENT
 	case s.local.protocol == udp && len(p) > maxDatagram:
 		return 0, syscall.EMSGSIZE
 	case s.local.protocol == udp && to.port == 0:

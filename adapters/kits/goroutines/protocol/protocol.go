@@ -91,7 +91,7 @@ type Description struct {
 	MessageTypes    map[int]string
 	DiskFaults      DiskFaults
 
-	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages bool
+	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages, BarePOSIX bool
 }
 
 // Faults is a set of kinds of faults.

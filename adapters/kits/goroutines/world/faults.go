@@ -55,7 +55,7 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 			text += " at " + names
 		}
 	default:
-		w.refuse("the schedule has an item of the unknown kind %q: replay it with the raft-ref that has saved it", it.Kind)
+		w.refuseItem("an item has the unknown kind %q, perhaps of a newer raft-ref", it.Kind)
 	}
 	return fmt.Sprintf("for %v, %s", lasts, text), func() {
 		w.addHold(it)

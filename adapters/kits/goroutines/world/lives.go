@@ -188,7 +188,10 @@ func (w *world) start(s *server) {
 	}
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
-	s.disk.Connect(&options, disk.Settings{Seed: seed, Sync: min(w.unit/300, time.Millisecond), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0})
+	s.disk.Connect(&options, disk.Settings{
+		Seed: seed, Sync: min(w.unit/300, time.Millisecond), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
+		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
+	})
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
 		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
 	if s.isDamaged {
@@ -246,6 +249,9 @@ func (w *world) stop(s *server, event string) {
 		take(nil, s.disk.Kill())
 	}
 	s.isTorn = slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.IsTorn })
+	if slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.NeedsBarePOSIX }) {
+		w.noteCondition("bare POSIX")
+	}
 	if len(losses) > 0 {
 		w.noteCondition("lost write")
 		noteEvent(object{"server": s.id}, "server %d loses %s", s.id, losses)

@@ -16,6 +16,8 @@
 //	CONTROL      the name of a control run; see controls.go
 //	SCHEDULE     a file with the schedule to replay
 //	SERVERS      the number of first members
+//	DATE         the servers' date at the start, in microseconds since 1970
+//	DISK_MODEL   1 for the disk of 0.7.0; see disk.Settings
 //	OPTIONS      a JSON object of texts, for the adapter
 //	SNAPSHOTS    1 if the Raft may take snapshots, for which some runs need many entries
 //	OUTPUT       0 drops what the servers print
@@ -100,6 +102,7 @@ func main() {
 	}
 	seed := uint64(steering.Number("SEED"))
 	link.World(seed)
+	link.Date = time.UnixMicro(steering.Number("DATE"))
 	steering.Buffer()
 	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, scene: sceneOf(seed), has: map[string]bool{}, conditions: map[string]bool{}}
 	w.reached, w.cutOff, w.firstProbe = map[string]bool{}, map[string]int{}, firstProbe

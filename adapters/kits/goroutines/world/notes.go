@@ -12,7 +12,7 @@
 //	finding           another violation
 //	condition         the first fault of a kind that helps to tell bugs apart
 //	cut               the reason why the run cannot be judged in full, as a plain text
-//	refused           a mistake in the setup, as a JSON string
+//	refused           a mistake in the setup, as a JSON string; bad_item is one in the schedule
 //	recovered, world, done  the end of the run
 
 package main

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"slices"
 	"time"
@@ -36,6 +38,11 @@ const (
 	slowApply = "slow-apply"
 )
 
+// leastServers has the number of servers that a fault or a load must name. A call needs one.
+var leastServers = map[string]int{
+	cut: 1, reset: 2, kill: 1, power: 1, freeze: 1, writeError: 1, syncError: 1, readError: 1, tornRecord: 1, badRecord: 1, load: 1,
+}
+
 // An item is a fault or a client's call. It includes its own end, so it needs no other item.
 type item struct {
 	At      time.Duration `json:"at"`
@@ -64,6 +71,33 @@ type item struct {
 
 	// IsSkipped tells that it had no effect, such as a call at a server that is down.
 	IsSkipped bool `json:"skipped,omitempty"`
+}
+
+// read decodes an item, and returns what is wrong with it, if anything.
+func (it *item) read(text []byte) (problem string) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	err := decoder.Decode(it)
+	least := leastServers[it.Kind]
+	if _, isCall := callTexts[it.Kind]; isCall {
+		least = 1
+	}
+	switch {
+	case err != nil:
+		return fmt.Sprintf("cannot be read (%v)", err)
+	case len(it.Servers) < least:
+		return fmt.Sprintf(`(%s) needs at least %d in "servers"`, it.Kind, least)
+	case min(it.At, it.Lasts, it.Latency) < 0 || max(it.At, it.Lasts, it.Latency) > 365*24*time.Hour:
+		return "has a time that is negative, or above a year"
+	case it.Kind == delays && it.Delays == nil, it.Kind == pauses && it.Pauses == nil:
+		return fmt.Sprintf("lacks %q", it.Kind)
+	}
+	return ""
+}
+
+func (w *world) refuseItem(format string, values ...any) {
+	steering.Note("bad_item", asJSON(fmt.Sprintf(format, values...)))
+	w.exit(0)
 }
 
 // schedule carries an item out at its time, unless the faults have ended by then.
@@ -98,7 +132,7 @@ func (w *world) schedule(it *item) {
 func (w *world) replay(path string) {
 	var schedule struct {
 		End   time.Duration
-		Items []item
+		Items []json.RawMessage
 	}
 	data, err := os.ReadFile(path)
 	if err == nil {
@@ -107,7 +141,11 @@ func (w *world) replay(path string) {
 	if err != nil {
 		w.refuse("cannot read the schedule: %v", err)
 	}
-	for _, it := range schedule.Items {
+	for index, text := range schedule.Items {
+		var it item
+		if problem := it.read(text); problem != "" {
+			w.refuseItem("item %d %s", index+1, problem)
+		}
 		w.schedule(&it)
 	}
 	for now() < schedule.End {

@@ -85,6 +85,7 @@ def scope_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
         yield from _extent(outcome, scope)
     elif outcome.wire_doubt:
         yield "hint", f"the messages were not judged in full, since {outcome.wire_doubt}"
+    yield from _assumptions(outcome)
     if scope.deviations:
         behaviours = "; ".join(sorted({ALLOWED[name] for name in scope.deviations}))
         yield "allowed", f"as harmless, but not by --profile strict: {behaviours}", behaviours
@@ -117,6 +118,13 @@ def _extent(outcome: ThreadedOutcome, scope: CheckScope) -> Iterator[Caveat]:
         yield from (("left out", *_wordings(it)) for it in faults_left_out(outcome))
     warnings = scope.warnings.values()
     yield from (("warning", f"in {count(runs, 'run')}, {text}") for text, runs in warnings)
+
+
+def _assumptions(outcome: ThreadedOutcome) -> Iterator[Caveat]:
+    """Yield a row if the run of a cause has a loss that common file systems do not have."""
+    if any("bare POSIX" in cause.worst.finding.signature.needs for cause in outcome.causes):
+        lost = "bare POSIX: a synced file has lost its name"
+        yield "assumes", f"{lost}, which ext4 and XFS keep; see Config.BarePOSIX", lost
 
 
 def _wordings(left_out: LeftOut) -> tuple[str, ...]:

@@ -5,13 +5,15 @@ from __future__ import annotations
 import re
 import shutil
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from itertools import chain, repeat
+from itertools import chain, count, repeat
 from pathlib import Path
 from tempfile import mkdtemp
 
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.user_cache import new_result_directory
 from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.saved import saved_text
@@ -51,13 +53,35 @@ def shortened_examples(
             yield place, shorter
 
 
+def names_file(keep: Path) -> bool:
+    """Return whether the user wants only the first saved run, in the file ``keep``."""
+    return keep.suffix == ".json" and not keep.is_dir()
+
+
+def findings_directory(chosen: Path | None) -> Path:
+    """Return the directory for the files of reported runs: the user's, or a new one in the cache,
+    from which the oldest are removed."""
+    with suppress(OSError):
+        chosen = chosen or new_result_directory("findings")
+    return keep_directory(chosen, "raft-ref-findings-")
+
+
+def _free_stem(folder: Path, number: int, rule: str, text: str) -> str:
+    """Return a name for the files of the saved run ``text`` that replaces no other saved run."""
+    first = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', rule)}"
+    stems = chain([first], (f"{first}-{copy}" for copy in count(2)))
+    files = (folder / f"{stem}.json" for stem in stems)
+    return next(it.stem for it in files if not it.exists() or it.read_bytes() == text.encode())
+
+
 def with_saved_runs(
     groups: Sequence[FindingGroup], harness: Harness, directory: Path, keep: Path | None
 ) -> tuple[list[FindingGroup], set[int]]:
     """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
     has not shown again. That replay adds the servers' output."""
     kept, unrepeated = list[FindingGroup](), set[int]()
-    folder = keep_directory(keep, "raft-ref-findings-") if groups else directory
+    file = keep if keep and names_file(keep) else None
+    folder = findings_directory(None if file else keep) if groups else directory
     for number, group in enumerate(groups, start=1):
         assert group.run.world is not None
         manner = RunManner(group.run.world.schedule, is_detailed=True)
@@ -68,12 +92,14 @@ def with_saved_runs(
         except KeyboardInterrupt:  # the finding must not be lost
             again = None
         example = again or group
-        stem = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', example.finding.rule)}"
+        text = saved_text(example, harness)
+        stem = _free_stem(folder, number, example.finding.rule, text)
         files = {
             source: shutil.copyfile(path, folder / f"{stem}.{_SUFFIXES[source]}")
             for source, path in example.run.files.items()
             if source == "wire" or path.stat().st_size
         }
-        (saved := folder / f"{stem}.json").write_text(saved_text(example, harness), "utf-8")
+        saved = file if file and number == 1 else folder / f"{stem}.json"
+        saved.write_text(text, "utf-8")
         kept.append(replace(example, run=replace(example.run, files=files), saved=saved))
     return kept, unrepeated

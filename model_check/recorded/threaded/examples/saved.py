@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple
 
@@ -10,18 +12,19 @@ import msgspec
 from msgspec import Meta, Struct
 
 from model_check.recorded.threaded.causes import FindingGroup
-from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.harness import FIRST_DATE, Harness
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.world.judges import check_of
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import Checkpoint, checkpoints
-from raft_ref.files.documents import read_text
+from raft_ref.files.documents import read_json, require_json
 from raft_ref.files.errors import InputError
 
-_SEE = (
+REMEDY = (
     "give a file that raft-ref conform has saved for this project; see spec/formats/run_format.md"
 )
 _MOST_CHECKPOINTS = 20
+_LONGEST = 365 * 24 * 3600 * 10**9
 
 
 class SavedFinding(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -43,7 +46,9 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     servers: Annotated[int, Meta(ge=0)] = 0
     options: Mapping[str, str] = {}
     unchecked: Sequence[str] = ()
-    end: Annotated[int, Meta(ge=0)]
+    date: Annotated[datetime, Meta(tz=True)] = FIRST_DATE
+    disk_model: Literal[1, 2] = 1
+    end: Annotated[int, Meta(ge=0, le=_LONGEST)]
     items: Sequence[dict[str, Any]]
     checkpoints: Sequence[Checkpoint] = ()
 
@@ -51,6 +56,16 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     def schedule(self) -> RunSchedule:
         """The faults and commands."""
         return RunSchedule(self.end, tuple(self.items))
+
+    def harness_from(self, harness: Harness) -> Harness:
+        """Return ``harness`` with the settings under which the run was saved."""
+        return replace(
+            harness,
+            servers=self.servers,
+            doubted=frozenset(self.unchecked),
+            date=self.date,
+            disk_model=self.disk_model,
+        )
 
     def is_shown_by(self, run: HarnessRun) -> bool:
         """Return whether ``run`` has the saved kind of finding."""
@@ -101,6 +116,8 @@ def saved_text(group: FindingGroup, harness: Harness) -> str:
         servers=harness.servers,
         options=run.options,
         unchecked=sorted(harness.doubted),
+        date=harness.date,
+        disk_model=harness.disk_model,
         end=run.world.schedule.end,
         items=run.world.schedule.items,
         checkpoints=checkpoints(run.world.records, [*times, finding.time]),
@@ -123,10 +140,14 @@ def read_saved(path: Path) -> SavedRun:
         OSError: if it cannot be read.
     """
     try:
-        saved = msgspec.json.decode(read_text(path), type=SavedRun)
+        saved = msgspec.json.decode(data := read_json(path), type=SavedRun)
     except msgspec.DecodeError as error:
-        raise InputError(f"this is no saved run ({error})", _SEE, file=str(path)) from None
+        if data.lstrip().startswith(b"{"):
+            require_json(data, path)
+        raise InputError(f"this is no saved run ({error})", REMEDY, file=str(path)) from None
+    if not 1970 < saved.date.year < 2200:  # Go counts nanoseconds in 64 bits
+        raise InputError("its date is not between 1971 and 2199", REMEDY, file=str(path))
     for number, item in enumerate(saved.items, start=1):
         if not (isinstance(item.get("at"), int) and isinstance(item.get("kind"), str)):
-            raise InputError(f'item {number} lacks "at" or "kind"', _SEE, file=str(path))
+            raise InputError(f'item {number} lacks "at" or "kind"', REMEDY, file=str(path))
     return saved

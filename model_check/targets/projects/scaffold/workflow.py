@@ -11,6 +11,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from model_check.targets.git import GitFailed, git, repository_root
+from model_check.targets.go_overlay import RELEASES
 from model_check.targets.projects.scaffold.files import Scaffold, render
 from model_check.targets.projects.scaffold.layout import relative
 
@@ -47,6 +48,7 @@ def add_workflow(scaffold: Scaffold, language: str, project: Path, core: str | N
         name=path.stem,
         language=language,
         commands=core and core_commands(core),
+        go_version=RELEASES[-1],
         source=source,
         directory=relative(project, root),
         branches=_default_branches(root),
