@@ -23,6 +23,7 @@ from model_check.findings.conditions import (
     AFTER,
     CUSTOM,
     DUPLICATE,
+    OF_DISKS,
     OF_RUNS,
     OF_STEPS,
 )
@@ -53,6 +54,7 @@ _REMEDY = "correct the file, or delete it and run with --update-baseline"
 _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS, *PROMISE_STATEMENTS)
 _NEEDS = (
     *OF_RUNS,
+    *OF_DISKS,
     *(AFTER + rule for rule in RULES_BY_ID),
     *(DUPLICATE + kind.__name__ for kind in (*members_of(Message), *PULL_TYPES, LastEntryReply)),
 )

@@ -57,6 +57,10 @@ OF_RUNS = (
     *(CHANGE, JOINT, LEARNER, SINGLE_VOTER, LEADER_WITHOUT_VOTE, OLD_CLUSTER),
 )
 """The conditions that a run can meet, apart from the conditions with a prefix."""
+BARE_POSIX = "bare POSIX"
+"""The condition that a synced file has lost its name, which common file systems keep."""
+OF_DISKS = "write error", "sync error", "read error", "torn record", "bad record", BARE_POSIX
+"""The further conditions that a run with goroutines can meet."""
 OF_STEPS = "role", "event", "term", "entry", "voters"
 """The fields that describe a step: the server's role, the kind of event, how the event's term and
 entry compare with the server's, and whether the number of voters is odd or even."""

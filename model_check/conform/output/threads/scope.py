@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from model_check.conform.threads import ThreadedOutcome
+from model_check.findings.conditions import BARE_POSIX
 from model_check.findings.controls import describe_noticed
 from model_check.present.text.allowed import ALLOWED
 from model_check.present.text.answer import Caveat
@@ -122,7 +123,7 @@ def _extent(outcome: ThreadedOutcome, scope: CheckScope) -> Iterator[Caveat]:
 
 def _assumptions(outcome: ThreadedOutcome) -> Iterator[Caveat]:
     """Yield a row if the run of a cause has a loss that common file systems do not have."""
-    if any("bare POSIX" in cause.worst.finding.signature.needs for cause in outcome.causes):
+    if any(BARE_POSIX in cause.worst.finding.signature.needs for cause in outcome.causes):
         lost = "bare POSIX: a synced file has lost its name"
         yield "assumes", f"{lost}, which ext4 and XFS keep; see Config.BarePOSIX", lost
 
