@@ -52,7 +52,7 @@ class CounterexampleOptions(JudgeOptions):
         metavar="FILE|DIR/",
         help="Write the first counterexample to this file, for raft-ref conform replay: as "
         "text, or with the exact payloads if the name ends in .json. A directory gets a file for "
-        "each finding.",
+        "each finding. With goroutines, any name that does not end in .json is a directory.",
     )
     github: bool = option_field(
         "--github",

@@ -236,5 +236,5 @@ def _crash_after_a_command(leader: Machine) -> None:
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:
     for machine in cluster.values():
         traits.stores |= machine.files.has_stored or bool(machine.process.server.disk)
-        traits.writes_files |= bool(machine.files.durability.synced)
+        traits.writes_files |= machine.files.unsynced.needs_syncs()
         traits.storage.appends |= bool(machine.faults and machine.faults.records)

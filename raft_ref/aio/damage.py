@@ -10,9 +10,9 @@ import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
-from raft_ref.aio.durability import regular_files
 from raft_ref.aio.server import Damage
 from raft_ref.aio.states import Snapshot
+from raft_ref.aio.unsynced import regular_files
 
 _LOG = re.compile(r"(?<!\.)log|wal|journal|entr|seg", re.IGNORECASE)
 _SNAPSHOT = re.compile(r"snap|checkpoint|dump", re.IGNORECASE)

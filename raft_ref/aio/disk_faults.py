@@ -18,11 +18,11 @@ from typing import Any, NoReturn, TypeVar
 from raft_ref.adapter import FailingDisk, Json, Unsupported
 from raft_ref.aio import damage
 from raft_ref.aio.errors import calling_place
-from raft_ref.aio.files import using
+from raft_ref.aio.files import Files, using
 from raft_ref.aio.server import Damage, Server, defines
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.traits import StorageTraits, Traits
-from raft_ref.aio.unsynced import Loss, UnsyncedFiles, next_change
+from raft_ref.aio.unsynced import CHOICE_BITS, Loss, next_change
 
 _Result = TypeVar("_Result")
 
@@ -39,7 +39,7 @@ COMPLETE_WRITE, TORN_RECORD, BAD_RECORD = (
 RESTARTS = START, REORDER_WRITES, TORN_RECORD, BAD_RECORD
 _MOST_ERRORS = 64
 """In one event. A Raft may retry without a pause, so the disk then recovers."""
-_MOST_PASSING, _CHOICE_BITS = 23, 3
+_MOST_PASSING = 23
 _ABSENT = object()
 
 
@@ -55,6 +55,8 @@ def check_faults(server: type[Server]) -> None:
         raise Unsupported(f"{setting} must be a list of some of {', '.join(FAULTS)}, not {given!r}")
     if "reordered_writes" in given and not server.power_loss:
         raise Unsupported(f"{setting} has reordered_writes, which needs power_loss = True")
+    if server.bare_posix and "reordered_writes" not in given:
+        raise Unsupported(f"{server.__name__}.bare_posix needs reordered_writes in {setting}")
     if given and server.restarts is False:
         raise Unsupported(f"{setting} needs restarts: remove restarts = False")
     if sum("disk_faults" in vars(base) for base in server.__mro__) == 1:  # only the default
@@ -82,21 +84,18 @@ def left_out_of_disk(server: type[Server], traits: Traits) -> list[str]:
 
 
 class DiskFaults(FailingDisk):
-    """The ``faults`` of a server with files below ``root``. They outlast its restarts."""
+    """The ``faults`` of a server with these ``files``. They outlast its restarts."""
 
     stop: Callable[[str], NoReturn]
     """Stops the running process, with a note."""
 
     def __init__(
-        self, faults: frozenset[str], root: str, traits: StorageTraits, *, is_in_minority: bool
+        self, faults: frozenset[str], files: Files, traits: StorageTraits, *, is_in_minority: bool
     ) -> None:
         super().__init__("write")
         self._calls = tuple(it for it in ("write", "sync", "read") if f"{it}_errors" in faults)
-        self.faults, self.traits, self._root = faults, traits, root
+        self.faults, self.traits, self._files = faults, traits, files
         self.is_in_minority = is_in_minority
-        self.files = UnsyncedFiles(root, loses_names="reordered_writes" in faults)
-        self.stores: set[str] = set()
-        """The paths of the files that the server has written."""
         self.records: dict[str, bytes] = {}
         """By path, the last append to a file."""
         self.notes: list[str] = []
@@ -118,7 +117,7 @@ class DiskFaults(FailingDisk):
         of_fault: dict[str, list[Json]] = {
             "reordered_writes": [
                 {"name": CRASH_IN_WRITE, "arms": True, "max": changes} | number,
-                {"name": REORDER_WRITES, "like": "restart", "max": 2**_CHOICE_BITS - 2} | number,
+                {"name": REORDER_WRITES, "like": "restart", "max": 2**CHOICE_BITS - 2} | number,
             ],
             "reordered_completions": [
                 {"name": COMPLETE_WRITE, "listed_only": True, "max": 7} | number
@@ -243,13 +242,8 @@ class DiskFaults(FailingDisk):
 
     # --- restarts --------------------------------------------------------------------------------
 
-    def crash(self, disk: dict[Any, Any], kept: int | None) -> list[str]:
-        """Undo unsynced changes of the files and of ``disk``, and return notes on them.
-
-        The bits of ``kept`` choose the changes that survive, from the newest on; None keeps all.
-        The rest is durable from now on, since the checker takes a server's first state to be so.
-        """
-        writers, losses = self.files.crash()
+    def crash(self, disk: dict[Any, Any], writers: list[str], losses: list[Loss]) -> None:
+        """Do for the keys of ``disk`` what `UnsyncedFiles.crash` does, and add to its results."""
         for key, (value, writer, number) in self._unsynced_keys.items():
             undo = partial(_restore, disk, key, value)
             if key in self._dropped_keys:
@@ -258,12 +252,6 @@ class DiskFaults(FailingDisk):
             else:
                 losses.append(Loss(number, f"{writer}: this write had no sync, and is lost", undo))
         self._unsynced_keys, self._dropped_keys, self._has_error = {}, set(), False
-        notes = [f"{writer}: a failed sync has dropped this write" for writer in writers]
-        for position, loss in enumerate(sorted(losses, key=lambda each: -each.number)):
-            if kept is not None and not kept >> position % _CHOICE_BITS & 1:
-                loss.undo()
-                notes.append(loss.note)
-        return notes
 
     def damage_record(self, server: Server, state: Snapshot, found: Damage) -> None:
         """Damage a record of ``server``, which has crashed in ``state`` and is about to start."""
@@ -274,12 +262,12 @@ class DiskFaults(FailingDisk):
         else:
             with using(None):
                 if found.is_torn:
-                    path = damage.tear(self._root, self.records)
+                    path = damage.tear(self._files.root, self.records)
                 else:
-                    path = damage.spoil(self._root, state, found, self.stores)
+                    path = damage.spoil(self._files.root, state, found, self._files.unsynced.stores)
             if path is None:
                 return
-            name = path.removeprefix(self._root).removeprefix(os.getcwd() + os.sep)
+            name = path.removeprefix(self._files.root).removeprefix(os.getcwd() + os.sep)
             self.notes.append(f"{name} has a {'torn' if found.is_torn else 'bad'} record")
         self.mark_damaged(found.index)
 

@@ -16,7 +16,7 @@ from itertools import count
 from typing import Any, ClassVar
 from weakref import WeakSet
 
-from raft_ref.aio.durability import Durability
+from raft_ref.aio.unsynced import UnsyncedFiles
 from raft_ref.files.landlock import SHARED_MEMORY
 from raft_ref.files.scratch import claim_directory
 
@@ -66,7 +66,7 @@ class Files:
         self.handles = WeakSet[Any]()
         self.descriptors: set[int] = set()
         self.databases: list[Any] = []
-        self.durability = Durability()
+        self.unsynced = UnsyncedFiles(self.root)
         self.faults: Any = None
         """The server's `DiskFaults`, if it has any."""
         self.changed: dict[int, int] = {}
@@ -141,10 +141,6 @@ class Files:
         while self.databases:
             self.databases.pop().close()
         self.cwd = self.initial.cwd if self.initial else ""
-
-    def lose_power(self) -> list[str]:
-        """Reset each file to its last ``fsync``, and return the places that lose a write."""
-        return self.durability.lose_power(self.root)
 
     def remove(self) -> None:
         """Delete all files."""

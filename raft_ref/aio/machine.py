@@ -20,11 +20,11 @@ from raft_ref.aio.server import Damage, Server
 from raft_ref.aio.states import INITIAL, Snapshot
 from raft_ref.aio.stopping import copy_of_disk
 from raft_ref.aio.traits import Traits
+from raft_ref.aio.unsynced import lose
 
 _Result = TypeVar("_Result")
 _UPTIME = 1000.0
 _UNFINISHED = "the crash comes before this work has ended"
-_UNSYNCED = "this file loses writes that had no flush and fsync; power_loss = False accepts that"
 
 
 @dataclass(eq=False)
@@ -48,8 +48,10 @@ class Machine:
         self.files, self._tokens = Files(), Counter[str]()
         self._starts = 0
         if names := frozenset(setup.server_type.disk_faults):
-            given = names, self.files.root, setup.traits.storage
+            given = names, self.files, setup.traits.storage
             self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
+        self.files.unsynced.loses_names = "reordered_writes" in names
+        self.files.unsynced.is_bare_posix = setup.server_type.bare_posix
         self.faults: DiskFaults | None = self.files.faults
         # The clocks differ, since a Raft may seed its generator with the time.
         self._start({}, _UPTIME + 1.37 * node + 17.1 * seed, INITIAL)
@@ -96,17 +98,19 @@ class Machine:
     def restart(self, *, kept: int | None = None, damage: Damage | None = None) -> list[str]:
         """Crash and start again. Return notes on the writes that are lost.
 
-        ``kept`` is 0 for a power loss, and otherwise as for `DiskFaults.crash`.
+        ``kept`` is 0 for a power loss, and otherwise as for `lose`. What survives is durable from
+        now on, since the checker takes a server's first state to be so.
         """
         process = self.process
         disk = process.stopping.disk if process.stopping else None
         disk = copy_of_disk(process.server) if disk is None else disk
         notes = [f"{job.caller}: {_UNFINISHED}" for job in process.loop.jobs]
         process.crash()
+        writers, losses = self.files.unsynced.crash()
         if self.faults:
-            notes += self.faults.crash(disk, kept)
-        elif kept == 0:
-            notes += [f"{writer}: {_UNSYNCED}" for writer in self.files.lose_power()]
+            self.faults.crash(disk, writers, losses)
+        notes += (f"{writer}: a failed sync has dropped this write" for writer in writers)
+        notes += lose(losses, kept)
         self._start(disk, process.loop.now + 1, process.state, damage)
         return [*dict.fromkeys(notes)]
 

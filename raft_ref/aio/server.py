@@ -85,6 +85,9 @@ class Server(ABC):
     """The faults of its storage: some of ``write_errors``, ``sync_errors``, ``read_errors``,
     ``reordered_writes``, ``reordered_completions``, ``torn_records`` and ``bad_records``. The last
     two are only for a Raft that claims to survive damage."""
+    bare_posix: ClassVar[bool] = False
+    """Whether, with ``reordered_writes``, even a synced file may lose its name until its directory
+    is synced. POSIX allows that, but ext4 and XFS do not do it."""
     recovers_from_errors: ClassVar[bool] = False
     """Whether a server that has not stopped at an error must make progress without a restart."""
     repairs_damage: ClassVar[bool] = False

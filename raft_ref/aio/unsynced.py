@@ -1,18 +1,18 @@
-"""Tracks the changes of a server's files that a crash may undo, for `Server.disk_faults`.
+"""Tracks the changes of a server's files that a power loss may undo.
 
-A file's content is durable from its ``fsync`` on. A failed ``fsync`` drops the changed bytes, as
-Linux does: they stay readable until the restart, and only a rewrite makes them durable.
+The model is that of all kits: see ``docs/reference/power-loss.md``. Files are known by their
+inodes, so that neither a rename nor a link makes content durable. Changes that share a name are
+lost together. All paths are private ones.
 
-A new name, a rename and a removal are durable from the ``fsync`` of the directory, or of the file
-under its new name. Changes that share a name are lost together. Directories and links are durable
-at once. All paths are private ones.
+A failed ``fsync`` drops the changed bytes, as Linux does: they stay readable until the restart, and
+only a rewrite makes them durable.
 """
 
 from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -20,9 +20,18 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-from raft_ref.aio.durability import regular_files
-
+CHOICE_BITS = 3
+"""The number of bits by which a crash chooses the changes that survive."""
+_PAGE = 4096
 _changes = count()
+
+
+def regular_files(root: str) -> Iterator[tuple[str, int]]:
+    """Yield the path and the inode of each regular file below ``root``."""
+    for folder, _, names in sorted(os.walk(root)):
+        for path in (os.path.join(folder, name) for name in sorted(names)):
+            if stat.S_ISREG((status := os.lstat(path)).st_mode):
+                yield path, status.st_ino
 
 
 class Loss(NamedTuple):
@@ -32,6 +41,15 @@ class Loss(NamedTuple):
     """It grows with the time of the change."""
     note: str
     undo: Callable[[], None]
+
+
+def lose(losses: Iterable[Loss], kept: int | None) -> Iterator[str]:
+    """Undo changes, and yield a note on each. The bits of ``kept`` choose those that survive, from
+    the newest on; None keeps all."""
+    for position, loss in enumerate(sorted(losses, key=lambda each: -each.number)):
+        if kept is not None and not kept >> position % CHOICE_BITS & 1:
+            loss.undo()
+            yield loss.note
 
 
 def next_change() -> int:
@@ -51,7 +69,8 @@ class File:
     """The offsets of the bytes that a failed sync has dropped."""
     is_new: bool = False
     """Whether it has never been synced."""
-    is_always_durable: bool = False
+    is_mapped: bool = False
+    """Whether a mapping can change it. Its flush cannot be seen, so all of it counts as durable."""
     writer: str = ""
     changed: int = 0
 
@@ -73,11 +92,16 @@ class File:
             data[offset] = old[offset] if offset < len(old) else 0
         return bytes(data)
 
-    def sync(self, content: bytes) -> None:
-        """Make ``content`` durable."""
+    def sync(self, content: bytes, written: range | None = None) -> None:
+        """Make ``content`` durable, or only the pages with the offsets ``written``. Appended bytes
+        before those are kept too, since an append leaves no holes."""
         self.is_new = False
         if self.synced is not None:
-            self.synced = self.on_disk(content)
+            old, self.synced = self.synced[: self.shortest], self.on_disk(content)
+            if written:
+                start = min(written.start // _PAGE * _PAGE, len(old))
+                end = written.stop + -written.stop % _PAGE
+                self.synced = old[:start] + self.synced[start:end] + old[end:]
             self.shortest = len(self.synced)
 
     def drop(self, content: bytes, *, keeps_some: bool) -> None:
@@ -103,16 +127,28 @@ class _Names(NamedTuple):
     before: dict[str, File | None]
     writer: str
     number: int
+    is_file_synced: bool = False
+    """Whether only bare POSIX can undo them."""
 
 
 class UnsyncedFiles:
-    """The files below ``root``. Unless it ``loses_names``, a name is as durable as its file."""
+    """The files below ``root``."""
 
-    def __init__(self, root: str, *, loses_names: bool) -> None:
-        self._root, self._loses_names = root, loses_names
+    def __init__(self, root: str) -> None:
+        self._root = root
+        self.loses_names = False
+        """Whether a rename or removal needs a sync, as with the fault ``reordered_writes``."""
+        self.is_bare_posix = False
+        """Whether only a sync of the directory makes a name durable."""
+        self.stores: set[str] = set()
+        """The paths of the files that the server has written."""
         self._files: dict[int, File] = {}
         """By inode."""
         self._names: list[_Names] = []
+
+    def needs_syncs(self) -> bool:
+        """Return whether the server has written a file that is durable only by a sync."""
+        return any(file.synced is not None for file in self._files.values())
 
     def known(self, descriptor: int) -> File | None:
         """Return the file behind a descriptor, if the server has opened it for storage."""
@@ -130,7 +166,7 @@ class UnsyncedFiles:
 
     def before_change(self, path: str) -> None:
         """Remember the durable content of a file that is about to change."""
-        if (file := self.at(path)) and file.synced is None and not file.is_always_durable:
+        if (file := self.at(path)) and file.synced is None and not file.is_mapped:
             file.synced = Path(path).read_bytes()
             file.shortest = len(file.synced)
 
@@ -139,10 +175,10 @@ class UnsyncedFiles:
         self._files[os.lstat(path).st_ino] = File(b"", is_new=True)
         self._note_names({path: None}, writer)
 
-    def keep_always(self, file: File, path: str) -> None:
-        """Take each write of a file to be durable, as with ``O_SYNC``."""
-        file.is_always_durable, file.synced, file.is_new = True, None, False
-        self.sync_names(path)
+    def keep_from_now(self, file: File, path: str) -> None:
+        """Take a file and its further writes to be durable, until `before_change` is called."""
+        file.synced = None
+        self.sync(path)
 
     def move(self, source: str, target: str | None, call: Callable[[], None], writer: str) -> None:
         """Let ``call`` rename ``source``, or remove it if there is no ``target``."""
@@ -159,8 +195,12 @@ class UnsyncedFiles:
             self.sync_names()
         else:
             self._note_names(before, writer)
-            if not self._loses_names and not (target and moved.is_new):
+            if self.loses_names:
+                return
+            if not (target and moved.is_new):
                 self.sync_names(source)
+            elif replaced := before[target]:  # a power loss leaves the old content or the new
+                moved.synced = replaced.synced or moved.synced
 
     def forget(self, status: os.stat_result) -> None:
         """Note that a name is gone. After its last name, a file's inode may be used again."""
@@ -173,11 +213,16 @@ class UnsyncedFiles:
             before = before | earlier.before
         self._names.append(_Names(before, writer, next_change()))
 
-    def sync(self, path: str) -> None:
-        """Make a file and its name durable, or the names in a directory."""
+    def sync(self, path: str, written: range | None = None) -> None:
+        """Make a file and its name durable, or the names in a directory. See `File.sync`."""
         if file := self.at(path):
-            file.sync(Path(path).read_bytes())
-        self.sync_names(path)
+            file.sync(b"" if file.synced is None else Path(path).read_bytes(), written)
+        if file and self.is_bare_posix:
+            self._names = [
+                it._replace(is_file_synced=True) if path in it.before else it for it in self._names
+            ]
+        else:
+            self.sync_names(path)
 
     def sync_names(self, path: str | None = None) -> None:
         """Make a name durable, or those in a directory; by default, all."""
@@ -215,12 +260,17 @@ class UnsyncedFiles:
                 if file:
                     Path(path).write_bytes(contents.get(file, file.synced or b""))
 
+        advice = "" if self.loses_names else "; power_loss = False accepts that"
         for file, content in contents.items():
             if file.synced not in (None, content):
-                note = f"{file.writer}: this write had no fsync, and is lost"
+                note = f"{file.writer}: this write had no fsync, and is lost{advice}"
                 yield Loss(file.changed, note, partial(undo_content, file, file.synced or b""))
-        for before, writer, number in self._names:
-            note = f"{writer}: this change of a directory had no fsync, and is lost"
+        for before, writer, number, is_file_synced in self._names:
+            change = "change of a directory" if self.loses_names else "write"
+            note = f"{writer}: this {change} had no fsync, and is lost{advice}"
+            note += (
+                " under bare POSIX; ext4 and XFS keep the name of a synced file" * is_file_synced
+            )
             yield Loss(number, note, partial(undo_names, before))
 
 

@@ -6,7 +6,7 @@ from tests.aio.driver import PEER, AdapterError, driving, driving_source
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize(("storage", "term"), [("File", 1), ("Unsynced", 0)])
+@pytest.mark.parametrize(("storage", "term"), [("File", 2), ("Unsynced", 1)])
 def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):
     (tmp_path / "data").mkdir()
     (users := tmp_path / "data/state.json").write_text("[7, 2, []]")
@@ -14,6 +14,7 @@ def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):
         assert "a missing fsync" not in driver.init()["left_out"]
         driver.event("election_timeout", 1)
         assert driver.event("restart", 1)["state"]["current_term"] == 1
+        driver.event("election_timeout", 1)
         reply = driver.custom(1, "PowerLoss")
         assert reply["state"]["current_term"] == term
         assert ("storages.py:" in str(reply.get("notes"))) == (storage == "Unsynced")
@@ -132,4 +133,4 @@ def test_a_file_is_durable_whatever_its_name_and_only_by_a_sync(tmp_path):
             driver.init(output=str(output := tmp_path / f"output-{number}"))
             driver.event("propose", 1, command=str(number))
             driver.custom(1, "PowerLoss")
-            assert output.read_text() == ("x\n" if survives else ""), store
+            assert output.read_text().strip() == ("x" if survives else ""), store

@@ -4,6 +4,7 @@ import json
 import pickle
 import shlex
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from itertools import islice
 from pathlib import Path
 from xml.etree import ElementTree
@@ -23,7 +24,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.checking import PlanSettings
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.harness import FIRST_DATE, Harness, coming_date
 from model_check.recorded.threaded.runs import run_and_check
 from model_check.targets.catalogue import choose
 from model_check.targets.loaders.library import load_library
@@ -452,3 +453,9 @@ def test_the_signal_of_the_budget_loses_no_finding(start, checked, monkeypatch):
         monkeypatch.setattr("model_check.cli.conform.deadline_of", lambda _: deadline)
         assert names(checked(1, given(finding("COMMIT-STABLE")))) == ["COMMIT-STABLE"]
     assert deadline.left == 0
+
+
+def test_the_servers_date_is_ahead_and_seeds_go_as_every_other_date_does():
+    before, date = datetime.now(UTC), coming_date()
+    assert before < date < datetime.now(UTC) + timedelta(hours=4)
+    assert (date - FIRST_DATE) // timedelta(microseconds=1) * 1000 % (2**31 - 1) == 0

@@ -1,7 +1,8 @@
-"""Passes the calls of a server's files through its `DiskFaults`.
+"""Notes the changes of a server's files in its `UnsyncedFiles`, and passes the calls through its
+`DiskFaults`, if it has any.
 
 Creating, writing, truncating, renaming and removing are writes. Opening for reading is a read.
-Without `Server.disk_faults`, each function here only makes the call. All paths are private ones.
+All paths are private ones.
 """
 
 from __future__ import annotations
@@ -16,7 +17,6 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, TypeVar
 
-from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import Stopped, calling_place
 from raft_ref.aio.files import Files, absolute, using
 from raft_ref.aio.loop import current
@@ -37,7 +37,7 @@ def install() -> None:
 
 
 def _with_faults(function: Callable[..., Any], real: Any, /, *args: Any) -> Any:
-    if not ((files := Files.current) and files.faults and in_server()):
+    if not ((files := Files.current) and in_server()):
         return real(*args)
     with using(None):
         return function(files, real, *args)
@@ -54,10 +54,10 @@ def _package(module: str | None) -> str:
     return (module or "").partition(".")[0]
 
 
-def _faults(files: Files) -> DiskFaults | None:
-    """Return the faults for the running call; None if it only logs, or shows the kit the state."""
-    if not files.faults or not current.loop:
-        return None
+def _is_storage(files: Files) -> bool:
+    """Return whether the running call neither logs nor shows the kit the state."""
+    if not current.loop:
+        return False
     observers = {*map(id, current.loop.threads.observers)}  # a code object is slow to hash
     frame: FrameType | None = sys._getframe(1)
     while frame:
@@ -65,35 +65,45 @@ def _faults(files: Files) -> DiskFaults | None:
         if package == OWN_DURABILITY:
             note_unmodelled(files, "dbm and shelve")
         if package in _EXEMPT or id(frame.f_code) in observers:
-            return None
+            return False
         frame = frame.f_back
     if files.is_down:
         raise Stopped
-    faults: DiskFaults = files.faults
-    return faults
+    return True
+
+
+def _attempt(
+    files: Files,
+    call: str,
+    name: str,
+    effect: Callable[[], _Result],
+    instead: Callable[[int], object],
+) -> _Result:
+    """Return the result of ``effect``, unless the call fails; see `DiskFaults.attempt`."""
+    return files.faults.attempt(call, name, effect, instead) if files.faults else effect()
 
 
 def _before_write(files: Files) -> None:
-    if current.loop:
+    if current.loop and files.faults:
         with using(files):
             current.loop.threads.preemption.before_write()
 
 
-def _atomic(faults: DiskFaults, name: str, call: Callable[[], _Result]) -> _Result:
-    return faults.attempt("write", name, call, lambda outcome: outcome == 1 and call())
+def _atomic(files: Files, name: str, call: Callable[[], _Result]) -> _Result:
+    return _attempt(files, "write", name, call, lambda outcome: outcome == 1 and call())
 
 
 def open_path(
     files: Files, path: str, call: Callable[[], _Result], *, writes: bool, syncs: bool = False
 ) -> _Result:
     """Let ``call`` open a file. If it ``syncs``, each write is durable."""
-    if not (faults := _faults(files)) or not path.startswith(files.root):
+    if not (writes or files.faults) or not _is_storage(files) or not path.startswith(files.root):
         return call()
-    unsynced = faults.files
+    unsynced = files.unsynced
     if not unsynced.at(path) and (not writes or os.path.lexists(path)):
         return call()
     if not writes:
-        return faults.attempt("read", "open", call, bool)
+        return _attempt(files, "read", "open", call, bool)
     _before_write(files)
 
     def open_file() -> _Result:
@@ -102,11 +112,11 @@ def open_path(
         opened = call()
         if is_new:
             unsynced.created(path, writer)
-        faults.stores.add(path)
+        unsynced.stores.add(path)
         if file := unsynced.at(path):
             file.note_change(writer, os.path.getsize(path))
-            if syncs:
-                unsynced.keep_always(file, path)
+            if syncs and file.synced == Path(path).read_bytes():  # C code may write it unseen
+                unsynced.keep_from_now(file, path)
         return opened
 
     def instead(outcome: int) -> None:
@@ -114,59 +124,60 @@ def open_path(
             opened: Any = open_file()
             (partial(os.close, opened) if isinstance(opened, int) else opened.close)()
 
-    return faults.attempt("write", "open", open_file, instead)
+    return _attempt(files, "write", "open", open_file, instead)
 
 
 def move(files: Files, source: str, target: str | None, call: Callable[[], None]) -> None:
     """Let ``call`` rename a file, or remove it if there is no ``target``."""
-    if not (faults := _faults(files)) or not os.path.lexists(source):
+    if not _is_storage(files) or not os.path.lexists(source):
         call()
         return
     _before_write(files)
-    if target and source in faults.stores:
-        faults.stores.add(target)
-    change = partial(faults.files.move, source, target, call, calling_place())
-    _atomic(faults, "rename" if target else "removal", change)
+    if target and source in files.unsynced.stores:
+        files.unsynced.stores.add(target)
+    change = partial(files.unsynced.move, source, target, call, calling_place())
+    _atomic(files, "rename" if target else "removal", change)
 
 
 def sync(files: Files, path: str) -> None:
     """Sync a file or a directory."""
-    if not (faults := _faults(files)):
+    if not _is_storage(files):
         return
     _before_write(files)
 
     def instead(outcome: int) -> None:
         if outcome == 1:
-            faults.files.sync(path)
-        elif file := faults.files.at(path):
+            files.unsynced.sync(path)
+        elif file := files.unsynced.at(path):
             file.drop(Path(path).read_bytes(), keeps_some=outcome == 2)
 
-    faults.attempt("sync", "fsync", partial(faults.files.sync, path), instead)
+    _attempt(files, "sync", "fsync", partial(files.unsynced.sync, path), instead)
 
 
 def mapped(files: Files, descriptor: int) -> None:
     """Note a mapping that can change a file, whose writes cannot be seen."""
     note_unmodelled(files, "mapped files")
     with using(None):
-        if files.faults and (file := files.faults.files.known(descriptor)):
-            files.faults.files.keep_always(file, absolute(descriptor))
+        if file := files.unsynced.known(descriptor):
+            file.is_mapped = True
+            files.unsynced.keep_from_now(file, absolute(descriptor))
 
 
 # --- descriptors ---------------------------------------------------------------------------------
 
 
-def _known(files: Files, descriptor: int) -> tuple[DiskFaults, File] | None:
-    file = files.faults.files.known(descriptor) if files.faults else None
-    return (faults, file) if file and (faults := _faults(files)) else None
+def _known(files: Files, descriptor: int) -> File | None:
+    file = files.unsynced.known(descriptor)
+    return file if file and _is_storage(files) else None
 
 
 def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _Result:
     """Let ``call`` change the size of a file."""
-    if not (faults := _faults(files)):
+    if not _is_storage(files):
         return call()
     if isinstance(target, str):
-        faults.files.before_change(target)
-    file = faults.files.at(target) if isinstance(target, str) else faults.files.known(target)
+        files.unsynced.before_change(target)
+    file = files.unsynced.at(target) if isinstance(target, str) else files.unsynced.known(target)
 
     def change() -> _Result:
         result = call()
@@ -174,20 +185,20 @@ def truncate(files: Files, target: int | str, call: Callable[[], _Result]) -> _R
             file.note_change(calling_place(), os.stat(target).st_size)
         return result
 
-    return _atomic(faults, "truncation", change) if file else call()
+    return _atomic(files, "truncation", change) if file else call()
 
 
 def _read(files: Files, real: Any, descriptor: int, /, *args: Any) -> Any:
     """Replace `os.read` and its like. A read at the end of a file needs no disk."""
-    known = _known(files, descriptor)
+    known = files.faults and _known(files, descriptor)
     is_at_end = known and len(args) < 2 and _position(descriptor) >= os.fstat(descriptor).st_size
     call = partial(real, descriptor, *args)
-    return known[0].attempt("read", "read", call, bool) if known and not is_at_end else call()
+    return _attempt(files, "read", "read", call, bool) if known and not is_at_end else call()
 
 
 def _write_one(files: Files, real: Any, descriptor: int, data: Any, /, *offset: int) -> Any:
     """Replace `os.write` and `os.pwrite`."""
-    if _known(files, descriptor):
+    if files.faults and _known(files, descriptor):
         _before_write(files)
     return _write(files, descriptor, data, lambda part: real(descriptor, part, *offset), *offset)
 
@@ -210,20 +221,25 @@ def _write(
     """Let ``put`` write ``data``. If that fails, a part is torn only where damage is allowed."""
     import fcntl
 
-    if not (known := _known(files, descriptor)) or not (data := bytes(data)):
+    if not (file := _known(files, descriptor)) or not (data := bytes(data)):
         return put(data)
-    (faults, file), size = known, os.fstat(descriptor).st_size
-    has_append_flag = bool(fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_APPEND)
+    faults, size = files.faults, os.fstat(descriptor).st_size
+    flags = fcntl.fcntl(descriptor, fcntl.F_GETFL)
+    has_append_flag, syncs = flags & os.O_APPEND, flags & (os.O_SYNC | os.O_DSYNC)
+    if file.synced is None and not syncs:
+        files.unsynced.before_change(absolute(descriptor))
     start = size if has_append_flag else _position(descriptor) if offset is None else offset
     follows_sync = file.synced is None or start == file.shortest
     is_append = start == size and (has_append_flag or (start > 0 and not file.is_new))
-    if is_append and (follows_sync or absolute(descriptor) not in faults.records):
+    if faults and is_append and (follows_sync or absolute(descriptor) not in faults.records):
         faults.records.pop(path := absolute(descriptor), None)
         faults.records[path] = data
 
     def put_part(part: bytes) -> int:
         count = put(part)
         file.note_change(calling_place(), max(size, start + count), range(start, start + count))
+        if syncs and file.synced is not None:
+            files.unsynced.sync(absolute(descriptor), range(start, start + count))
         return count
 
     def instead(outcome: int) -> None:
@@ -236,7 +252,7 @@ def _write(
         if part and part != data:
             faults.notes.append(f"only {len(part)} of {len(data)} bytes are written")
 
-    return faults.attempt("write", "write", partial(put_part, data), instead)
+    return _attempt(files, "write", "write", partial(put_part, data), instead)
 
 
 # --- file objects --------------------------------------------------------------------------------
@@ -246,7 +262,7 @@ def watch(files: Files, handle: Any) -> None:
     """Replace the methods by which a file object reaches its descriptor."""
     buffer = getattr(handle, "buffer", handle)
     raw = getattr(buffer, "raw", buffer)
-    if files.faults and type(raw) is io.FileIO and files.faults.files.known(raw.fileno()):
+    if type(raw) is io.FileIO and files.unsynced.known(raw.fileno()):
         watched = _Watched(files, raw, is_buffered=raw is not buffer)
         vars(raw).update(write=watched.write, truncate=watched.truncate)
         vars(raw).update({it: partial(watched.read, it) for it in ("read", "readall", "readinto")})

@@ -16,13 +16,13 @@ from importlib import import_module
 from types import FrameType
 from typing import Any
 
-from raft_ref.aio.durability import regular_files
-from raft_ref.aio.errors import calling_place, is_installed, is_ours
+from raft_ref.aio.errors import is_installed, is_ours
 from raft_ref.aio.files import WRITING, Files, absolute, using
 from raft_ref.aio.sandbox import databases, file_faults
-from raft_ref.aio.sandbox.file_faults import NOT_STORAGE, OWN_DURABILITY
+from raft_ref.aio.sandbox.file_faults import NOT_STORAGE
 from raft_ref.aio.sandbox.file_status import Listing, note_change, with_virtual_times
 from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
+from raft_ref.aio.unsynced import regular_files
 
 _importer: FrameType | None = None
 _given: list[str | bytes] = []
@@ -138,9 +138,7 @@ def _remove(files: Files, real: Any, path: Any, *, dir_fd: int | None = None) ->
     was_visible = os.path.lexists(_locate(files, path, False, dir_fd, follows=False))
     private = _locate(files, path, True, dir_fd, follows=False)
     if os.path.lexists(private) or not was_visible:  # otherwise the real file is now hidden
-        status = os.lstat(private)
         file_faults.move(files, private, None, partial(real, private, dir_fd=dir_fd))
-        files.durability.removed(status)
 
 
 def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: Any) -> None:
@@ -150,11 +148,8 @@ def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: A
         real(private, *args, **named)
     finally:
         for status in (below[name] for name in below if not os.path.lexists(name)):
-            files.durability.removed(status)
-            if files.faults:
-                files.faults.files.forget(status)
-        if files.faults:
-            files.faults.files.sync_names()
+            files.unsynced.forget(status)
+        files.unsynced.sync_names()
     files.note_removal(private)
 
 
@@ -165,13 +160,8 @@ def _both_paths(files: Files, src: Any, dst: Any, named: Mapping[str, Any]) -> t
 
 def _rename(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
     source, target = _both_paths(files, src, dst, named)
-    replaced = files.durability.content(target)
-    status = os.lstat(target) if os.path.lexists(target) else None
     file_faults.move(files, source, target, partial(real, source, target, **named))
     if not os.path.lexists(source):  # it stays if both are names of one file
-        if status:
-            files.durability.removed(status)
-        files.durability.renamed(target, replaced)
         files.note_removal(source)
 
 
@@ -229,17 +219,15 @@ def _sync(files: Files, _: Any, fd: Any) -> None:
             others = (name for name, inode in regular_files(files.root) if inode == status.st_ino)
             path = next(others, "")
         file_faults.sync(files, path)
-        files.durability.sync(path)
         if status.st_ino in files.changed:
             note_change(files, status.st_ino)
 
 
 def _sync_all(files: Files, _: Any) -> None:
     for path, _ in () if files.is_down else regular_files(files.root):
-        files.durability.sync(path)
-        if files.faults:
-            files.faults.files.sync(path)
-            files.faults.files.sync_names()
+        files.unsynced.sync(path)
+    if not files.is_down:
+        files.unsynced.sync_names()
 
 
 def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **named: Any) -> Any:
@@ -260,11 +248,10 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
         writes = not set(mode).isdisjoint("wax+")
         path = _locate(files, file, writes, follows="x" not in mode)
         stores = writes and callers.isdisjoint(NOT_STORAGE) and path.startswith(files.root)
-        before = files.durability.content(path) if stores else None
         opening = partial(real, path, mode, *args, **named)
         handle = file_faults.open_path(files, path, opening, writes=writes)
         if stores:
-            _stores(files, handle.fileno(), before, needs_sync=OWN_DURABILITY not in callers)
+            _stores(files, handle.fileno())
     buffer = getattr(handle, "buffer", handle)
     getattr(buffer, "raw", buffer).name = os.fspath(file)
     if path.startswith(files.root):
@@ -279,15 +266,11 @@ def _calling_packages() -> set[str]:
     return {each.f_globals.get("__name__", "").partition(".")[0] for each in frames}
 
 
-def _stores(files: Files, descriptor: int, before: bytes | None, *, needs_sync: bool) -> None:
-    """Note that a private file is open for writing. ``before`` is its durable content."""
+def _stores(files: Files, descriptor: int) -> None:
+    """Note that a private file is open for writing."""
     if stat.S_ISREG((status := os.fstat(descriptor)).st_mode) and status.st_nlink:
         files.has_stored = True
         note_change(files, status.st_ino)
-        if needs_sync:
-            files.durability.opened(status.st_ino, before, calling_place())
-        else:
-            files.durability.keep_always(status.st_ino)
 
 
 def _open_descriptor(
@@ -298,14 +281,13 @@ def _open_descriptor(
     if os.path.isdir(private) and not os.path.islink(private):  # to list it, or to sync it
         private = _locate(files, private, True)
     stores = flags & WRITING and private.startswith(files.root)
-    before = files.durability.content(private) if stores else None
     opening, syncs = partial(real, private, flags, mode, dir_fd=dir_fd), os.O_SYNC | os.O_DSYNC
     descriptor: int = file_faults.open_path(
         files, private, opening, writes=bool(stores), syncs=bool(flags & syncs)
     )
     files.descriptors.add(descriptor)
     if stores:
-        _stores(files, descriptor, before, needs_sync=not flags & syncs)
+        _stores(files, descriptor)
     return descriptor
 
 
@@ -327,5 +309,4 @@ def _on_mapping(_: str, arguments: tuple[Any, ...]) -> None:
         import fcntl
 
         if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_RDWR:
-            Files.current.durability.keep_always(os.fstat(descriptor).st_ino)
             file_faults.mapped(Files.current, descriptor)

@@ -75,6 +75,27 @@ def test_a_removed_path_is_gone_only_for_the_server(said, real):
     assert said("clear", real) == [["true", "missing"], ["false", "missing"]]
 
 
+def test_a_write_into_a_real_folder_hides_only_the_state_of_a_real_server(said, tmp_path):
+    (tmp_path / "conf").mkdir()
+    files = {"a.yaml": "a", "state.toml": "a", "removed": "", "raft.log": "1", "000001": "\0"}
+    for name, text in files.items():
+        (tmp_path / "conf" / name).write_text(text)
+    assert said("list", "conf") == [["[conf/a.yaml conf/server.pid conf/state.toml]"]] * 2
+    assert {path.name for path in (tmp_path / "conf").iterdir()} == {*files}
+
+
+def test_a_unix_listener_has_a_file_until_it_is_closed(said, tmp_path):
+    assert said("unix", "close") == [["<nil> <nil>"]] * 2
+    in_use = "listen unix admin: bind: address already in use <nil>"
+    assert said("unix", "crash") == [["<nil> <nil>"], [in_use]]
+    assert not [*tmp_path.iterdir()]
+
+
+def test_a_socket_for_the_journal_finds_none(program, said, tmp_path):
+    assert said("journal")[0] == ["true true true <nil>"]
+    assert "datagrams on the Unix socket peer" in refusal(program, tmp_path, "unixgram")
+
+
 def test_a_link_does_not_lead_out(said, real):
     assert said("link", real)[0] == [str(real), "false"]
 

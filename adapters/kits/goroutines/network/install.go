@@ -63,7 +63,7 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	if s == nil {
 		return ^uintptr(0), syscall.EBADF
 	}
-	if s.isUnixgram && c.Trap == syscall.SYS_SENDMSG {
+	if s.isUnixgram && (c.Trap == syscall.SYS_SENDMSG || c.Trap == syscall.SYS_SENDTO) {
 		return ^uintptr(0), syscall.ENOENT
 	}
 	n, errno := 0, syscall.Errno(0)

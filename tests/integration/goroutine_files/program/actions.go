@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 	"unsafe"
 
 	"raftref/goroutines/disk"
+	_ "raftref/goroutines/network" // installs its hooks
 )
 
 func write(name, text string) { check(os.WriteFile(name, []byte(text), 0o600)) }
@@ -46,7 +49,30 @@ var actions = map[string]func(arguments []string){
 		say(must(os.Readlink("link")))
 		say(fmt.Sprint(os.WriteFile("link", nil, 0o600) == nil))
 	},
-	"clock": askKernel,
+	"steps": takeSteps,
+	"show":  showFiles,
+	"list": func(a []string) {
+		write(a[0]+"/server.pid", "1")
+		os.Remove(a[0] + "/removed")
+		say(fmt.Sprint(must(filepath.Glob(a[0] + "/*"))))
+	},
+	"unix": func(a []string) {
+		listener, err := net.Listen("unix", "admin")
+		say(fmt.Sprint(err, os.Chmod("admin", 0o600)))
+		if a[0] == "close" {
+			listener.Close()
+		}
+	},
+	"journal": func([]string) {
+		journal := &net.UnixAddr{Name: "journal", Net: "unixgram"}
+		conn := must(net.ListenUnixgram("unixgram", &net.UnixAddr{Net: "unixgram"}))
+		_, _, sent := conn.WriteMsgUnix([]byte("x"), nil, journal)
+		_, written := conn.WriteToUnix([]byte("x"), journal)
+		_, dialled := net.DialUnix("unixgram", nil, journal)
+		say(fmt.Sprint(errors.Is(sent, fs.ErrNotExist), errors.Is(written, fs.ErrNotExist), errors.Is(dialled, fs.ErrNotExist), conn.Close()))
+	},
+	"unixgram": func([]string) { net.ListenPacket("unixgram", "peer") },
+	"clock":    askKernel,
 	"configure": func(a []string) {
 		disk.IsStarting = true
 		file, _ := openFile("peers", 0)

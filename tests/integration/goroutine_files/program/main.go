@@ -2,6 +2,7 @@
 //
 //	program crash STORE kill|power LIVES    crashes a store in the middle of its work
 //	program run ACTION ARGUMENT...          lets a server act, once in each of two lives
+//	program power MODE STEPS                lists what a power loss leaves after some steps
 package main
 
 import (
@@ -44,10 +45,13 @@ func main() {
 	case mode == "crash":
 		link.World(1)
 		check(json.NewEncoder(os.Stdout).Encode(crashes(os.Args[3] == "power", must(strconv.Atoi(os.Args[4])))))
+	case mode == "power":
+		link.World(1)
+		check(json.NewEncoder(os.Stdout).Encode(outcomes(name, os.Args[3])))
 	default:
 		link.World(1)
 		d := must(disk.New("1"))
-		check(json.NewEncoder(os.Stdout).Encode([]life{live(d, 1, 0, false), live(d, 2, 0, false)}))
+		check(json.NewEncoder(os.Stdout).Encode([]life{live(d, 1, 0, false, false), live(d, 2, 0, false, false)}))
 	}
 }
 
@@ -59,8 +63,9 @@ type life struct {
 	Stores bool
 }
 
-// live runs a server until it ends, or until it crashes at a change of its files.
-func live(d *disk.Disk, seed uint64, crashAt int, losesPower bool) (result life) {
+// live runs a server until it ends, or until it crashes at a change of its files. If it
+// staysUnsynced, the caller must cut the power.
+func live(d *disk.Disk, seed uint64, crashAt int, losesPower, staysUnsynced bool) (result life) {
 	var process *link.Process
 	ended := make(chan bool, 1)
 	options := link.Options{
@@ -71,7 +76,9 @@ func live(d *disk.Disk, seed uint64, crashAt int, losesPower bool) (result life)
 		},
 	}
 	options.Receive[link.Server] = func(data []byte) { result.Said = append(result.Said, string(data)) }
-	d.Connect(&options, disk.Settings{Seed: seed, Sync: time.Millisecond})
+	options.Receive[link.Network] = func([]byte) {}
+	mode.Seed, mode.Sync = seed, time.Millisecond
+	d.Connect(&options, mode)
 	d.OnChange = func(disk.Change) {
 		if crashAt--; crashAt == 0 {
 			process.Kill()
@@ -82,7 +89,7 @@ func live(d *disk.Disk, seed uint64, crashAt int, losesPower bool) (result life)
 	d.Watch(process, true)
 	if <-ended; losesPower {
 		result.Lost = must(d.PowerLoss(seed)).String()
-	} else {
+	} else if !staysUnsynced {
 		check(d.Kill())
 	}
 	result.Stores = d.Stores()
@@ -101,7 +108,7 @@ func crashes(losesPower bool, count int) (result struct {
 		if seed%4 == 0 {
 			d, acknowledged = must(disk.New("1")), 0
 		}
-		last := live(d, uint64(seed), 1+random.IntN(5+seed%4*15), losesPower)
+		last := live(d, uint64(seed), 1+random.IntN(5+seed%4*15), losesPower, false)
 		result.Lives = append(result.Lives, last)
 		if result.Failure = last.Ending.Message; last.Ending.Kind != "" {
 			break

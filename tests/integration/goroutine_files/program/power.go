@@ -1,0 +1,82 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"raftref/goroutines/disk"
+)
+
+// mode has the settings of the disk beyond its seed and its speed.
+var mode disk.Settings
+
+// outcomes runs the steps of tests/support/power_losses.py, and cuts the power, on each of many disks.
+// For each outcome, it returns whether every run that has it is marked as one of bare POSIX.
+func outcomes(name, program string) map[string]bool {
+	mode = disk.Settings{ReordersNames: name != "plain", IsBarePOSIX: name == "posix", IsFirstModel: name == "first"}
+	found, command := map[string]bool{}, os.Args[0]
+	for seed := range uint64(outcomeSeeds) {
+		d := must(disk.New("1"))
+		parts := strings.Split(program, "kill")
+		for index, part := range parts {
+			os.Args = []string{command, "run", "steps", part}
+			if live(d, seed, 0, false, index == len(parts)-1).Ending.Code != 0 {
+				panic("a step has failed")
+			}
+		}
+		isBare := slices.ContainsFunc(must(d.PowerLoss(seed)), func(loss disk.Loss) bool { return loss.NeedsBarePOSIX })
+		os.Args = []string{command, "run", "show"}
+		outcome := live(d, seed, 0, false, false).Said[0]
+		wasBare, isKnown := found[outcome]
+		found[outcome] = isBare && (wasBare || !isKnown)
+		check(d.Remove())
+	}
+	return found
+}
+
+const outcomeSeeds = 24
+
+func takeSteps(arguments []string) {
+	for step := range strings.SplitSeq(arguments[0], ";") {
+		words := append(strings.Fields(step), "", "", "", "")
+		verb, name := words[0], words[1]
+		page, _ := strconv.ParseInt(words[2], 10, 64)
+		switch verb {
+		case "add":
+			file, _ := openFile(name, os.O_APPEND)
+			must(file.WriteString(words[2]))
+		case "put", "dsync":
+			file, _ := openFile(name, map[string]int{"dsync": syscall.O_DSYNC}[verb])
+			must(file.WriteAt([]byte(words[3]), page*4096))
+		case "msync":
+			file := must(os.OpenFile(name, os.O_RDWR, 0))
+			pages := must(syscall.Mmap(int(file.Fd()), page*4096, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED))
+			copy(pages, words[3])
+			msync(pages, syscall.MS_SYNC)
+		case "sync":
+			check(must(os.Open(name)).Sync())
+		case "rename":
+			check(os.Rename(name, words[2]))
+		case "remove":
+			check(os.Remove(name))
+		case "empty":
+			check(os.Truncate(name, 0))
+		}
+	}
+}
+
+func showFiles([]string) {
+	var texts [][]byte
+	for _, name := range []string{"a", "b"} {
+		data, err := os.ReadFile(name)
+		if err != nil {
+			data = []byte("-")
+		}
+		texts = append(texts, bytes.ReplaceAll(data, []byte{0}, nil))
+	}
+	say(string(bytes.Join(texts, []byte(","))))
+}
