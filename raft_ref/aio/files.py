@@ -65,7 +65,8 @@ class Files:
         self.has_stored = False
         self.handles = WeakSet[Any]()
         self.descriptors: set[int] = set()
-        self.databases: list[Any] = []
+        self.databases: dict[Any, float] = {}
+        """For each connection of SQLite, the seconds that it waits for a lock."""
         self.unsynced = UnsyncedFiles(self.root)
         self.faults: Any = None
         """The server's `DiskFaults`, if it has any."""
@@ -139,7 +140,7 @@ class Files:
                 fcntl.flock(descriptor := self.descriptors.pop(), fcntl.LOCK_UN)
                 os.close(descriptor)
         while self.databases:
-            self.databases.pop().close()
+            self.databases.popitem()[0].close()
         self.cwd = self.initial.cwd if self.initial else ""
 
     def remove(self) -> None:

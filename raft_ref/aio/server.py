@@ -93,7 +93,8 @@ class Server(ABC):
     repairs_damage: ClassVar[bool] = False
     """Whether a server that has not stopped at damage must catch up."""
     split_frames: ClassVar[bool] = False
-    """Whether each frame of a connection arrives in two pieces, as a long one may in TCP."""
+    """Whether each frame of a connection arrives in two pieces, as a long one may in TCP, and
+    a blocking read returns all frames that have arrived."""
 
     start: Callable[..., Any]
     handle: Callable[..., Any]

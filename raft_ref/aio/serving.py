@@ -34,8 +34,8 @@ from raft_ref.aio.sandbox import (
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import Server
 from raft_ref.aio.slowness import slow_part
+from raft_ref.aio.threads import file_locks, libraries, polling, sockets, standard
 from raft_ref.aio.threads import grpc as blocking_grpc
-from raft_ref.aio.threads import libraries, polling, sockets, standard
 
 _TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
 _SLOW_TRIAL = 0.5
@@ -75,7 +75,7 @@ def _confine() -> None:
     with using(None):
         for part in wall, processes, clock, randomness, guards, threads, http, grpc:
             part.install()
-        for part in imports, standard, sockets, polling, libraries, blocking_grpc:
+        for part in imports, standard, sockets, polling, file_locks, libraries, blocking_grpc:
             part.install()
         patching.rebind()
 

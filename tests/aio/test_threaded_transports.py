@@ -67,3 +67,36 @@ def test_the_trial_waits_for_a_candidate_that_counts_its_votes_late(tmp_path):
     """
     with driving_threads(tmp_path, source) as driver:
         assert driver.init()["features"] == ["noop"]
+
+
+@pytest.mark.parametrize(("splits", "reads"), [(False, 2), (True, 1)])
+def test_with_split_frames_one_read_has_all_frames_that_have_arrived(tmp_path, splits, reads):
+    source = f"""
+    class Mine(Lines):
+        split_frames = {splits}
+        def start(self):
+            self.may_read = threading.Event()
+            threading.Thread(target=self.read).start()
+            super().start()
+        def read(self):
+            connection, _ = socket.create_server(("", 9050 + self.id)).accept()
+            self.may_read.wait()
+            while data := connection.recv(4096):
+                print(data.decode().replace("\\n", ""), flush=True)
+        def propose(self, command):
+            if command == "send":
+                self.out = socket.create_connection((self.address(2)[0], 9052))
+                self.out.sendall(b'{{"hello": 0}}\\n')
+                self.out.sendall(b'{{"hello": 1}}\\n')
+            elif command == "read":
+                self.may_read.set()
+            else:
+                super().propose(command)
+    """
+    with driving_threads(tmp_path, source) as driver:
+        driver.init(output="printed")
+        driver.event("propose", 1, command="send")
+        driver.settle()
+        driver.event("propose", 2, command="read")
+    lines = [it for it in (tmp_path / "printed").read_text().splitlines() if "hello" in it]
+    assert (len(lines), "".join(lines)) == (reads, '{"hello": 0}{"hello": 1}')

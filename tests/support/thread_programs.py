@@ -2,13 +2,17 @@
 
 import asyncio
 import errno
+import fcntl
 import os
 import queue
 import sched
 import select
 import selectors
 import socket
+import sqlite3
+import struct
 import sys
+import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -165,6 +169,79 @@ def sockets():
         return seen, outcome(client.recv, 1), outcome(new.recv, 1), client.fileno()
 
 
+def streams():
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        address = listener.getsockname()
+        listener.listen()
+        client, (accepted, _) = socket.create_connection(address), listener.accept()
+    with client, accepted:
+        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        client.sendall(b"1"), client.sendall(b"2")
+        while len(accepted.recv(9, socket.MSG_PEEK)) < 2:
+            sleep(0.01)
+        seen = [accepted.recv(9), client.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)]
+        client.settimeout(60)
+        run(
+            lambda: client.sendall(bytes(9 << 20)),
+            lambda: seen.append(len(accepted.recv(9 << 20, socket.MSG_WAITALL))),
+        )
+        accepted.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, 10_000))
+        seen.append(outcome(accepted.recv, 1))
+        return seen, client.send(bytes(64 << 20)) < 64 << 20
+
+
+def while_held(hold, *waiters):
+    """Return the outcomes of ``waiters``, which begin while the generator ``hold`` has a lock."""
+    next(held := hold())
+    with ThreadPoolExecutor(len(waiters)) as pool:
+        futures = [pool.submit(outcome, each) for each in waiters]
+        sleep(0.02)
+        next(held, None)
+        return [each.result() for each in futures]
+
+
+def database_locks():
+    def holding(statement):
+        connection = sqlite3.connect(path, isolation_level=None)
+        connection.execute("begin"), connection.execute(statement).fetchall()
+        yield
+        connection.execute("commit")
+
+    def insert(timeout=60):
+        with sqlite3.connect(path, timeout) as connection:
+            connection.cursor().executemany("insert into t values(?)", iter([[1], [2]]))
+
+    def script():
+        (connection := sqlite3.connect(path, 0)).execute("PRAGMA busy_timeout = 60000")
+        connection.executescript("begin immediate; insert into t values(3); commit")
+
+    with tempfile.TemporaryDirectory() as folder:
+        (own := sqlite3.connect(path := f"{folder}/db")).execute("create table t(x)")
+        seen = while_held(lambda: holding("insert into t values(0)"), insert, script)
+        seen += while_held(lambda: holding("select * from t"), insert)
+        own.execute("insert into t values(4)")
+        run(lambda: seen.append(outcome(insert, 0.01)))
+        return seen, sorted(own.execute("select * from t"))
+
+
+def file_locks():
+    def holding():
+        with open(path, "w") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            yield
+            seen.append("released")
+
+    def wait():
+        with open(path) as file:
+            fcntl.flock(file, fcntl.LOCK_SH)
+            seen.append("taken")
+
+    with tempfile.TemporaryDirectory() as folder:
+        path, seen = f"{folder}/lock", []
+        return while_held(holding, wait), seen
+
+
 def wake_ups():
     (first, second), (reading, writing), seen = socket.socketpair(), os.pipe(), []
     for kind in selectors.DefaultSelector, selectors.PollSelector, selectors.SelectSelector:
@@ -197,6 +274,7 @@ def loop_in_a_thread():
 PROGRAMS = [
     *(locks, tools_of_an_import, barriers_and_semaphores, lives_of_threads, local_data, pools),
     *(busy_loops, sockets, wake_ups, loop_in_a_thread, trace_functions),
+    *(streams, database_locks, file_locks),
 ]
 
 

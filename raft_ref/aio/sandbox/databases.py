@@ -28,10 +28,21 @@ def connect(files: Files, real: Any, database: Any, *args: Any, **named: Any) ->
         name = scheme + files.locate(path, writes=True) + mark + query
         files.has_stored = True
         note_unmodelled(files, "SQLite")
-    files.databases.append(connection := real(name, *args, **named))
+    connection = real(name, *args, **named)
+    files.databases[connection] = take_timeout(connection)
     connection.execute("pragma temp_store = memory")  # it may have chosen /var/tmp before the wall
     connection.set_authorizer(_refuse_other_files)
     return connection
+
+
+def take_timeout(connection: Any) -> float:
+    """Return the seconds that a connection may wait for a lock; SQLite then waits no more."""
+    files, Files.current = Files.current, None  # so that these calls are not intercepted
+    (cursor := sys.modules["_sqlite3"].Cursor(connection)).row_factory = None
+    (milliseconds,) = cursor.execute("pragma busy_timeout").fetchone()
+    cursor.execute("pragma busy_timeout = 0").close()
+    Files.current = files
+    return float(milliseconds / 1000)
 
 
 def check_connection(name: str) -> None:

@@ -3,6 +3,7 @@
 - `server` is the class that the user writes.
 - `standard`, `local_data`, `sockets`, `polling`, `libraries` and `grpc` patch what threads call.
 - `locks` makes Python's locks virtual, and with them all that `threading` and `queue` build on.
+- `file_locks` lets a thread wait for a database or a locked file.
 - `preemption` stops a thread where another may overtake it. `busy_loops` makes a loop wait.
 - `scheduler` has the threads of one server, and `runtime` adds their sleeps and descriptors.
 """

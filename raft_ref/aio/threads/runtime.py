@@ -34,6 +34,7 @@ class Threads(Scheduler):
         methods = (getattr(server, name, None) for name in _OBSERVERS)
         self.observers = {getattr(each, "__code__", None) for each in methods}
         """The code of the methods that the kit calls while threads may hold locks."""
+        self.splits_frames = server.split_frames
         self.sockets: dict[int, Any] = {}
         """By their descriptors."""
         self.descriptors = count(_FIRST_DESCRIPTOR)

@@ -31,6 +31,8 @@ class End:
         """The number of threads that wait in a read."""
         self.writer: object = None
         """The thread that has written last."""
+        self.options: dict[tuple[int, int], Any] = {}
+        """The values of ``setsockopt``. Only ``SO_RCVTIMEO`` has an effect."""
 
     def is_readable(self) -> bool:
         """Whether a read would return at once."""
@@ -47,7 +49,12 @@ class End:
         self.received.append((data, sender))
         notify(self.threads.readers)
 
-    data_received = datagram_received
+    def data_received(self, data: bytes) -> None:
+        """As in `asyncio.Protocol`. Unread bytes are joined, unless frames are to stay whole."""
+        is_stream = not isinstance(self.transport, Connection) or self.threads.splits_frames
+        if self.received and is_stream:
+            data = self.received.pop()[0] + data
+        self.datagram_received(data)
 
     def eof_received(self) -> bool:
         """As in `asyncio.Protocol`."""

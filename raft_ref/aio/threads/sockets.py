@@ -1,7 +1,7 @@
 """Blocking and non-blocking sockets on the server's connections and datagram endpoints.
 
-A read returns bytes of only one frame, as it does on a network that is not congested. A write
-never blocks. The sockets of one server reach each other directly.
+Unless `Server.split_frames` is set, a read returns bytes of only one frame, as it does on a network
+that is not congested. A write never blocks. The sockets of one server reach each other directly.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import errno
 import os
 import socket
 import ssl
+import struct
 from typing import Any, NoReturn
 
 from raft_ref.aio.errors import CallFailed, refuse_here
@@ -19,6 +20,8 @@ from raft_ref.aio.sandbox.patching import in_server, replace_in_servers, replace
 from raft_ref.aio.threads.scheduler import scheduler
 from raft_ref.aio.threads.socket_ends import End, link
 
+_BUFFER = 4 << 20
+"""The largest buffer of a socket on Linux. A longer send that may not block is always short."""
 _subclasses: dict[type, type] = {}
 
 
@@ -72,7 +75,7 @@ class Socket(socket.socket):
     type: Any = socket.SOCK_STREAM
     proto: Any = 0
     timeout: Any = None
-    _descriptor = -1
+    _descriptor, _is_bound = -1, False
     _closed: bool
 
     def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: Any = None):  # noqa: A002
@@ -108,7 +111,7 @@ class Socket(socket.socket):
 
     def bind(self, address: Any) -> None:
         end = self._open_end()
-        end.own = address
+        end.own, self._is_bound = address, True
         if self.type == socket.SOCK_DGRAM and self.family != socket.AF_UNIX:
             running().network.open_endpoint(end, address, end.peer)
 
@@ -160,6 +163,9 @@ class Socket(socket.socket):
     def _readable(self, flags: int) -> End:
         end = self._open_end()
         timeout = 0 if flags & socket.MSG_DONTWAIT else self.timeout
+        limit = end.options.get((socket.SOL_SOCKET, socket.SO_RCVTIMEO), bytes(16))
+        seconds, microseconds = struct.unpack_from("ll", limit)
+        longest = (seconds + microseconds / 1e6 or None) if timeout is None else timeout
         transport, threads = end.transport, end.threads
         if transport is None and self.type == socket.SOCK_STREAM and self.family != socket.AF_UNIX:
             raise _error(errno.ENOTCONN)
@@ -167,12 +173,12 @@ class Socket(socket.socket):
         if is_call and timeout != 0 and not end.is_readable():
             transport.is_awaited = True
         end.readers += 1
-        is_readable = threads.wait_until(end.is_readable, threads.readers, timeout)
+        is_readable = threads.wait_until(end.is_readable, threads.readers, longest)
         end.readers -= 1
         if is_call:
             transport.is_awaited = False
         if not is_readable:
-            raise _error(errno.EAGAIN) if timeout == 0 else TimeoutError("timed out")
+            raise TimeoutError("timed out") if timeout else _error(errno.EAGAIN)
         if end.error and not end.received:
             end.error = None
             raise CallFailed("timed out") if timeout else _error(errno.ECONNRESET)
@@ -214,12 +220,16 @@ class Socket(socket.socket):
         if end.peer is None or self._is_shut or (end.has_ended and _is_broken(end)):
             raise _error(errno.EPIPE)
         end.writer = end.threads.loop.thread
+        if self.timeout is not None or flags & socket.MSG_DONTWAIT:
+            data = data[:_BUFFER]
         if data:
             end.transport.write(data)
         return len(data)
 
     def sendall(self, data: Any, flags: int = 0) -> None:
-        self.send(data)
+        rest = memoryview(bytes(memoryview(data)))
+        while rest := rest[self.send(rest) :]:
+            pass
 
     def sendmsg(self, buffers: Any, *_: Any) -> int:
         return self.send(b"".join(buffers))
@@ -266,7 +276,10 @@ class Socket(socket.socket):
         return self._descriptor
 
     def getsockname(self) -> Any:
-        return self._open_end().own
+        end = self._open_end()
+        if self._is_bound and end.transport is None and end.own[1:2] == (0,):
+            end.own = end.own[0], running().network.free_port()
+        return end.own
 
     def getpeername(self) -> Any:
         if (peer := self._open_end().peer) is None:
@@ -287,11 +300,13 @@ class Socket(socket.socket):
     def getblocking(self) -> bool:
         return bool(self.timeout != 0)
 
-    def getsockopt(self, *_: Any) -> Any:
-        return 0
+    def getsockopt(self, level: int, option: int, *_: Any) -> Any:
+        usual = {socket.SO_TYPE: self.type, socket.SO_RCVBUF: _BUFFER, socket.SO_SNDBUF: _BUFFER}
+        default = int(usual.get(option, 0)) if level == socket.SOL_SOCKET else 0
+        return self._end.options.get((level, option), default)
 
-    def setsockopt(self, *_: Any) -> None:
-        pass
+    def setsockopt(self, level: int, option: int, value: Any, *_: Any) -> None:
+        self._end.options[level, option] = value
 
     def get_inheritable(self) -> bool:
         return False
