@@ -16,7 +16,8 @@ def answer(monkeypatch, tmp_path, capsys):
     """Runs a command, requires its exit code and the shape of its answer, and returns that."""
     monkeypatch.delenv("RAFT_REF_VERBOSE")
     # Not by XDG_CACHE_HOME, which would take the compilers' caches away, too.
-    monkeypatch.setattr("model_check.cli.answers.user_cache", lambda: tmp_path / ".cache/raft-ref")
+    cache = tmp_path / ".cache/raft-ref"
+    monkeypatch.setattr("model_check.kernel.user_cache.user_cache", lambda: cache)
 
     def answered(code, words, *more):
         assert run([*shlex.split(words), *map(str, more)]) == code
