@@ -210,7 +210,8 @@ class UnsyncedFiles:
     def _note_names(self, before: dict[str, File | None], writer: str) -> None:
         for earlier in [each for each in self._names if each.before.keys() & before]:
             self._names.remove(earlier)
-            before = before | earlier.before
+            if not earlier.is_file_synced:  # or else one loss would mix bare POSIX with the rest
+                before = before | earlier.before
         self._names.append(_Names(before, writer, next_change()))
 
     def sync(self, path: str, written: range | None = None) -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.aio.driver import AdapterError, driving_source
-from tests.support.power_losses import PROGRAMS, as_seen
+from tests.support.power_losses import OLD, PROGRAMS, as_seen
 
 pytestmark = pytest.mark.expensive
 
@@ -35,6 +35,12 @@ class Mine(Calls):
         STEPS[step](*arguments)
 """
 REORDERED = "disk_faults = ['reordered_writes']"
+BETWEEN_CHANGES = {
+    f"{OLD}; remove a; add a 2; sync a": ["-,-"],
+    f"{OLD}; add b 2; sync b; rename b a": ["1,-"],
+    f"{OLD}; add b 2; rename b a; sync a": ["1,2"],
+}
+"""The outcomes that the kit never shows, since it has one choice for all changes of a name."""
 
 
 def outcomes(driver, output, program, crashes):
@@ -69,7 +75,8 @@ def test_reordered_writes_leave_the_outcomes_of_the_model(tmp_path, mode):
         driver.init(output=str(output := tmp_path / "output"))
         for program, allowed in PROGRAMS.items():
             found, notes = outcomes(driver, output, program, crashes)
-            assert {*found} == {*allowed.of(mode)}, program
+            unseen = BETWEEN_CHANGES.get(program, ()) if mode == "posix" else ()
+            assert {*found} == {*allowed.of(mode)} - {*unseen}, program
             needs_posix = not {*found} <= {*allowed.of("reordered")}
             assert ("bare POSIX" in str(notes)) == needs_posix, program
 

@@ -168,7 +168,7 @@ def test_played_runs_and_explorations_report_a_promise(words, capsys):
 
 def test_the_first_line_names_a_broken_promise(capsys, monkeypatch, tmp_path):
     monkeypatch.delenv("RAFT_REF_VERBOSE")
-    monkeypatch.setattr("model_check.cli.answers.user_cache", lambda: tmp_path)
+    monkeypatch.setattr("model_check.kernel.user_cache.user_cache", lambda: tmp_path)
     words = "conform play --schedules mutants --workers 1 --option bugs=silent,cold --"
     assert command([*words.split(), *COMMAND]) == 1
     assert capsys.readouterr().out.startswith("violates: the promise ")

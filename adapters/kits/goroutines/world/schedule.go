@@ -40,7 +40,8 @@ const (
 
 // leastServers has the number of servers that a fault or a load must name. A call needs one.
 var leastServers = map[string]int{
-	cut: 1, reset: 2, kill: 1, power: 1, freeze: 1, writeError: 1, syncError: 1, readError: 1, tornRecord: 1, badRecord: 1, load: 1,
+	cut: 1, reset: 2, kill: 1, power: 1, freeze: 1, writeError: 1, syncError: 1, readError: 1, tornRecord: 1, badRecord: 1,
+	lateSnapshot: 1, load: 1,
 }
 
 // An item is a fault or a client's call. It includes its own end, so it needs no other item.
