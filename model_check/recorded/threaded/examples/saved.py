@@ -139,8 +139,9 @@ def read_saved(path: Path) -> SavedRun:
         InputError: if the file is none.
         OSError: if it cannot be read.
     """
+    data = read_json(path)
     try:
-        saved = msgspec.json.decode(data := read_json(path), type=SavedRun)
+        saved = msgspec.json.decode(data, type=SavedRun)
     except msgspec.DecodeError as error:
         if data.lstrip().startswith(b"{"):
             require_json(data, path)
