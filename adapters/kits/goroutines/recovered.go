@@ -1,6 +1,7 @@
 package goroutines
 
 import (
+	"encoding/json"
 	"fmt"
 	"runtime"
 	"slices"
@@ -33,6 +34,7 @@ func reportRecovered(value any) {
 	}
 	message := fmt.Sprint(value)
 	if message != "net/http: abort Handler" && (isByHTTP || !strings.HasSuffix(message, " closed channel")) {
-		report(protocol.Report{Recovered: &protocol.Recovered{Message: message, Stack: stack[start:]}})
+		data, _ := json.Marshal(protocol.Recovered{Message: message, Stack: stack[start:]}) // texts and numbers
+		report(protocol.Report{Recovered: data})
 	}
 }

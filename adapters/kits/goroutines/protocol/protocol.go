@@ -67,7 +67,9 @@ type Report struct {
 	Answer      *Answer      `json:",omitempty"`
 	Change      *Change      `json:",omitempty"`
 	Applied     *Application `json:",omitempty"`
-	Recovered   *Recovered   `json:",omitempty"`
+	// Recovered is a Recovered in JSON. The encoder makes maps for each type of struct in a Report, and each map
+	// takes a random number from the Raft. So a new field of such a type would change all saved runs.
+	Recovered []byte `json:",omitempty"`
 	// UsesThreshold tells that the adapter has called Server.SnapshotThreshold.
 	UsesThreshold bool `json:",omitempty"`
 	// TornCommit is the commit index in a sample that is dropped, since some mutex is held. A mutex may

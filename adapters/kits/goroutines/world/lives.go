@@ -281,7 +281,11 @@ func (w *world) ended(s *server, ending link.Ending) {
 }
 
 // recovered handles a panic that a server has recovered. If the server then ends, that is the finding.
-func (w *world) recovered(s *server, panicked *protocol.Recovered) {
+func (w *world) recovered(s *server, data []byte) {
+	var panicked protocol.Recovered
+	if err := json.Unmarshal(data, &panicked); err != nil {
+		giveUp("cannot read a server's report: %v", err)
+	}
 	life := s.life
 	w.after(time.Microsecond, func() {
 		if s.life == life && !life.hasDiskError && !s.isDamaged {
