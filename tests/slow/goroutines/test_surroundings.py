@@ -57,7 +57,7 @@ def project(tmp_path, monkeypatch):
     (root := tmp_path / "project").mkdir()
     monkeypatch.chdir(root)
     git("init")
-    assert run(["adapter", "new", "--lang", "go", "--threads"]) == 0
+    assert run(["adapter", "new", "--lang", "go", "--threads", "--workflow"]) == 0
 
 
 def edit(name, old, new):
