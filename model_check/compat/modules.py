@@ -659,7 +659,7 @@ MOVED: dict[str, Homes] = {
         "MOMENT=REACTION_SECONDS"
     ),
     "model_check.recorded.wire.names": (
-        "model_check.recorded.wire.names: OF_RAFT=RAFT_FIELD OF_MEMBERSHIP=MEMBERSHIP_FIELD "
+        "raft_ref.field_names: * OF_RAFT=RAFT_FIELD OF_MEMBERSHIP=MEMBERSHIP_FIELD "
         "OF_CHANGE=CHANGE_FIELD HARMLESS_FLAG=TRANSFER_FLAG"
     ),
     "model_check.recorded.wire.origins": (

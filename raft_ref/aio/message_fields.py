@@ -8,8 +8,6 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from functools import lru_cache
-from itertools import product
 from typing import Any
 
 from raft_ref.adapter import Json
@@ -17,41 +15,13 @@ from raft_ref.aio.errors import refuse
 from raft_ref.aio.message_kinds import APPEND, PRE_VOTE, VOTE
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.values import SCALARS, fields_of, first, normalized
+from raft_ref.field_names import INDEX_WORDS, SNAPSHOT_POSITION, WORST_RANK, spellings, usual_role
 
-
-def _names(*parts: str) -> tuple[str, ...]:
-    return tuple(map("".join, product(*(part.split("|") for part in parts))))
-
-
-_LAST = "lastlog|last|lastentry|log|candidatelastlog|candidatelog"
-_PREVIOUS = "prevlog|prev|previouslog|previous|preventry|prelog|prefix"
-_INDEX = "index|idx|ind|length|len"
-_INCLUDED = "lastincluded|lastinclude|included|snapshot|snap|lastsnapshot|snapshotlast|snaplast"
-_FIELDS = {
-    "term": _names("|current|curr|cur|candidate|leader|sender|voter|follower", "term|termnumber"),
-    "last_log_index": _names(_LAST, _INDEX),
-    "last_log_term": _names(_LAST, "term"),
-    "prev_log_index": _names(_PREVIOUS, _INDEX),
-    "prev_log_term": _names(_PREVIOUS, "term"),
-    "last_included_index": _names(_INCLUDED, _INDEX),
-    "last_included_term": _names(_INCLUDED, "term"),
-    "last": _names("last|lastlog"),
-    "prev": _names("prev|prevlog|previous"),
-    "entries": _names("entries|logentries|newentries|suffix|logs|entry|log"),
-    "leader_commit": _names("leadercommit|commit|committed", f"|{_INDEX}"),
-    "vote_granted": _names("votegranted|granted|grant|isgranted|grantvote|vote|voted"),
-    "success": _names("success|succeeded|successful|issuccess|accepted|ok|result|status"),
-    "match_index": _names("match|matched|ack|acked", f"{_INDEX}|"),
-    "pre_vote": _names("prevote|isprevote|pre"),
-    "tag": _names("correlation|request|req|rpc|call|msg|", "id"),
-}
-_MEANINGS = {
-    name: (meaning, rank) for meaning, names in _FIELDS.items() for rank, name in enumerate(names)
-}
-_TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
+_TYPE_FIELDS = frozenset(
+    spellings("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class")
+)
 _IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer|granted|denied|reject|succe|fail")
 _IS_TYPE = re.compile("vote(?![rd])|append(?!$)|heartbeat")
-_OWNER = re.compile(r"^(?:candidates?|cand|leaders?|follower|sender|node|peer|my|request|req|c|l)")
 _NO = re.compile(r"den[iy]|reject|refus|fail|nack|notgrant|^(?:no|false|error)$")
 _YES = re.compile(r"granted|accept|succe|approv|^(?:ok|yes|true|grant)$")
 _NUMBER = re.compile(r"-?\d+")
@@ -61,21 +31,6 @@ _IS_ABOUT_SERVER = re.compile(
     r"|target|time|addr|host|recipient|receiver|voter|follower$|name$|url"
 )
 """Matches the names of fields that say nothing about a log or a vote."""
-
-
-@lru_cache(maxsize=4096)
-def _meaning(name: str) -> tuple[str, int]:
-    """The field of Figure 2 that a name stands for, and its rank among the names of that field.
-
-    >>> [_meaning(name)[0] for name in ("cloglength", "leaderprevlogterm", "termid", "color")]
-    ['last_log_index', 'prev_log_term', 'term', '']
-    """
-    if name in _MEANINGS:
-        return _MEANINGS[name]
-    bare = re.sub("term(?:id|no|num)$", "term", _OWNER.sub("", name))
-    meaning = _MEANINGS.get(bare, ("", 0))[0]
-    is_certain = meaning.endswith(("term", "_index", "_commit"))
-    return meaning if is_certain else "", len(_MEANINGS) - 1
 
 
 def _parsed(value: object) -> object:
@@ -119,7 +74,7 @@ class Content:
         only field that could be it."""
         for known, missing in ("term", "index"), ("index", "term"):
             if self.has(f"{entry}_{known}") and f"{entry}_{missing}" not in self.fields:
-                pattern = _INDEX if missing == "index" else "term"
+                pattern = INDEX_WORDS if missing == "index" else "term"
                 found = [self._numbers[it] for it in self._numbers if re.search(pattern, it)]
                 if f"{similar}_{missing}" in self.fields:
                     found.append(self.fields.pop(f"{similar}_{missing}"))
@@ -149,15 +104,15 @@ class Content:
                 self._collect_field("type", each, depth - 1)
 
     def _collect_field(self, name: str, value: Any, depth: int) -> None:
-        meaning, rank = _meaning(name)
+        meaning, rank = usual_role(name)
         if name in _SNAPSHOT_FIELDS and self._collect_snapshot(value):
             return
         if meaning not in ("", "entries", "tag"):
             value = _parsed(value)
         if meaning == "match_index" and type(value) is bool:  # as in ``{"ack": true}``
-            meaning, rank = "success", len(_MEANINGS) - 1
+            meaning, rank = "success", WORST_RANK
         if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
-            if rank < self._ranks.get(meaning, len(_MEANINGS)):
+            if rank < self._ranks.get(meaning, WORST_RANK + 1):
                 self.fields[meaning], self._ranks[meaning] = value, rank
         else:
             self._collect_other(name, value, depth)
@@ -187,7 +142,7 @@ class Content:
             return False
         named = {self._states.name(each): fields[each] for each in fields}
         for part in "index", "term":
-            if type(number := first(named, _names(f"{_INCLUDED}|{_LAST}|", part))) is int:
+            if type(number := first(named, SNAPSHOT_POSITION[part])) is int:
                 self.fields.setdefault(f"last_included_{part}", number)
         return self.has("last_included_index") and self.has("term")
 

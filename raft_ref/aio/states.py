@@ -24,14 +24,12 @@ from raft_ref.aio.values import (
     plain_content,
     text_of,
 )
+from raft_ref.field_names import ENTRY_COMMAND, ENTRY_INDEX, ENTRY_TERM
 
 Log: TypeAlias = list[Json]
 
 _OWN_KEY = re.compile(r"(?<![a-zA-Z0-9])k([1-9]\d*)(?![a-zA-Z0-9])")
 _ADDRESS = re.compile(r"(?:\w+:/+)?(.*):(\d+)(?:/.*)?")
-_ENTRY_TERM = "term", "termnumber", "termnum", "termid", "logterm", "entryterm"
-_ENTRY_COMMAND = "command", "cmd", "data", "value", "payload", "op", "operation", "msg", "item"
-_ENTRY_INDEX = "index", "idx", "logindex", "entryindex"
 _ROLES = {"follow": "follower", "pre": "pre_candidate", "candid": "candidate", "lead": "leader"}
 _MOST_KNOWN_ENTRIES = 4096
 
@@ -178,7 +176,7 @@ class StateReader:
             traits.learn_offset("snapshot_index", -min(index, 0))
         index = 0 if index is None else max(index + self.snapshot_offset(), 0)
         if first_index is None and raw and (fields := fields_of(raw[0])):
-            first_index = first({self.name(it): fields[it] for it in fields}, _ENTRY_INDEX)
+            first_index = first({self.name(it): fields[it] for it in fields}, ENTRY_INDEX)
         if not index:
             has_sentinel = bool(entries) and entries[0]["term"] <= 0
             traits.has_sentinel |= has_sentinel and traits.is_learning
@@ -244,7 +242,7 @@ class StateReader:
             term, command = fields.get("term"), fields.get("command")
             if term is None or command is None:
                 named = {self.name(name): value for name, value in fields.items()}
-                term, command = first(named, _ENTRY_TERM), first(named, _ENTRY_COMMAND)
+                term, command = first(named, ENTRY_TERM), first(named, ENTRY_COMMAND)
         elif isinstance(entry, tuple | list) and len(entry) == 2:
             term, command = entry if isinstance(entry[0], int) else entry[::-1]
         if isinstance(term, str) and term.isdecimal():

@@ -13,8 +13,8 @@ from model_check.bench.installations import TimedProcess
 from model_check.cli.main import run
 from model_check.kernel.stop_reason import StopReason
 from model_check.recorded.wire.answer import wire_answer
-from model_check.recorded.wire.names import ROLES
 from model_check.recorded.wire.report import WireVerdict, wire_report
+from raft_ref.field_names import ROLES
 from spec import formats
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import ROOT

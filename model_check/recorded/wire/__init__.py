@@ -22,7 +22,7 @@ The modules of this package use these terms:
 The first pass, `recording`, translates the implementation's messages into those of Figure 2:
 
 - `format` defines the records, `files` reads them, and `starts` puts early records in order.
-- `names` and `shapes` recognise fields by name. `corrections` holds the user's overrides.
+- `shapes` recognises fields by `raft_ref.field_names`. `corrections` holds the user's overrides.
 - `messages`, `one_way`, `entries` and `configurations` parse values into the types of `calls`.
 - `roster` tracks the servers. `origins` infers whether indexes begin at 0 or at 1.
 - `storage` moves older data to a temporary file, so that long recordings fit in memory.

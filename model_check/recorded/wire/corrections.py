@@ -19,7 +19,7 @@ from typing import Any, Literal, get_args
 import msgspec
 from msgspec import Struct, field
 
-from model_check.recorded.wire.names import ROLES, MethodKind
+from raft_ref.field_names import ROLES, MethodKind
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
 

@@ -29,9 +29,9 @@ from model_check.recorded.wire.format import ServerLabel
 from model_check.recorded.wire.late_start import LateStart
 from model_check.recorded.wire.logs import EntryTree
 from model_check.recorded.wire.membership import Membership
-from model_check.recorded.wire.names import READ_INDEX
 from model_check.recorded.wire.recording import WireRecording
 from model_check.recorded.wire.voters import ALL, ANY_INDEX, Matches
+from raft_ref.field_names import READ_INDEX
 
 
 @dataclass(slots=True)

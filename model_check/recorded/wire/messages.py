@@ -27,17 +27,17 @@ from model_check.recorded.wire.configurations import configuration_in
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.entries import EntryTable
 from model_check.recorded.wire.format import SendRecord, ServerLabel, out_of_range
-from model_check.recorded.wire.names import (
+from model_check.recorded.wire.one_way import OneWayShape, one_way_kind, one_way_shape
+from model_check.recorded.wire.origins import OriginEvidence
+from model_check.recorded.wire.roster import WireRoster
+from model_check.recorded.wire.shapes import ShapeTable, ValueShape, leaf_fields
+from raft_ref.field_names import (
     CHUNK_FIELD,
     LAST_CHUNK_FLAG,
     REFUSING_FLAG,
     TRANSFER,
     TRANSFER_FLAG,
 )
-from model_check.recorded.wire.one_way import OneWayShape, one_way_kind, one_way_shape
-from model_check.recorded.wire.origins import OriginEvidence
-from model_check.recorded.wire.roster import WireRoster
-from model_check.recorded.wire.shapes import ShapeTable, ValueShape, leaf_fields
 from raft_ref.files.loggers import plain
 
 _MOST_NOTES = 20

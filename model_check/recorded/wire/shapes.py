@@ -5,7 +5,7 @@ fields, such as ``prev_log_index`` to ``PrevIdx``. `ShapeTable.shape` computes i
 values with the same field names and types, and `ValueShape.read` extracts the contents.
 
 The fields that the user has named get their roles first. Each other role takes a remaining field of
-the right type whose `plain` name (lower case, no separators) fits its patterns in `names`: a
+the right type whose `plain` name (lower case, no separators) fits its patterns in `ROLES`: a
 top-level field, else a nested one, else a misspelt one. If two fields fit, or a required role has
 none, reading raises `NotUnderstood`, since a wrong guess could cause a false positive.
 
@@ -25,7 +25,7 @@ from operator import itemgetter
 from typing import Any, TypeAlias
 
 from model_check.recorded.wire.corrections import FieldCorrections
-from model_check.recorded.wire.names import (
+from raft_ref.field_names import (
     AFFIRMING_FLAG,
     CHANGE_FIELD,
     MAY_BE_PROGRESS,

@@ -8,7 +8,7 @@ import (
 )
 
 // This file tells Raft's messages from other traffic. It decides only what is recorded, and under
-// which method. What the fields mean is the checker's business (model_check/recorded/wire/names.py).
+// which method. What the fields mean is the checker's business (raft_ref/field_names.py).
 
 // Kind is the kind of a request of Raft.
 type Kind int

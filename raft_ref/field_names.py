@@ -1,17 +1,20 @@
-"""Patterns for the names that implementations give to the methods and fields of Figures 2 and 13.
+"""The names that implementations give to the methods and fields of Figures 2 and 13.
 
-They let `shapes` parse recorded messages without configuration. For example, ``PrevLogIndex``,
-``prev_idx`` and ``prefixLen`` all have the role ``prev_log_index``.
+For example, ``PrevLogIndex``, ``prev_idx`` and ``prefixLen`` all have the role ``prev_log_index``.
+Names are compared in lower case and without separators.
 
-Names are compared in lower case and without separators. The patterns of a role match whole names,
-and are tried in order, from the strictest. If a pattern fits two fields, the message is not
-understood, since a wrong guess could cause a false positive.
+A recording names each method, so the patterns in `ROLES` can be loose. They match whole names, and
+are tried in order, from the strictest. If a pattern fits two fields, the message is not understood,
+since a wrong guess could cause a false positive. The Python kit must tell the kind of a message
+from its fields, so `usual_role` accepts only names that are clear in any message.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
+from itertools import product
 from typing import Literal, NamedTuple, TypeAlias
 
 MethodKind: TypeAlias = Literal["vote", "pre-vote", "append", "heartbeat", "snapshot", "other"]
@@ -266,3 +269,65 @@ def _is_typo_of(word: str, other: str) -> bool:
     word, other = word[same:], other[same:]
     is_swapped = word[:2] == other[1::-1] and word[2:] == other[2:]
     return same > 0 and (is_swapped or word[1:] in (other, other[1:]) or word == other[1:])
+
+
+# --- in a message of unknown kind ---------------------------------------------------------------
+
+
+def spellings(*parts: str) -> tuple[str, ...]:
+    """Return each name that joins one alternative of each part, such as ``"prev|last", "term"``."""
+    return tuple(map("".join, product(*(part.split("|") for part in parts))))
+
+
+_LAST = "lastlog|last|lastentry|log|candidatelastlog|candidatelog"
+_PREVIOUS = "prevlog|prev|previouslog|previous|preventry|prelog|prefix"
+INDEX_WORDS = "index|idx|ind|length|len"
+_INCLUDED = "lastincluded|lastinclude|included|snapshot|snap|lastsnapshot|snapshotlast|snaplast"
+USUAL_NAMES = {
+    "term": spellings(
+        "|current|curr|cur|candidate|leader|sender|voter|follower", "term|termnumber"
+    ),
+    "last_log_index": spellings(_LAST, INDEX_WORDS),
+    "last_log_term": spellings(_LAST, "term"),
+    "prev_log_index": spellings(_PREVIOUS, INDEX_WORDS),
+    "prev_log_term": spellings(_PREVIOUS, "term"),
+    "last_included_index": spellings(_INCLUDED, INDEX_WORDS),
+    "last_included_term": spellings(_INCLUDED, "term"),
+    "last": spellings("last|lastlog"),
+    "prev": spellings("prev|prevlog|previous"),
+    "entries": spellings("entries|logentries|newentries|suffix|logs|entry|log"),
+    "leader_commit": spellings("leadercommit|commit|committed", f"|{INDEX_WORDS}"),
+    "vote_granted": spellings("votegranted|granted|grant|isgranted|grantvote|vote|voted"),
+    "success": spellings("success|succeeded|successful|issuccess|accepted|ok|result|status"),
+    "match_index": spellings("match|matched|ack|acked", f"{INDEX_WORDS}|"),
+    "pre_vote": spellings("prevote|isprevote|pre"),
+    "tag": spellings("correlation|request|req|rpc|call|msg|", "id"),
+}
+"""By role, the names that need no other evidence, the likeliest first."""
+_MEANINGS = {
+    name: (meaning, rank)
+    for meaning, names in USUAL_NAMES.items()
+    for rank, name in enumerate(names)
+}
+WORST_RANK = len(_MEANINGS) - 1
+_OWNER = re.compile(r"^(?:candidates?|cand|leaders?|follower|sender|node|peer|my|request|req|c|l)")
+ENTRY_TERM = "term", "termnumber", "termnum", "termid", "logterm", "entryterm"
+ENTRY_COMMAND = "command", "cmd", "data", "value", "payload", "op", "operation", "msg", "item"
+ENTRY_INDEX = "index", "idx", "logindex", "entryindex"
+SNAPSHOT_POSITION = {part: spellings(f"{_INCLUDED}|{_LAST}|", part) for part in ("index", "term")}
+"""The names within a record that describes a snapshot."""
+
+
+@lru_cache(maxsize=4096)
+def usual_role(name: str) -> tuple[str, int]:
+    """The field of Figure 2 that a name stands for, and its rank among the names of that field.
+
+    >>> [usual_role(name)[0] for name in ("cloglength", "leaderprevlogterm", "termid", "color")]
+    ['last_log_index', 'prev_log_term', 'term', '']
+    """
+    if name in _MEANINGS:
+        return _MEANINGS[name]
+    bare = re.sub("term(?:id|no|num)$", "term", _OWNER.sub("", name))
+    meaning = _MEANINGS.get(bare, ("", 0))[0]
+    is_certain = meaning.endswith(("term", "_index", "_commit"))
+    return meaning if is_certain else "", WORST_RANK
