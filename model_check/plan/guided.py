@@ -28,6 +28,7 @@ from model_check.plan.search import (
     PlannedSearch,
     RandomRuns,
     RivalRuns,
+    SceneRuns,
     strata_of,
 )
 from model_check.plan.subject import Subject
@@ -35,6 +36,7 @@ from model_check.runs.failures import TOO_MANY, is_known
 from model_check.runs.guided.clients import ClientSearch
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.disks import DiskSearch
+from model_check.runs.guided.guarantees import GuaranteeSearch
 from model_check.runs.guided.rivals import RivalSearch
 from model_check.runs.guided.search import GuidedSearch, SearchCoverage
 from model_check.runs.run import Run
@@ -87,6 +89,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         given = self._servers, self.seed, self.before_each
         if isinstance(self._search, OldClusterRuns):
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
+        if isinstance(self._search, SceneRuns):
+            return self.result_of(GuaranteeSearch(*given), goes_on=goes_on)
         if isinstance(self._search, DiskRuns):
             return self.result_of(DiskSearch(*given), goes_on=goes_on)
         if isinstance(self._search, RivalRuns):

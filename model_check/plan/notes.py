@@ -126,6 +126,7 @@ def implementation_notes(result: PlanResult[Finding], subject: AdapterSubject) -
         yield Note(f"the adapter {failed}", "warning", caveat=("adapter", failed))
     if result.outcome != "passed":
         return
+    yield from _notes_on_unreached(result, subject)
     space = subject.setup.space
     if space.network != "replayable":
         risk = f"--network {space.network} may hide bugs"
@@ -138,3 +139,12 @@ def implementation_notes(result: PlanResult[Finding], subject: AdapterSubject) -
     vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
     yield from describe_vacuous(vacuous, "these searches")
     yield from notes_on_unsent(rules_without_messages(space, result.sent), vacuous, result.unjudged)
+
+
+def _notes_on_unreached(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Note]:
+    """Yield a note on the situations that no scene has brought about, and on the adapter's own
+    faults that never occurred. An event that a server must offer may not apply to it."""
+    drawn = {event.name for event in subject.init.events if not event.listed_only}
+    events = [name for name, times in result.custom_events.items() if name in drawn and not times]
+    if listed := ", ".join([*result.missed_scenes, *events]):
+        yield Note(f"no checked run reached {listed}", caveat=("not reached", listed))

@@ -29,6 +29,7 @@ from model_check.plan.runs import (
     LASTING,
     PLAYS,
     RIVALS,
+    SCENES,
     guided,
     is_replaced_by_simulations,
     simulations,
@@ -44,6 +45,7 @@ from model_check.plan.search import (
     PlayedSchedules,
     RandomRuns,
     RivalRuns,
+    SceneRuns,
     SimulatedRuns,
     SubjectKind,
     simulates_quorums,
@@ -68,7 +70,7 @@ def _ordered(*searches: PlannedSearch) -> tuple[PlannedSearch, ...]:
         match search:
             case PlayedSchedules():
                 return 0
-            case ExhaustiveSearch(is_compiled=False):
+            case ExhaustiveSearch(is_compiled=False) | SceneRuns():
                 return 1
             case RandomRuns():
                 return 2
@@ -145,6 +147,7 @@ SEARCHES: Mapping[SubjectKind, tuple[PlannedSearch, ...]] = {
     "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
         *PLAYS,
+        SCENES,
         *map(_limited, _FOR_ADAPTERS),
         *AGED,
         RIVALS,

@@ -16,6 +16,7 @@ from msgspec import UNSET, UnsetType
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import ConsequenceKind
+from model_check.findings.controls import ControlResult
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
@@ -116,6 +117,8 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
     test did not. Empty unless the plan was completed without a finding."""
     custom_events: Mapping[str, Count] | UnsetType = UNSET
     """How often guided runs have caused each event that the adapter declares itself."""
+    scenes: Mapping[str, bool] | UnsetType = UNSET
+    """The situations that scenes aim at, and whether each was brought about."""
     healed: Count = 0
     """The number of fault-free phases, at the end of runs, in which the cluster fully recovered."""
     undecided_healing: Mapping[str, Count] = {}
@@ -239,6 +242,8 @@ class AdapterPlanReport(PlanReport, frozen=True, kw_only=True):
     causes: Sequence[AdapterCausePart] = ()
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     availability_limits: Sequence[AvailabilityLimit] = ()
+    controls: Sequence[ControlResult] = ()
+    """The control runs that apply. A pass needs the damage of each to be noticed."""
     played: PlayedPart
     baseline: Sequence[AcceptedPart] = ()
     against: AgainstPart | None = None
@@ -301,6 +306,7 @@ def adapter_plan_report(
             for cause in result.causes
         ],
         availability_limits=result.availability_limits,
+        controls=result.controls,
         played=_played_part(result, setup.adapter.servers),
     )
 
@@ -344,6 +350,7 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
             situations=len(result.situations),
             missed_situations=[*map(str, result.missed_situations)],
             custom_events=result.custom_events or UNSET,
+            scenes=result.scenes or UNSET,
             healed=result.healed.phases,
             undecided_healing=dict(result.healed.undecided),
             sizes=result.extent,

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Generic, Self, TypeVar
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.consequence import risks_no_data
+from model_check.findings.controls import ControlResult
 from model_check.findings.signature import RunSignatures
 from model_check.plan.search import PlannedSearch
 from model_check.raft.check import CheckResult
@@ -104,6 +105,7 @@ class SearchResult(Generic[CounterexampleT]):
     availability_limits: tuple[AvailabilityLimit, ...] = ()
     survived: Mapping[str, int] = field(default_factory=dict)
     """The number of runs with progress under a lasting fault, by the kind of the fault."""
+    controls: tuple[ControlResult, ...] = ()
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
     """The origin of these figures: an exploration of Python code, or a batch of prepared runs."""

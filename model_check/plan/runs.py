@@ -19,6 +19,7 @@ from model_check.plan.search import (
     PlannedSearch,
     PlayedSchedules,
     RivalRuns,
+    SceneRuns,
     SimulatedRuns,
     SubjectKind,
 )
@@ -93,6 +94,11 @@ AGED = tuple(
     for name, servers, steps in (("old-known-runs", 3, 5_000), ("old-known-runs-of-five", 5, 1_000))
 )
 """The searches that follow the mutants' runs at terms and indexes that are about to overflow."""
+
+SCENES = SceneRuns(
+    "scenes", "a breach of Raft's own guarantees", Bounds(), steps=1_000, depth="quick"
+)
+"""The search that shows gross bugs at once, and shows that the check can fail."""
 
 RIVALS = RivalRuns(
     "rivals-of-five",

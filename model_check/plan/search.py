@@ -104,6 +104,11 @@ class RivalRuns(RandomRuns):
 
 
 @dataclass(frozen=True, kw_only=True)
+class SceneRuns(RandomRuns):
+    """One run for each of Raft's own guarantees, and the control runs. `steps` limits each run."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class ClientRuns(RivalRuns):
     """Scripted runs that put the clients of a key-value store at risk."""
 

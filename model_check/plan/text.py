@@ -22,6 +22,7 @@ from typing import Any
 from model_check.findings.cause import Cause
 from model_check.findings.conditions import essential
 from model_check.findings.consequence import Consequence
+from model_check.findings.controls import describe_noticed
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.adapter.subject import AdapterSubject
@@ -33,6 +34,7 @@ from model_check.plan.search import (
     ExhaustiveSearch,
     PlannedSearch,
     RandomRuns,
+    SceneRuns,
     SimulatedRuns,
 )
 from model_check.plan.verdict import PlanResult, duration_text
@@ -113,13 +115,18 @@ def _reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
 
 
 def _random_runs(result: PlanResult[CounterexampleT]) -> int:
-    return sum(search.coverage.runs for search in result.results if search.coverage)
+    parts = (it.coverage for it in result.results if _is_random(it.search))
+    return sum(coverage.runs for coverage in parts if coverage)
+
+
+def _is_random(search: PlannedSearch) -> bool:
+    return isinstance(search, RandomRuns) and not isinstance(search, SceneRuns)
 
 
 def _other_searches(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield a phrase for the completed exhaustive searches of a core, and a phrase for all other
     completed searches that are not random runs."""
-    searches = [search for search in result.completed if not isinstance(search.search, RandomRuns)]
+    searches = [search for search in result.completed if not _is_random(search.search)]
     sizes = [
         search.size
         for search in searches
@@ -163,6 +170,8 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
         yield "undecided", f"{count(number, 'healing phase')}: {exemption}"
     survived = ", ".join(f"{kind} {runs:,}" for kind, runs in sorted(result.survived.items()))
     yield "survived", survived and f"runs under a lasting fault: {survived}"
+    yield "scenes", ", ".join(name for name, is_reached in result.scenes.items() if is_reached)
+    yield "controls", describe_noticed(result.controls)
     yield "completed", _search_names(search.search for search in result.completed)
     for label, reason_of in (
         ("incomplete", attrgetter("incomplete")),

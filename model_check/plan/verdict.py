@@ -7,7 +7,8 @@ the searches have been so far.
 
 The check has *failed* if a search has a finding. It has *passed* only if all searches are done, and
 the runs have exercised the subject: a leader was elected, an entry was committed, and every event
-and feature had an effect. A *milestone*, such as a compaction, shows that effect.
+and feature had an effect. A *milestone*, such as a compaction, shows that effect. Behind an
+adapter, the damage of each control run must also have been noticed.
 
 Otherwise the check is *inconclusive*, and the result says why. That is also so if an adapter
 returns more kinds of failure than can be replayed, or a step of a user's core does not return.
@@ -26,6 +27,7 @@ from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
+from model_check.findings.controls import ControlResult, why_inconclusive
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
@@ -147,6 +149,22 @@ class PlanResult(Generic[CounterexampleT]):
         for result in self.results:
             total.update(result.coverage.situations if result.coverage else ())
         return total
+
+    @property
+    def scenes(self) -> dict[str, bool]:
+        """The situations that scenes aim at, and whether each was brought about."""
+        parts = (result.coverage.scenes for result in self.results if result.coverage)
+        return {name: is_reached for part in parts for name, is_reached in part.items()}
+
+    @property
+    def missed_scenes(self) -> list[str]:
+        """The situations that scenes aim at, and did not bring about."""
+        return [name for name, is_reached in self.scenes.items() if not is_reached]
+
+    @property
+    def controls(self) -> list[ControlResult]:
+        """Whether the check has noticed the damage of each control run."""
+        return [control for result in self.results for control in result.controls]
 
     @property
     def sent(self) -> frozenset[str]:
@@ -278,7 +296,9 @@ class PlanResult(Generic[CounterexampleT]):
             for why in self.healed.undecided
             if why in REMEDIES
         )
-        return "; ".join([*self._without_effect(), *self.subject.shortfalls(), *stalls]) or None
+        reasons = [*self._without_effect(), *self.subject.shortfalls(), *stalls]
+        # A cluster that does too little also spoils the controls, whose remedies would mislead.
+        return "; ".join(reasons or why_inconclusive(self.controls)) or None
 
     def _describe_unfinished(self) -> str:
         """Say why the plan was not finished, what is left, and which depth would fit the budget."""

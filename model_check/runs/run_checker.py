@@ -91,7 +91,7 @@ class RunChecker:
             rule.id for rule, how in broken if not self.baseline_monitor.accepts_breach(rule, how)
         ]
 
-    def _violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
+    def violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
         """The names of all properties that ``step`` violates, for a run that continues after a
         violation. These properties are not checked again."""
         changes, names = changes_in(cast("RaftStep", step)), []

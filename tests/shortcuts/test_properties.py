@@ -78,7 +78,7 @@ class OfConsequences(OfRuns):
         self.checker = checker or ConsequenceChecker(checks_of(EXPLORED), states, frozenset())
 
     def check(self, step, states):
-        return set(self.checker._violated_properties(step, states))
+        return set(self.checker.violated_properties(step, states))
 
 
 class OfEngines:
@@ -146,7 +146,7 @@ def test_the_log_that_a_restart_brings_from_the_disk_is_checked(in_memory, on_di
     other = ReportedState(PersistentState(1, None, log_of(1, 1, 1)))
     step = restart_with(in_memory, on_disk)
     checker = PropertyChecker(checks_of(PROPERTIES), (step.before, other))
-    assert set(checker._violated_properties(step, (step.after, other))) == violated
+    assert set(checker.violated_properties(step, (step.after, other))) == violated
 
 
 def test_the_snapshot_that_a_restart_brings_from_the_disk_is_checked():

@@ -25,6 +25,7 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import can_simulate
 from model_check.targets.target import target_of
 from raft_ref import ContactLost
+from raft_ref.files.text import printable
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.observation.key_value import KEY_VALUE
 
@@ -55,7 +56,7 @@ class DeclaredSubject(Subject[Finding]):
         self.fixed_servers = self.init.fixed_servers
         self.is_unit_test = self.given.adapter.runs_test_class
         if NO_MESSAGE in self.tested.shortfalls:
-            self.why_unsearchable = (
+            self.why_unsearchable = printable("; ".join(self.init.unconfirmed)) or (
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
                 "list the vote requests in messages"
             )

@@ -39,11 +39,13 @@ from model_check.plan.search import (
     PlannedSearch,
     PlayedSchedules,
     RandomRuns,
+    SceneRuns,
     SimulatedRuns,
     strata_of,
 )
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
+from model_check.runs.controls import control_results
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.disks import DiskSearch
 from model_check.runs.guided.large import Stratum
@@ -95,6 +97,11 @@ class AdapterSearches:
         match search:
             case LastingFaultRuns():
                 return self._search_for_stalls(search, ignored, deadline)
+            case SceneRuns():
+                result = self._take_random_runs(
+                    search, ignored, deadline, goes_on=goes_on, shortcuts=False
+                )
+                return self._with_controls(result, deadline) if result.has_gone_on else result
             case RandomRuns():
                 take = partial(self._take_random_runs, search, ignored, deadline, goes_on=goes_on)
                 return take(shortcuts=False) if self._is_exact(search) else with_shortcuts(take)
@@ -119,6 +126,18 @@ class AdapterSearches:
             why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
             return SearchResult.skipped(search, why)
         return None
+
+    def _with_controls(
+        self, result: SearchResult[Finding], deadline: Deadline
+    ) -> SearchResult[Finding]:
+        """Return ``result`` with the control runs, whose damage no baseline or base may accept."""
+        setup = replace(setup_for(self.setup, self.setup.space.bounds), baseline=(), base=None)
+        chosen = [item.name for item in setup.space.run_properties]
+        try:
+            with closing(AdapterServers(setup)) as servers:
+                return replace(result, controls=control_results(servers, chosen, deadline.check))
+        except KeyboardInterrupt as interrupt:  # the findings must not be lost
+            return replace(result, incomplete=f"stopped by {deadline.interrupted(interrupt)}")
 
     def _search_for_stalls(
         self, search: LastingFaultRuns, ignored: frozenset[str], deadline: Deadline

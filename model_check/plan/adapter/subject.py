@@ -51,6 +51,7 @@ from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import compare_finding
 from model_check.stepped.setup import AdapterSetup
+from raft_ref.files.text import printable
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import REPLACING, Profile
 
@@ -84,10 +85,11 @@ class AdapterSubject(DeclaredSubject):
     """
 
     def shortfalls(self) -> Iterator[str]:
-        """Yield the reasons to distrust a pass that the adapter's self-test has found."""
-        if self._has_old_crash_in_self_test:
-            return iter(())
-        return (f"in the self-test, {shortfall}" for shortfall in self.tested.shortfalls)
+        """Yield the reasons to distrust a pass that the adapter's self-test has found, and those
+        that the adapter gives itself."""
+        yield from map(printable, self.init.unconfirmed)
+        if not self._has_old_crash_in_self_test:
+            yield from (f"in the self-test, {shortfall}" for shortfall in self.tested.shortfalls)
 
     def learn_from(self, other: Self) -> None:
         """Merge what a worker's copy has learnt, including an error of the adapter."""

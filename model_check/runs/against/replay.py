@@ -65,7 +65,7 @@ class _ListingChecker(RunChecker):
     checks_properties = False
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> None:
-        names = self._violated_properties(step, states) if self.checks_properties else ()
+        names = self.violated_properties(step, states) if self.checks_properties else ()
         breaches = [self.baseline_monitor.of_breach(*broken) for broken in self.rules.observe(step)]
         promises = (
             self.baseline_monitor.of_promise(output.promise)

@@ -80,7 +80,7 @@ class ConsequenceChecker(RunChecker):
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """Record ``step``. If it breaks rules and shows nothing of ``bug_rules``, return one of
         those rules. Otherwise return the worst property that it violates, if any."""
-        after, names = step.after, self._violated_properties(step, states)
+        after, names = step.after, self.violated_properties(step, states)
         self.violations += len(names)
         if (last := min(after.commit_index, after.log.last_index)) > self.committed.last:
             self.committed = Committed(last, after.log, after.current_term)

@@ -80,7 +80,7 @@ class ContinuingChecker(RunChecker):
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """Check ``step``. Return the first property or rule that it newly violates, or else a
         `CASCADING_VIOLATIONS` property whose violation is accepted, or None."""
-        violated, broken = self._violated_properties(step, states), self.rules.observe(step)
+        violated, broken = self.violated_properties(step, states), self.rules.observe(step)
         promises = self.newly_broken_promises(step)
         if not (violated or broken or promises):
             return None

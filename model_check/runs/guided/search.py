@@ -113,6 +113,8 @@ class SearchCoverage:
     """The number of steps for each event that an adapter declares itself."""
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules that could not be checked on some step, each with what was not observed."""
+    scenes: dict[str, bool] = field(default_factory=dict)
+    """The situations that scenes aim at, and whether each was brought about."""
     extent: RunExtent = field(default_factory=RunExtent)
     healed: Healed = field(default_factory=Healed)
     """The statistics of the fault-free phases."""
@@ -142,6 +144,9 @@ class GuidedSearch(Generic[MessageT]):
     ``before_each`` is called before each move, and may raise an exception. With ``heals``, some
     runs end with a fault-free phase.
     """
+
+    custom_event_scale: float = 1
+    """The factor on the rates of an adapter's own events."""
 
     def __init__(
         self,
@@ -280,7 +285,7 @@ class GuidedSearch(Generic[MessageT]):
         last: dict[NodeId, Hashable] = {}
         idle, situations = 0, run.observer(SituationObserver)
         step: MonitoredStep | None = None
-        scale = 1 if until else LARGE_RUN_SCALE
+        scale = self.custom_event_scale * (1 if until else LARGE_RUN_SCALE)
         mixer = CustomEventMixer(run, self._chance, partial(self._frequency, run), scale)
         while coverage.steps < (hard_limit if environment.is_in_episode else until):
             self._before_each()

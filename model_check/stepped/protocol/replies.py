@@ -148,6 +148,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     harmless_kinds: list[str] = []
     left_out: list[Annotated[str, Meta(min_length=1, max_length=200)]] = []
     """Short phrases for the faults and features that the adapter does not exercise."""
+    unconfirmed: list[Annotated[str, Meta(min_length=1, max_length=1000)]] = []
+    """The reasons why a check without findings is inconclusive, each with its remedy."""
     settings: list[SettingPart] = []
     events: tuple[EventDeclaration, ...] = ()
     promises: tuple[LibraryPromise, ...] = ()

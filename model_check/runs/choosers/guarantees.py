@@ -1,0 +1,156 @@
+"""Scenes that test what Raft itself guarantees (§2). Unlike others, they draw no details.
+
+A scene only brings a situation about. The rules, the properties and a final healing phase judge it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from model_check.runs.chooser import ChosenMoves
+from model_check.runs.choosers.actions import Do
+from model_check.runs.choosers.scenes import SceneEnvironment
+from model_check.runs.goals import content
+from model_check.runs.run import delivery_of
+from model_check.runs.servers import MessageT
+from raft_ref import InstallSnapshot, NodeId, NodeState, RequestTimeout, Restart
+
+_POWER_LOSS = "PowerLoss"
+"""The name of the event by which the Python kit loses unsynced writes."""
+_MOST_WRITES = 6
+"""The number of commands after which a scene no longer waits for a snapshot."""
+
+
+class GuaranteeEnvironment(SceneEnvironment[MessageT]):
+    """An environment for a new cluster of at least three voters. Each scene takes its servers in
+    an order that begins with the leader."""
+
+    is_reached = False
+    """Whether the scene has brought its situation about."""
+    down = frozenset[NodeId]()
+    """The servers that stay cut off in the healing phase."""
+    requests_time_out = False
+
+    def begin(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """Yield an election of ``leader``, and a command that all servers commit."""
+        yield from self._replace_by(leader)
+        yield from self.exchange()
+        yield from self._commit(self._current_leader(), Do.SYNC)
+
+    def order(self) -> list[NodeId]:
+        """Return all servers in a cycle that begins with the leader."""
+        nodes, first = [*self.run.nodes], self._current_leader() - 1
+        return nodes[first:] + nodes[:first]
+
+    # --- scenes ----------------------------------------------------------------------------------
+
+    def each_leads(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """Each server leads in turn, and all others store its command."""
+        self.is_reached = True
+        for node in order[1:]:
+            yield from self._replace_by(node)
+            yield from self._commit(node, Do.SYNC)
+            self.is_reached &= node in self._leaders()
+
+    def majority(self, order: Sequence[NodeId], first: NodeId) -> ChosenMoves[MessageT]:
+        """The largest minority from the server ``first`` on falls silent during a command. In the
+        healing phase, calls to it also fail."""
+        size = len(order)
+        self.down = frozenset((first + each - 1) % size + 1 for each in range((size - 1) // 2))
+        self._split([*self.down])
+        yield from self._commit(order[0], Do.HEARTBEAT)
+        self.is_reached = True
+
+    def minority(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """A leader is left with a minority, and its calls fail. It gets a command, and a read once
+        its successor has committed another."""
+        old, new = order[0], order[-1]
+        self._split(order[: len(order) // 2])
+        self.is_reached = old in self._leaders()
+        yield from self._commit(old, Do.HEARTBEAT)
+        yield from self.run.moves_for(old, RequestTimeout())
+        yield from self._do(Do.HEARTBEAT, old)
+        yield from self._replace_by(new)
+        yield from self._commit(new, Do.SYNC)
+        yield from self._do(Do.READ, old)
+
+    def blackout(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """All servers lose power just after a commit. The leader does not come back."""
+        old, run = order[0], self.run
+        before = self._state(old).commit_index
+        yield from self._commit(old, Do.COMMIT)
+        self._split([old])
+        yield from self._do(Do.HEARTBEAT, old)  # it may answer only when time passes
+        self.is_reached, self.down = self._state(old).commit_index > before, frozenset({old})
+        loss = run.servers.custom_events.get(_POWER_LOSS)
+        for node in order:
+            yield from run.moves_for(node, loss.event(None, Restart()) if loss else Restart())
+        yield from self._replace_by(new := self._most_recent(order[1:]))
+        yield from self._do(Do.READ, new)
+        yield from self._commit(new, Do.SYNC)
+
+    def early_read(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """A new leader gets a read before it has heard of the last commit. Its followers lag, so
+        they confirm its term before they store an entry of that term."""
+        old, new = order[:2]
+        self._split(order[len(order) // 2 + 1 :])
+        yield from self._commit(old, Do.SYNC)  # the kit's second command writes another key
+        yield from self._commit(old, Do.COMMIT)
+        self._split([old, *order[2 : len(order) // 2]])
+        yield from self._do(Do.HEARTBEAT, old)
+        yield from self._replace_by(new)
+        yield from self._hold_back_from(new)
+        is_behind = self._state(new).commit_index < self._state(old).commit_index
+        self.is_reached = is_behind and new in self._leaders()
+        for kind in Do.READ, Do.HEARTBEAT, Do.HEARTBEAT, Do.READ:
+            yield from self._do(kind, new)
+        yield from self._commit(new, Do.SYNC)
+
+    def late_snapshot(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """A follower's replies are delayed, so the leader sends it a snapshot of entries that it
+        has. That snapshot arrives only when the follower has applied more."""
+        leader, follower, run = order[0], order[-1], self.run
+        acknowledged, muted = self._state(leader).log.last_index, frozenset({(follower, leader)})
+        for _ in range(_MOST_WRITES):
+            self._cut = muted.union((leader, node) for node in order[1:-1])
+            yield from self._commit(leader, Do.HEARTBEAT)
+            self._cut = muted | {(leader, follower)}
+            yield from map(delivery_of, [it for it in run.delayed if follower not in it.link])
+            yield from self._do(Do.COMMIT, leader)
+            yield from self._do(Do.COMPACT, leader)
+            if self._state(leader).log.snapshot_index > acknowledged:
+                break
+        yield from self._do(Do.HEARTBEAT, leader)
+        late = [it for it in run.delayed if isinstance(content(it), InstallSnapshot)]
+        index, self._cut = self._state(leader).log.snapshot_index, frozenset()
+        yield from self._do(Do.RELEASE_ALL, follower)
+        yield from self._commit(leader, Do.SYNC)
+        state, late = self._state(follower), [it for it in late if it in run.delayed]
+        self.is_reached = bool(late) and state.log.snapshot_index < index < state.commit_index
+        yield from map(delivery_of, late)
+        yield from self.exchange()
+
+    def outdated_snapshot(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """A follower whose replies are lost compacts further than the leader, which may thus send
+        it entries and a snapshot that its own snapshot covers."""
+        leader, follower = order[0], order[-1]
+        for node in leader, follower:
+            base = self._state(leader).log.snapshot_index
+            for _ in range(_MOST_WRITES):
+                yield from self._commit(leader, Do.SYNC)
+                yield from self._do(Do.COMPACT, node)
+                if self._state(node).log.snapshot_index > base:
+                    break
+            self._cut = frozenset({(follower, leader)})
+        own, newer = (self._state(node).log.snapshot_index for node in (leader, follower))
+        self.is_reached = 0 < own < newer
+
+    # --- their parts -----------------------------------------------------------------------------
+
+    def _commit(self, leader: NodeId, then: Do) -> ChosenMoves[MessageT]:
+        """Yield a command, and ``then`` an action that replicates it."""
+        yield from self._moves_of(Do.PROPOSE, leader)
+        yield from self._moves_of(then, leader) if then is Do.COMMIT else self._do(then, leader)
+
+    def _state(self, node: NodeId) -> NodeState:
+        return self.run.states[node - 1]

@@ -1,0 +1,88 @@
+"""A search that plays each scene of `model_check.runs.choosers.guarantees` once."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any, NamedTuple
+
+from model_check.runs.chooser import ChosenMoves
+from model_check.runs.choosers.guarantees import GuaranteeEnvironment
+from model_check.runs.choosers.rates import draw_rates
+from model_check.runs.choosers.scripted import ServerParts
+from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.runs.guided.search import NextRun
+from model_check.runs.healing.healed import RunHealer
+from model_check.runs.run import Run
+from model_check.runs.servers import MessageT, Servers
+from raft_ref import NodeId, ReadRequest, Restart
+
+_THRESHOLD = "raft.snapshot_threshold"
+"""The option of a setting that counts the applied entries between a server's snapshots."""
+
+
+class _Scene(NamedTuple):
+    situation: str
+    script: Callable[[GuaranteeEnvironment[Any], Sequence[NodeId]], ChosenMoves[Any]]
+    leader: NodeId = 1
+    thresholds: tuple[int, int] | None = None
+    """The values of `_THRESHOLD` at the leader, and at the other servers."""
+
+
+class GuaranteeSearch(ContinuingSearch[MessageT]):
+    """Notes in its coverage which situations it has brought about. All servers must vote."""
+
+    custom_event_scale = 0
+    _environment: GuaranteeEnvironment[MessageT]
+
+    def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
+        chance, reached = self._chance, self.coverage.scenes
+        for scene in _scenes(self._servers):
+            if len(self._servers.initial) < 3:
+                reached[scene.situation] = False
+                continue
+            run = self._begin(self._servers_for(scene)).resume()
+            environment = GuaranteeEnvironment(run, draw_rates(chance), chance, self._frequency)
+            environment.parts = ServerParts.in_order(run.nodes, len(run.nodes))
+            environment.follow(_moves(environment, scene), random_moves=0)
+            self._environment = environment
+            yield NextRun(environment, 0, self.coverage.steps + steps)
+            reached[scene.situation] = reached.get(scene.situation, True) and environment.is_reached
+
+    def _servers_for(self, scene: _Scene) -> Servers[MessageT]:
+        servers = self._servers
+        setting = next((each for each in servers.settings if each.option == _THRESHOLD), None)
+        if setting is None or scene.thresholds is None:
+            return servers
+        own, others = map(str, scene.thresholds)
+        chosen = replace(setting, values=(own, *[others] * (len(servers.initial) - 1)))
+        return servers.with_settings([chosen]) or servers
+
+    def _offer(self, run: Run[MessageT], healer: RunHealer[MessageT]) -> None:
+        """Give each run a healing phase. Unless it succeeds, the scene has shown nothing."""
+        phases = self.coverage.healed.phases
+        healer.heal_once(run, self._environment.down, "all")
+        self._environment.is_reached &= self.coverage.healed.phases > phases
+
+
+def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
+    """Yield the scenes for which the servers have the events and features."""
+    kind, nodes = GuaranteeEnvironment, range(1, len(servers.initial) + 1)
+    for first, leader in zip(nodes, (1, *nodes[:0:-1]), strict=True):
+        yield _Scene("commits by each majority", partial(kind.majority, first=first), leader)
+    yield _Scene("a leader in a minority", kind.minority)
+    yield _Scene("each server as the leader", kind.each_leads)
+    if Restart in servers.events:
+        yield _Scene("a blackout", kind.blackout)
+    if ReadRequest in servers.events:
+        yield _Scene("a read at a leader that lacks the last commit", kind.early_read)
+    if "snapshots" in servers.checks.checker.features:
+        yield _Scene("a snapshot of applied entries", kind.late_snapshot, thresholds=(2, 9))
+        newer = "a follower with a newer snapshot than its leader"
+        yield _Scene(newer, kind.outdated_snapshot, thresholds=(5, 2))
+
+
+def _moves(environment: GuaranteeEnvironment[Any], scene: _Scene) -> ChosenMoves[Any]:
+    yield from environment.begin(scene.leader)
+    yield from scene.script(environment, environment.order())
