@@ -45,9 +45,9 @@ _REQUESTS_OF_CLIENTS = (
 class AsyncioAdapter(Declarations):
     """One server. If an event causes several steps, the due event ``NextTask`` shows the others."""
 
-    def __init__(self, setup: Setup, node: int) -> None:
+    def __init__(self, setup: Setup, node: int, threshold: int) -> None:
         super().__init__(setup, node)
-        self._machine = Machine(setup, node)
+        self._machine = Machine(setup, node, threshold=threshold)
         self._history: election_timer.History | None = ()
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import traceback
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
@@ -107,9 +107,23 @@ def _measure_timeouts(setup: Setup) -> None:
         traits.election_timeout = max(min(punctual, *times.values()), 0.01)
     else:  # each may wait until its peers have greeted it
         with spare_cluster(setup) as cluster:
-            waits = [each.run(_time_to_election, _LONGEST_TIMEOUT) for each in cluster.values()]
+            limit = timers.LONGEST_WAIT * traits.election_timeout
+            waits = [each.run(_time_to_election, limit) for each in cluster.values()]
+            processes = [each.process for each in cluster.values()]
+            if all(each.state == each.first_state and not each.sent for each in processes):
+                traits.why_idle = (
+                    f"no server started an election in {limit:,.0f} s of virtual time; "
+                    f"{_where_it_waits(processes[0])}"
+                )
         traits.election_timeout = min(filter(None, waits), default=traits.election_timeout)
     traits.sleeps.longest = traits.election_timeout / 3
+
+
+def _where_it_waits(process: Process) -> str:
+    waiting = *process.threads.threads, *process.loop.tasks
+    frames = (frame for each in waiting for frame in [*each.frames()][-1:])
+    places = ", ".join(sorted({*map(place, frames)})[:3])
+    return f"its tasks wait at {places}" if places else "none of its tasks is left: start its timer"
 
 
 def _first_elections(setup: Setup) -> dict[int, float]:
@@ -231,6 +245,11 @@ def _crash_after_a_command(leader: Machine) -> None:
         traits.stores_commands_late = leader.process.first_state.last_index < last
         # A sole server has no replies by which its other writes could be timed.
         traits.answers_late |= traits.stores_commands_late and not leader.process.member.peers
+    elif traits.stores and server.restarts is False:
+        traits.means_to_recover = bool(server.disk)
+        with suppress(Exception):  # it need not be able to start again
+            leader.restart()
+            traits.means_to_recover |= leader.process.first_state.current_term > 0
 
 
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:

@@ -16,6 +16,7 @@ from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.process import Process
 from raft_ref.aio.server import defines
 from raft_ref.aio.trial import elect, exchange, is_elected, spare_cluster
+from raft_ref.aio.values import commands_in
 
 _COMMANDS = "v1", "v3"
 """Both write the shared key."""
@@ -99,12 +100,26 @@ class _Trial:
                 f"applied_state() shows nothing of the committed writes {_COMMANDS}: return the "
                 f"dict that has the key {SHARED_KEY!r}, or a list of the applied commands"
             )
+        for machine in self._followers:
+            if not self._applies(machine):
+                self._traits.idle_follower = machine.node
+
+    def _applies(self, follower: Machine) -> bool:
+        """Return whether a follower comes to show the last command, if any server does."""
+
+        def shows(machine: Machine) -> bool:
+            return _COMMANDS[-1] in commands_in(machine.run(_shown))
+
+        for _ in range(_MOST_HEARTBEATS):
+            if shows(follower) or not any(map(shows, self._cluster.values())):
+                return True
+            self._event(self._leader, timers.heartbeat_timeout)
+            self._event(follower, client_events.short_wait)
+        return False
 
     def _try_reads(self) -> None:
-        leader, clients = self._leader, self._leader.process.clients
+        leader = self._leader
         is_local = any([self._read(1), self._read(2)])  # the first read may earn a lease
-        if not clients.values and not clients.reading:
-            self._refuse(f"client_read() raises {clients.last_error!r} at a leader")
         for machine in leader, *self._followers[:1]:
             self._event(machine, client_events.read, 3)
             values = [each["value"] for each in machine.process.clients.values]
@@ -132,11 +147,15 @@ class _Trial:
         campaigned = process.loop.now
         if not is_elected(self._cluster, new):  # its voters are loyal instead
             return
+        vote = process.state.current_term, new.node
+        voters = [each.node for each in self._followers[1:] if each.process.state[:2] == vote]
         for number in range(_MOST_HEARTBEATS):
             self._event(new, Process.propose, f"v{10 + number}")
             if any(each["outcome"] == "committed" for each in process.clients.answers):
                 if process.loop.now - campaigned > process.traits.election_timeout / 2:
                     self._traits.takeover = process.loop.now - heard
+                else:
+                    self._traits.disloyal_voter = next(iter(voters), None)
                 return
             self._event(new, timers.heartbeat_timeout)
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, NoReturn, Protocol
 
 from raft_ref.adapter import Json
-from raft_ref.aio.errors import WriteRefused, is_mistake, refuse
+from raft_ref.aio.errors import WriteRefused, is_mistake, raising_place, refuse
 from raft_ref.aio.server import Server, defines
 from raft_ref.aio.states import Snapshot, StateReader
 from raft_ref.aio.traits import ClientTraits, Traits
@@ -42,6 +42,14 @@ def shows_clients(server: Server | type[Server], traits: ClientTraits) -> bool:
     return traits.reports_applied or any(defines(server, each) for each in methods)
 
 
+def _notes_on_refusal(error: BaseException) -> list[str]:
+    """The line that has raised ``error``, and that of a mistake which the Raft has caught."""
+    notes, cause = [f"{raising_place(error)}: refuses the read with {error!r}"], error.__context__
+    if cause and is_mistake(cause):
+        notes.append(f"{raising_place(cause)}: the reason is {cause!r}")
+    return notes
+
+
 class Clients:
     """Collects the answers and applied commands of one start of a server."""
 
@@ -59,6 +67,7 @@ class Clients:
         """The open reads, each with the term of a lease that may justify its answer."""
         self.writing = 0
         self.last_error: Exception | None = None
+        self._notes: list[str] = []
 
     def effect(self, command: str) -> Json | None:
         """The key that ``command`` writes or deletes; None if the user's class chooses it."""
@@ -107,6 +116,11 @@ class Clients:
             value = values[-1] if values else None
             self.values.append({"read": number, "key": SHARED_KEY, "value": value, "lease": lease})
 
+    def take_notes(self) -> list[str]:
+        """Return where a leader has refused a client since the last call, and why."""
+        notes, self._notes = self._notes, []
+        return notes
+
     def take_snapshot(self) -> None:
         """Ask the server for a snapshot."""
         self._call("take_snapshot", [], lambda *_: None)
@@ -122,6 +136,8 @@ class Clients:
                 error = None
             if error and is_mistake(error) and (leads or not isinstance(error, AssertionError)):
                 raise error
+            if error and leads and name == "client_read" and self._process.state.role == "leader":
+                self._notes += _notes_on_refusal(error)
             self.last_error = error or self.last_error
             end(result, error)
 

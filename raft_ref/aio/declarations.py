@@ -11,6 +11,7 @@ from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.messages import OTHER
 from raft_ref.aio.server import defines
 from raft_ref.aio.threads.preemption import LAST_NUMBER
+from raft_ref.aio.unconfirmed import unconfirmed
 
 CALL_TIMEOUT = {
     "name": "CallTimeout",
@@ -133,6 +134,9 @@ class Declarations(AdapterServer):
 
     def harmless_kinds(self) -> list[str]:
         return [OTHER]
+
+    def unconfirmed(self) -> list[str]:
+        return [*unconfirmed(self._setup.server_type, self._setup.traits)]
 
     def slow_part(self) -> str:
         return self._setup.slow_part

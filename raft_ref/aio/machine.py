@@ -23,6 +23,8 @@ from raft_ref.aio.traits import Traits
 from raft_ref.aio.unsynced import lose
 
 _Result = TypeVar("_Result")
+DEFAULT_THRESHOLD = 2
+"""The `Server.snapshot_threshold` of the trial, and of runs that draw none."""
 _UPTIME = 1000.0
 _UNFINISHED = "the crash comes before this work has ended"
 
@@ -43,8 +45,10 @@ class Setup:
 class Machine:
     """The server ``node``, started on an empty disk."""
 
-    def __init__(self, setup: Setup, node: int, seed: int = 0) -> None:
-        self.setup, self.node, self._seed = setup, node, seed
+    def __init__(
+        self, setup: Setup, node: int, seed: int = 0, threshold: int = DEFAULT_THRESHOLD
+    ) -> None:
+        self.setup, self.node, self._seed, self._threshold = setup, node, seed, threshold
         self.files, self._tokens = Files(), Counter[str]()
         self._starts = 0
         if names := frozenset(setup.server_type.disk_faults):
@@ -61,7 +65,7 @@ class Machine:
     ) -> None:
         setup, server = self.setup, self.setup.server_type()
         server._join(self.node, setup.nodes)
-        server.options, server.disk = setup.options, disk
+        server.options, server.disk, server._threshold = setup.options, disk, self._threshold
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
         if damage and self.faults:
@@ -87,6 +91,8 @@ class Machine:
                 process.asked.add((message.fields["term"], message.peer))
         if process.traits.is_learning:
             process.traits.awaits_replies |= timers.awaits_replies(process)
+            process.traits.reads_threshold |= process.server._has_read_threshold
+            process.traits.compacts_unasked |= process.state.snapshot_index > 0
         return cast("_Result", result)
 
     def _waits_for_storage(self, event: object) -> bool:

@@ -249,7 +249,8 @@ class MessageReader:
         shows whether one acknowledges the snapshot."""
         state, asked = self._states.read(), request.fields
         term = content.fields["term"] if content.has("term") else state.current_term
-        agrees = bool(first(content.fields, ["success"], default=True)) and term == asked["term"]
+        verdict = first(content.fields, ["success"], default=True)
+        agrees = self._agrees(APPEND, verdict) and term == asked["term"]
         is_whole = agrees and state.holds(request.last_index, asked["last_included_term"])
         match = request.last_index if is_whole else 0
         if is_whole and type(content.fields.get("match_index")) is int:
@@ -267,7 +268,11 @@ class MessageReader:
             fields |= {} if verdict is None else {names[0]: verdict}
         if not content.has(*names) and not is_heartbeat:
             content.require(f"{family}Reply", names[0])
-        agrees = bool(first(fields, names))
+        code = first(fields, names)
+        if self._traits.is_learning and request and self._has_agreed(request):
+            is_number = isinstance(code, int) and type(code) is not bool
+            self._traits.agreeing_codes |= {(family, int(code))} if is_number else set()
+        agrees = self._agrees(family, code)
         term = fields["term"] if content.has("term") else self._states.read().current_term
         if request and agrees and (family == PRE_VOTE or not content.has("term")):
             term = request.fields["term"]
@@ -283,6 +288,24 @@ class MessageReader:
                 self._traits.learn_offset("match_index", match - fields["match_index"])
             match = self._index(content, "match_index", "prev_log_index")
         return {"term": term, "success": agrees, "match_index": match}
+
+    def _agrees(self, family: str, verdict: Any) -> bool:
+        """Whether a reply's ``verdict`` is a yes. The trial shows which number stands for that."""
+        kind = VOTE if family == PRE_VOTE else family
+        codes = {code for of, code in self._traits.agreeing_codes if of == kind}
+        is_coded = type(verdict) is not bool and (len(codes) == 1 or 0 in codes)
+        return verdict in codes if is_coded else bool(verdict)
+
+    def _has_agreed(self, request: Message) -> bool:
+        """Whether the server's state shows the vote or the entries that ``request`` asks for."""
+        state, asked = self._states.read(), request.fields
+        if state.current_term != asked["term"]:
+            return False
+        if request.kind == APPEND and asked["entries"]:
+            return state.holds(request.last_index, asked["entries"][-1]["term"])
+        # Without a votedFor, only the first election is sure to get each vote.
+        is_first = asked["term"] == 1 and not self._traits.shows_vote and state.role == "follower"
+        return request.kind == VOTE and (state.voted_for == request.peer or is_first)
 
     def _implied_verdict(self, content: Content, request: Message) -> bool | None:
         """The verdict of a reply without the usual field. A Raft that refuses by silence, or by

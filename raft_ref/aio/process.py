@@ -35,6 +35,7 @@ from raft_ref.aio.server import Server
 from raft_ref.aio.states import INITIAL, Snapshot
 from raft_ref.aio.steps import StepRecorder, is_whole
 from raft_ref.aio.stopping import NotStarted, Stopping
+from raft_ref.aio.swallowed import Swallowed
 from raft_ref.aio.threads.runtime import Threads
 from raft_ref.aio.threads.scheduler import Thread
 from raft_ref.aio.threads.server import ThreadedServer
@@ -77,6 +78,9 @@ class Process:
         self.asked: set[tuple[int, int]] = set()
         """The terms and receivers of the requests for votes so far."""
         self._uncaught, self._variables = Uncaught(self.loop), Variables()
+        self._swallowed = Swallowed(traits)
+        self._request: Message | None = None
+        """The request that is being delivered."""
         self.clients = Clients(self, server, self.outbox.states, traits)
         self._proposed: list[str] = []
         """The commands of a sole leader that its log has not shown yet."""
@@ -188,7 +192,8 @@ class Process:
 
         def done(_: object, error: Exception | None) -> None:
             is_precondition = isinstance(error, AssertionError) and not leads
-            if error and ((is_mistake(error) and not is_precondition) or self.traits.is_learning):
+            is_rejected = isinstance(error, ValueError) and self.traits.is_learning
+            if error and ((is_mistake(error) and not is_precondition) or is_rejected):
                 raise error
 
         if effect := self.clients.effect(command):
@@ -247,7 +252,11 @@ class Process:
     def deliver(self, message: Message) -> None:
         """Deliver a message."""
         self.network.deliver(message)
-        self.settle()
+        self._request = message if message.kind in REQUESTS else None
+        try:
+            self.settle()
+        finally:
+            self._request = None
 
     def settle(self, *, on_timer: bool = False) -> None:
         """Run until every task waits, and raise any exception that nothing has caught."""
@@ -261,10 +270,18 @@ class Process:
         if streams.written:
             streams.flush()
         notes = self._uncaught.check() + self.threads.preemption.take_notes()
+        notes += self.clients.take_notes() + self._notes_on_swallowed()
         if self.faults and self._has_started:
             notes = self.faults.take_notes() + notes
         if notes and self._has_started:
             self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
+
+    def _notes_on_swallowed(self) -> list[str]:
+        request, traits = self._request, self.traits
+        is_due = request and request.kind in traits.answered - traits.polled and not self.loop.jobs
+        is_unanswered = bool(is_due) and not any(each.request for each in self.sent)
+        is_exempt = not request or traits.is_learning or (self.faults and self.faults.is_faulty)
+        return self._swallowed.check(is_unanswered=is_unanswered, is_exempt=bool(is_exempt))
 
     def _run_ready(self) -> Snapshot | None:
         self.loop.run_ready(self._run)
@@ -368,7 +385,10 @@ class Process:
         task, before = self.loop.task, self.state
         note = race_note(task, before) if task else None
         sent = len(self.sent)
-        handle._run()
+        if self._request:
+            self._swallowed.watch(handle._run)
+        else:
+            handle._run()
         if self.stopping:
             if self.has_stopped:
                 raise Stopped

@@ -8,7 +8,7 @@ import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from types import ModuleType
 from typing import Any, ClassVar, NamedTuple, NoReturn
 
@@ -78,7 +78,7 @@ class Server(ABC):
     field_names: ClassVar[Mapping[str, str]] = {}
     """Unusual fields of messages and entries, such as ``{"epoch": "term"}``."""
     restarts: ClassVar[bool | None] = None
-    """Whether servers crash and restart. By default they do if the Raft stores anything."""
+    """Whether servers crash and restart. A Raft that stores nothing must set it."""
     power_loss: ClassVar[bool] = True
     """Whether some crashes lose what was written to files without ``fsync``."""
     disk_faults: ClassVar[Collection[str]] = ()
@@ -117,12 +117,14 @@ class Server(ABC):
     """``()``: the index and the term of the last entry in the snapshot, or None. The log in
     `state` has the later entries. It may have earlier ones, too, if each has its index."""
     take_snapshot: Callable[..., Any]
-    """``()``: compact the log now. Needed unless the Raft does so after every few entries."""
+    """``()``: compact the log now. Needed unless the Raft uses `snapshot_threshold`."""
     damage_record: Callable[..., Any]
     """``(damage)``: apply a `Damage` to `disk` or to a database, before `start`. Without this
     method, the kit damages the files."""
     _note_applied: Callable[[object], None]
     _member: Member
+    _threshold: int
+    _has_read_threshold = False
 
     def propose(self, command: str) -> Any:
         """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
@@ -159,6 +161,13 @@ class Server(ABC):
         """
 
     # --- to use ----------------------------------------------------------------------------------
+
+    @cached_property
+    def snapshot_threshold(self) -> int:
+        """The number of applied entries after which the Raft is to compact its log. It differs
+        between runs and between servers, since any one value hides bugs."""
+        self._has_read_threshold = True
+        return self._threshold
 
     def report_applied(self, command: object) -> None:
         """Call this with each command or entry that the Raft applies. Unlike a dict in

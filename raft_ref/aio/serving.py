@@ -18,7 +18,7 @@ from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
 from raft_ref.aio.errors import Refused, begin_exit, raise_refusal
 from raft_ref.aio.files import Files, using
-from raft_ref.aio.machine import Setup
+from raft_ref.aio.machine import DEFAULT_THRESHOLD, Setup
 from raft_ref.aio.network import grpc, http
 from raft_ref.aio.sandbox import (
     clock,
@@ -42,6 +42,13 @@ _SLOW_TRIAL = 0.5
 """In processor seconds."""
 _LOADED_FILES = "RAFT_REF_LOADED"
 """The variable that names the file in which raft-ref's probes list the loaded modules."""
+_THRESHOLD: adapter.Json = {
+    "option": "raft.snapshot_threshold",
+    "name": "snapshot_threshold",
+    "default": str(DEFAULT_THRESHOLD),
+    "draw": ["1", "2", "3", "5", "9"],
+    "per_server": True,
+}
 
 
 def install() -> None:
@@ -101,7 +108,8 @@ def serve(server_type: type[Server]) -> None:
     gc.freeze()
     try:
         with guards.Watchdog():
-            adapter.serve(server_type.__name__, _Starter(server_type))
+            starter = _Starter(server_type)
+            adapter.serve(server_type.__name__, starter, starter.settings)
     finally:
         gc.freeze()  # or the servers' `finally` blocks would run at the exit
         Files.current = Files.initial  # for the exit handlers
@@ -116,6 +124,22 @@ class _Starter:
         self._setups: dict[str, Setup] = {}
 
     def __call__(self, node: int, nodes: list[int], options: dict[str, str]) -> AsyncioAdapter:
+        threshold = options.get(_THRESHOLD["option"], _THRESHOLD["default"])
+        if not threshold.isdecimal() or not int(threshold):
+            raise adapter.Unsupported(f"{_THRESHOLD['option']} is {threshold!r}: give 1 or more")
+        return AsyncioAdapter(self._setup(nodes, options), node, int(threshold))
+
+    def settings(self, nodes: list[int], options: dict[str, str]) -> list[adapter.Json]:
+        """The settings that the Raft has read in the trial."""
+        return [_THRESHOLD] if self._setup(nodes, options).traits.reads_threshold else []
+
+    def _setup(self, nodes: list[int], options: dict[str, str]) -> Setup:
+        """The calibrated setup, which the runs with drawn settings share."""
+        options = {
+            name: value
+            for name, value in options.items()
+            if name != _THRESHOLD["option"] and (name, value) != ("settings", "default")
+        }
         if not self._setups:
             with suppress(Refused):
                 standard.refuse_real_threads()
@@ -129,7 +153,7 @@ class _Starter:
             self._setups[key] = setup
             gc.freeze()  # the modules that the Raft has imported meanwhile
             _direct_output(options.get("output"))
-        return AsyncioAdapter(self._setups[key], node)
+        return self._setups[key]
 
 
 def _direct_output(path: str | None) -> None:

@@ -70,7 +70,10 @@ class Step:
             return True  # no step would show the new entries
         if self.is_halfway() and state.current_term == after.current_term:
             return state.log != after.log
-        leads = after.role == "leader"
+        # A deposed leader may change its role in a later callback, unless it has acted on it.
+        is_deposed = self.raises_term and before.role == "leader"
+        is_deposed &= not any(each.kind in LEADER_REQUESTS for each in self.messages)
+        leads = after.role == "leader" and not is_deposed
         has_acted = (
             agrees
             or self.new_vote

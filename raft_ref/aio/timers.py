@@ -17,6 +17,7 @@ from raft_ref.aio.states import Snapshot
 _PUNCTUAL_TICKS = 4
 _PATIENCE, _HORIZON = 8, 200
 """In election timeouts: the wait before open calls fail, and before an event does nothing."""
+LONGEST_WAIT = _PATIENCE + _HORIZON
 _MOST_TICKS = 50_000
 
 
@@ -57,7 +58,7 @@ def _wait(process: Process) -> Iterator[None]:
 def election_timeout(process: Process) -> None:
     """Let time pass until a non-leader asks for a vote anew, or leads. A sole server asks nobody,
     so its wait ends when it has given up an election."""
-    if process.state.role == "leader":
+    if process.state.role == "leader" or process.traits.why_idle:
         return
     election_term = process.state.current_term + (process.state.role != "candidate")
     for _ in _wait(process):

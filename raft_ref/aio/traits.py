@@ -27,6 +27,10 @@ class ClientTraits:
     has_lease: bool = False
     takeover: float = 0.0
     """If a new leader waits for the old lease: the time from the last heartbeat to its commit."""
+    disloyal_voter: int | None = None
+    """A server that has helped to replace a leader during its lease."""
+    idle_follower: int | None = None
+    """A follower whose state machine has not followed the leader's."""
 
 
 @dataclass
@@ -55,8 +59,12 @@ class Traits:
     """The time after a start in which it answers nothing."""
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
+    why_idle: str = ""
+    """If no server ever starts an election: a sentence that says where its tasks wait."""
     uses_threads: bool = False
     has_busy_loops: bool = False
+    catches_all: bool = False
+    """Whether a file with a handler of requests has a clause such as ``except Exception``."""
     switch_points: dict[Site, int] = field(default_factory=dict)
     """The lines at which the trial's threads could have been preempted, numbered."""
     points_at_locks: list[int] = field(default_factory=list)
@@ -83,7 +91,13 @@ class Traits:
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""
     stores: bool = False
+    means_to_recover: bool = False
+    """If restarts are off: whether it writes `Server.disk`, or finds its term again after one."""
     writes_files: bool = False
+    reads_threshold: bool = False
+    compacts_unasked: bool = False
+    agreeing_codes: set[tuple[str, int]] = field(default_factory=set)
+    """The numbers with which replies have agreed, each with the kind of its request."""
     appends_noop: bool = False
     awaits_replies: bool = False
     has_periodic_jobs: bool = False

@@ -31,6 +31,8 @@ class Glue:
         stop = (lambda _: sys.exit(1)) if STYLE.error == "exit" else self.stop
         self.pool = ThreadPoolExecutor(int(STYLE.workers)) if STYLE.workers else None
         self.node = Node(self.id, self.peers, self.post, store, STYLE, stop)
+        if STYLE.compacts:
+            self.node.threshold = self.snapshot_threshold
 
     def post(self, peer, message):
         self.send(peer, "receive", message)

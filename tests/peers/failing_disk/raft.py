@@ -36,6 +36,7 @@ class Node:
         self.me, self.peers, self.send, self.store = me, peers, send, store
         self.style, self.bug, self.stop = style, style.bug, stop
         self.role, self.is_silent, self.outbox = "follower", False, []
+        self.threshold = 2  # applied entries between snapshots
         self.load()
         self.postpone()
 
@@ -177,7 +178,7 @@ class Node:
             machine, index = ("machine", (self.applied, self.machine)), ("applied", self.applied)
             order = {"index-stored-late": [machine, index], "index-stored-early": [index, machine]}
             yield from self.store_or_stop(*order.get(self.bug, [machine]))
-        if self.style.compacts and self.applied >= self.base + 2:
+        if self.style.compacts and self.applied >= self.base + self.threshold:
             before, self.base_term = self.memory(), self.term_at(self.applied)
             self.log, self.base = self.log[self.applied - self.base :], self.applied
             self.snapshot = self.machine

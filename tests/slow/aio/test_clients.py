@@ -35,7 +35,7 @@ BUGS = [
     "bug=snapshot-at-commit apply=task",
     "bug=snapshot-has-current-term",
     "bug=sends-live-state",
-    "Manual compact=0 bug=installs-old-snapshot",
+    "Manual compact= bug=installs-old-snapshot",
     "bug=install-drops-suffix",
     "bug=install-not-stored",
     "bug=install-skips-restore",
@@ -44,10 +44,10 @@ BUGS = [
 ]
 STYLES = [
     "Plain",
-    "Sentinel reads=log apply=task machine=list compact=1",
+    "Sentinel reads=log apply=task machine=list",
     "Indexed reads=lease",
-    "Manual compact=0 reads=follower apply=poll forwards=yes",
-    "SlowLines apply=thread durable=yes chunk=12 compact=3",
+    "Manual compact= reads=follower apply=poll forwards=yes",
+    "SlowLines apply=thread durable=yes chunk=12",
 ]
 
 

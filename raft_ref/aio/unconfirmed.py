@@ -1,0 +1,45 @@
+"""The guesses that would remove a check, and that the trial could not confirm.
+
+Each makes a check without findings inconclusive, and says what settles it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from raft_ref.aio.server import Server, defines
+from raft_ref.aio.traits import Traits
+
+
+def unconfirmed(server: type[Server], traits: Traits) -> Iterator[str]:
+    """Yield a sentence with a remedy for each such guess."""
+    if traits.why_idle:
+        yield traits.why_idle
+        return
+    if server.restarts is None and not traits.stores:
+        yield (
+            "the Raft stored nothing, so no server was restarted: set restarts = True to see what "
+            "a crash does, or restarts = False if it is meant to live in memory"
+        )
+    if traits.means_to_recover:
+        yield (
+            "the Raft stores its state, but restarts = False hides what a crash loses: "
+            "remove that line"
+        )
+    is_on_request = defines(server, "take_snapshot") and not traits.compacts_unasked
+    if defines(server, "last_included") and not (traits.reads_threshold or is_on_request):
+        yield (
+            "all servers compact at the same fixed threshold, which hides the bugs of late "
+            "snapshots: give your Raft self.snapshot_threshold, or compact only in take_snapshot"
+        )
+    if follower := traits.clients.idle_follower:
+        yield (
+            f"S{follower} did not apply what it had committed as a follower: let followers apply; "
+            "if they put that off on purpose, return from applied_state what they would then hold"
+        )
+    if voter := traits.clients.disloyal_voter:
+        yield (
+            f"the leader reads as by a lease, but S{voter} elects another just after answering it, "
+            "and the new leader commits at once: let a server refuse votes while it hears from a "
+            "leader (dissertation §4.2.3), or confirm each read with a majority"
+        )

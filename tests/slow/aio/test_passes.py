@@ -1,0 +1,108 @@
+"""A gross bug never passes, whatever its glue hides. A correct Raft with odd habits does."""
+
+import json
+import sys
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.plan.search import SceneRuns
+from model_check.plan.subject import Subject
+from tests.aio.driver import ROOT
+
+PAIRS = ROOT / "tests/peers/pairs/pairs.py"
+FOUND_BY_SCENES = {
+    "CommitsAlone Tiny": "COMMIT-QUORUM",
+    "CountsFailedCalls Swallows": "COMMIT-QUORUM",
+    "NeedsAll Tiny": "Progress",
+    "NeverJoins Tiny": "Progress",
+    "ForgetsLog Swallows": "loses a committed entry",
+    "ReadsLocally Clients": "LinearizableReads",
+    "ReadsEarly Clients": "LinearizableReads",
+    "InstallsLateSnapshot Drawn": "StateMachineOrder",
+    "InstallsLateSnapshot OnRequest": "StateMachineOrder",
+    "RefusesOldSnapshot Drawn": "does not catch up",
+    "NeverReads Clients": "object has no attribute 'confirm_leadership'",
+}
+INCONCLUSIVE = {
+    "SwapsCommands HidesCommands": "nothing could have shown a lost entry",
+    "ReadsLocally NeverAcknowledges": "nothing could have shown a stale read",
+    "ForgetsVote NeverRestarts": "restarts = False hides",
+    "InMemory Tiny": "set restarts = True",
+    "InstallsLateSnapshot EveryTwo": "self.snapshot_threshold",
+    "LeasesAlone Clients": "reads as by a lease",
+    "OnlyLeaderApplies Clients": "did not apply",
+    "NeverCampaigns Tiny": "s of virtual time; its tasks wait at",
+}
+FOUND_BY_THE_PLAN = {
+    "FailsAtGaps Swallows": "in handle swallows",
+    "LogsFailures Tiny": "in append_entries swallows",
+    "ForgetsVote HidesVote": "violates",
+    "VotesTwice HidesVote": "violates",
+    "VotesTwice HidesTerm": "violates",
+    "CommitsAlone HidesCommit": "violates",
+}
+CORRECT = [
+    "Node Coded",
+    "LateRole Tiny",
+    "CatchesLookups Tiny",
+    "InMemory NeverRestarts",
+    "Compacting Drawn",
+]
+
+
+@pytest.fixture
+def check(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+
+    def check(pair, *flags):
+        flags = "--depth=quick", "--workers=1", "--stop-at-first", "--verbose", *flags
+        code = run(["conform", *flags, "--", sys.executable, str(PAIRS), *pair.split()])
+        return code, " ".join(capsys.readouterr().out.split())
+
+    return check
+
+
+@pytest.fixture
+def only_scenes(monkeypatch):
+    """Leave of the plan only the scenes."""
+    plan = Subject.plan
+
+    def scenes(subject, depth):
+        return tuple(each for each in plan(subject, depth) if isinstance(each, SceneRuns))
+
+    monkeypatch.setattr(Subject, "plan", scenes)
+    monkeypatch.setattr("model_check.plan.adapter.declared.with_scenes", lambda found, *_: found)
+
+
+@pytest.mark.parametrize("pair", FOUND_BY_SCENES)
+def test_a_scene_shows_a_gross_bug(check, only_scenes, pair):
+    code, text = check(pair)
+    assert (code, FOUND_BY_SCENES[pair] in text) == (1, True), text
+
+
+@pytest.mark.parametrize("pair", INCONCLUSIVE)
+def test_a_check_that_could_not_fail_says_what_to_add(check, only_scenes, pair):
+    code, text = check(pair)
+    assert (code, INCONCLUSIVE[pair] in text) == (4, True), text
+
+
+@pytest.mark.parametrize("pair", FOUND_BY_THE_PLAN)
+def test_glue_hides_no_bug(check, pair):
+    code, text = check(pair)
+    assert (code, FOUND_BY_THE_PLAN[pair] in text) == (1, True), text
+
+
+@pytest.mark.parametrize("pair", CORRECT)
+def test_a_correct_raft_passes_and_reaches_each_situation(check, tmp_path, pair):
+    code, text = check(pair, "--json=report.json")
+    assert code == 0, text
+    assert "no checked run reached" not in text
+    assert "COMMIT-CURRENT-TERM" not in text
+    controls = json.loads((tmp_path / "report.json").read_text())["controls"]
+    assert [each["noticed"] for each in controls] == [True] * (2 + ("Drawn" in pair))
+
+
+def test_a_pass_names_the_situations_that_it_did_not_reach(check, only_scenes):
+    code, text = check("Compacting Drawn", "--network=fifo")
+    assert (code, "no checked run reached a snapshot of applied entries" in text) == (0, True), text
