@@ -35,7 +35,7 @@ def test_every_search_stays_and_the_guided_ones_take_the_share(share):
     for whole, search in zip(WHOLE, short, strict=True):
         assert (search.name, search.bounds) == (whole.name, whole.bounds)
         assert search.is_resized == (search != whole)  # so no detection is claimed for it
-        assert (search == whole) == search.name.startswith(("known-", "rivals-"))
+        assert (search == whole) == search.name.startswith(("known-", "scenes", "rivals-"))
         assert [it.size for it in strata_of(search)] == [it.size for it in strata_of(whole)]
         assert all(stratum.steps > stratum.size for stratum in strata_of(search))
 
