@@ -10,12 +10,12 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
-from typing import Annotated, Any, Literal, TypeAlias, cast, get_args
+from typing import Annotated, Any, Literal, TypeAlias, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.linearizability.history import ClientOperation, Completed, Pending
+from model_check.linearizability.history import ClientOperation, Completed
 from model_check.linearizability.models import (
     CompareAndSet,
     Delete,
@@ -219,33 +219,12 @@ OPERATIONS = tuple(str(each.__struct_config__.tag) for each in get_args(AnyOpera
 DECODER = msgspec.json.Decoder(AnyOperationLine)
 _ENCODER = msgspec.json.Encoder()
 
-# --- reading and writing -------------------------------------------------------------------------
-
-
-def read(line: bytes) -> KeyValueOperation:
-    """The operation in a line, for the model `KeyValueStore`.
-
-    Raises:
-        HistoryError: if the line is malformed.
-    """
-    try:
-        return _operation(DECODER.decode(line))
-    except (msgspec.DecodeError, UnicodeError, RecursionError, ValueError) as error:
-        raise HistoryError(f"{error}; see spec/formats/history_format.md") from None
+# --- writing -------------------------------------------------------------------------------------
 
 
 def written(history: Iterable[KeyValueOperation]) -> Iterator[bytes]:
     """The lines of a file that contains ``history``."""
     return (_ENCODER.encode(as_line(operation)) + b"\n" for operation in history)
-
-
-def _operation(line: AnyOperationLine) -> KeyValueOperation:
-    client, action = str(line.client), _action(line)
-    if line.responded is None:
-        return Pending(client, action, line.invoked)
-    return Completed(
-        client, action, line.invoked, line.responded, cast(KeyValueResult, line.result)
-    )
 
 
 ACTIONS: Mapping[str, type[KeyValueAction]] = {
@@ -256,13 +235,6 @@ ACTIONS: Mapping[str, type[KeyValueAction]] = {
 }
 """By the name of the operation."""
 _NAMES = {action: name for name, action in ACTIONS.items()}
-
-
-def _action(line: AnyOperationLine) -> KeyValueAction:
-    action = ACTIONS.get(str(line.__struct_config__.tag))
-    if action is None:
-        raise HistoryError(f"`KeyValueStore` has only the operations {', '.join(ACTIONS)}")
-    return action(*(getattr(line, field.name) for field in fields(action)))
 
 
 def as_line(operation: KeyValueOperation) -> dict[str, object]:

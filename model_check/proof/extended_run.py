@@ -36,15 +36,10 @@ class ObservedCluster:
     """Servers with snapshots, reads and both kinds of changes; and the steps they have taken."""
 
     def __init__(
-        self,
-        members: Members,
-        asynchronous: Iterable[NodeId],
-        others: Iterable[NodeId] = (),
-        *,
-        on_apply: bool = False,
+        self, members: Members, asynchronous: Iterable[NodeId], *, on_apply: bool = False
     ) -> None:
-        """``asynchronous`` have such a disk; ``others`` are no members at first."""
-        ids, slow = members.servers.union(others), frozenset(asynchronous)
+        """The ``asynchronous`` servers have such a disk."""
+        ids, slow = members.servers, frozenset(asynchronous)
         config = Config(
             id=min(ids),
             servers=ids,

@@ -51,10 +51,10 @@ def voters_at_start(initial: Sequence[NodeState]) -> int | None:
     return voters if 0 < voters < len(initial) else None
 
 
-def random_members(servers: Sequence[NodeId], chance: random.Random, fewest: int = 1) -> Members:
-    """A random configuration of ``servers``. It mostly has two or more voters, but may have as few
-    as ``fewest``. Each other server is a learner with probability 1/2."""
-    least = min(fewest if chance.random() < 0.3 else 2, len(servers))
+def random_members(servers: Sequence[NodeId], chance: random.Random) -> Members:
+    """A random configuration of ``servers``. It mostly has two or more voters, but may have only
+    one. Each other server is a learner with probability 1/2."""
+    least = min(1 if chance.random() < 0.3 else 2, len(servers))
     voters = frozenset(chance.sample(servers, chance.randint(least, len(servers))))
     learners = (server for server in servers if server not in voters and chance.random() < 0.5)
     return Members(voters, learners=frozenset(learners))

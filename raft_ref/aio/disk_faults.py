@@ -36,7 +36,6 @@ COMPLETE_WRITE, TORN_RECORD, BAD_RECORD = (
     "raft.torn_record",
     "raft.bad_record",
 )
-RESTARTS = START, REORDER_WRITES, TORN_RECORD, BAD_RECORD
 _MOST_ERRORS = 64
 """In one event. A Raft may retry without a pause, so the disk then recovers."""
 _MOST_PASSING = 23

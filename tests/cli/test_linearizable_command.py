@@ -7,13 +7,13 @@ from itertools import permutations
 from pathlib import Path
 from typing import Any, TypeAlias
 
+import msgspec
 import pytest
 from hypothesis import given, settings
-from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.linearizability.format import DECODER, OPERATIONS, HistoryError, read, written
+from model_check.linearizability.format import DECODER, OPERATIONS, as_line, written
 from model_check.linearizability.models import CompareAndSet, Get, Set
 from spec import formats
 from tests.kernel.test_linearizability import ANOMALIES, SUBTLETIES
@@ -35,9 +35,8 @@ REPORTS = Draft202012Validator(formats.schema("linearizable_report"))
 def test_what_is_written_is_read_as_it_was_and_is_what_the_schema_says(
     history: KeyValueHistory,
 ) -> None:
-    lines = list(written(history))
-    assert [read(line) for line in lines] == list(history)
-    for line in lines:
+    for operation, line in zip(history, written(history), strict=True):
+        assert as_line(operation).items() <= msgspec.to_builtins(DECODER.decode(line)).items()
         LINES.validate(json.loads(line))
 
 
@@ -84,12 +83,6 @@ def test_what_is_no_operation_is_said_where(
     found = json.loads(report.read_text())
     REPORTS.validate(found)
     assert found["verdict"] == "malformed"
-
-
-@given(st.binary(max_size=60))
-def test_garbage_is_no_operation(garbage: bytes) -> None:
-    with pytest.raises(HistoryError):
-        read(garbage)
 
 
 # --- the command ---------------------------------------------------------------------------------

@@ -91,10 +91,6 @@ func stream(seed uint64, purpose string, numbers ...int) uint64 {
 	return rand.NewPCG(seed, hash.Sum64()).Uint64()
 }
 
-func (w *world) dice(purpose string, numbers ...int) steering.Dice {
-	return diceOf(rand.New(rand.NewPCG(stream(w.seed, purpose, numbers...), 0)))
-}
-
 // kindDice returns a stream that the high bits of the seed do not affect. Those vary only the timing.
 func (w *world) kindDice(purpose string) steering.Dice {
 	return diceOf(rand.New(rand.NewPCG(stream(w.seed%(1<<40), purpose), 0)))
