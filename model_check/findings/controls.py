@@ -8,7 +8,7 @@ the controls in its own way; their names, and what they mean for the verdict, ar
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum
 
@@ -44,6 +44,16 @@ class ControlResult:
     noticed: bool
     remedy: str = ""
     """If the damage was not noticed: why, as far as that is known, and what the user can add."""
+
+
+def results_of(
+    remedies: Mapping[Control, str], noticed: Collection[Control]
+) -> list[ControlResult]:
+    """Return the result of each control that applies, which is each key of ``remedies``."""
+    return [
+        ControlResult(control, control in noticed, "" if control in noticed else remedy)
+        for control, remedy in remedies.items()
+    ]
 
 
 def why_inconclusive(results: Iterable[ControlResult]) -> list[str]:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast
 
-from model_check.findings.controls import Control, ControlResult
+from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.runs.healing.phase import heal
 from model_check.runs.run import Run, RunMove
 from model_check.runs.run_checker import PropertyChecker
@@ -68,12 +68,8 @@ def control_results(
         violated.update(_violations(servers, steps))
         if all(violated & _NOTICED_BY[each] for each in controls):
             break
-    return tuple(
-        ControlResult(each, True)
-        if violated & _NOTICED_BY[each]
-        else ControlResult(each, False, _REMEDIES[each])
-        for each in controls
-    )
+    noticed = [each for each in controls if violated & _NOTICED_BY[each]]
+    return tuple(results_of({each: _REMEDIES[each] for each in controls}, noticed))
 
 
 def _damaged_runs(

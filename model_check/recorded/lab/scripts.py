@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from model_check.findings.controls import Control, ControlResult
+from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.recorded.runner.process import RunSpec
 
 SCENES = "a silent minority", "a minority that is down", "a crash of all servers"
@@ -35,7 +35,4 @@ def control_results(noticed: Collection[Control], *, is_test: bool) -> list[Cont
     """Return the result of each control that applies. The lab's Raft offers no reads."""
     add = "check a test that calls Start, or omit --test" if is_test else "write log replication"
     remedies = {Control.FORGOTTEN_VOTE: _NO_VOTE, Control.LOST_ENTRY: _NO_ENTRY + add}
-    return [
-        ControlResult(control, control in noticed, "" if control in noticed else remedy)
-        for control, remedy in remedies.items()
-    ]
+    return results_of(remedies, noticed)

@@ -7,31 +7,22 @@ history.
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from math import inf
 
 from msgspec.structs import replace
 
-from model_check.findings.controls import Control, ControlResult
+from model_check.findings.controls import Control
 from model_check.linearizability.format import GetLine, SetLine
 from model_check.linearizability.judging import JudgedHistory, verdict_of
 from model_check.linearizability.stores.check import RefutedLines, check_lines
 
-_REMEDIES = {
+REMEDIES = {
     Control.FORGOTTEN_VOTE: "no message was understood as a vote; name its type and fields with "
     "--fields",
     Control.LOST_ENTRY: "no message was understood as the acknowledgement of an entry; name the "
     "messages that replicate entries with --fields, and give each reply its in_reply_to",
     Control.STALE_READ: "no read has followed an acknowledged write of its key; raise --time-limit",
 }
-
-
-def control_results(noticed: Collection[Control]) -> list[ControlResult]:
-    """Return the result of each control."""
-    return [
-        ControlResult(control, control in noticed, "" if control in noticed else remedy)
-        for control, remedy in _REMEDIES.items()
-    ]
 
 
 def noticed_in_history(judged: JudgedHistory) -> set[Control]:

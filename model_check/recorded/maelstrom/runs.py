@@ -20,7 +20,7 @@ from typing import Literal, NamedTuple, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
-from model_check.findings.controls import Control, ControlResult, why_inconclusive
+from model_check.findings.controls import Control, results_of, why_inconclusive
 from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
@@ -28,7 +28,7 @@ from model_check.linearizability.judging import JudgedHistory, details, judge_hi
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.present.text.linearizable import history_reason
 from model_check.recorded.maelstrom.cluster import MaelstromCluster
-from model_check.recorded.maelstrom.controls import control_results, noticed_in_history
+from model_check.recorded.maelstrom.controls import REMEDIES, noticed_in_history
 from model_check.recorded.maelstrom.pairing import write_wire
 from model_check.recorded.maelstrom.processes import last_errors, started
 from model_check.recorded.maelstrom.protocol import NodeFailed, NodeGroup
@@ -132,7 +132,7 @@ def check_nodes(
     if verdict == "conforms" and has_faults and not any(any(run.faults.values()) for run in runs):
         verdict, reason = "inconclusive", "no fault has run its course; raise --time-limit"
         inconclusive_kind = "no-fault"
-    controls: list[ControlResult] = control_results(noticed) if verdict == "conforms" else []
+    controls = results_of(REMEDIES, noticed) if verdict == "conforms" else []
     if unshown := why_inconclusive(controls):
         verdict, reason = "inconclusive", f"nothing unsafe was seen, but {unshown[0]}"
         inconclusive_kind = "control"

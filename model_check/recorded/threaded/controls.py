@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from model_check.findings.controls import Control, ControlResult
+from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import start_run
@@ -57,9 +57,7 @@ def control_results(
                 missing -= {control for control in controls if signs & _SIGNS[control]}
             if not missing:
                 break
-        results += (
-            ControlResult(it, it not in missing, _REMEDIES[it] * (it in missing)) for it in controls
-        )
+        results += results_of({it: _REMEDIES[it] for it in controls}, {*controls} - missing)
     return results
 
 
