@@ -24,7 +24,7 @@ from random import Random
 from typing import Self
 
 from model_check.runs.choosers.candidates import election_moves
-from model_check.runs.choosers.network import NetworkChooser
+from model_check.runs.choosers.network import NetworkChooser, delay
 from model_check.runs.choosers.quorums import NEAR_QUORUM_SHARE, may_miscount, near_quorum
 from model_check.runs.choosers.rates import AimedMoment, EnvironmentActivity, Rates, Reaction
 from model_check.runs.choosers.requests import KINDS, random_event
@@ -155,7 +155,7 @@ class Environment(NetworkChooser[MessageT]):
         if deliverable and draw() < rates.delivery:
             is_oldest = draw() >= rates.reordering
             sent = deliverable[0] if is_oldest else self._chance.choice(deliverable)
-            return self._delay([sent]) if draw() < rates.delay else iter([delivery_of(sent)])
+            return delay(self.run, [sent]) if draw() < rates.delay else iter([delivery_of(sent)])
         if not deliverable and writing and draw() < rates.delivery:
             return run.moves_for(self._chance.choice(writing), WriteCompleted())
         if not deliverable and self._leader() is None and draw() < 0.7:
@@ -344,7 +344,7 @@ class Environment(NetworkChooser[MessageT]):
             yield from self._moves_for_rarest(filter(None, [self._draw_event(reaction, node)]))
         elif reaction == "mute":
             outgoing = (sent for sent in self.run.deliverable() if sent.link[0] == node)
-            yield from self._delay([sent for sent in outgoing if self._chance.random() < 0.7])
+            yield from delay(self.run, [sent for sent in outgoing if self._chance.random() < 0.7])
         else:
             self._split([node, *self._chance.sample(others, self._draw_companion_count())])
             for _ in range(self._chance.randrange(4) if node in self._leaders() else 0):

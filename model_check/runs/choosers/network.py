@@ -15,6 +15,15 @@ from model_check.runs.servers import MessageT
 from raft_ref import NodeId
 
 
+def delay(run: Run[MessageT], messages: list[SentMessage[MessageT]]) -> Iterator[RunMove[MessageT]]:
+    """Hold these messages back; on links that keep the order, lose them if that is allowed."""
+    for sent in messages:
+        if run.network != "fifo":
+            run.links.hold_back(sent)
+        elif run.servers.setup.loss:
+            yield loss_of(sent)
+
+
 class NetworkChooser(Generic[MessageT]):
     """A base class for choosers of random moves in ``run``, which keeps the current partition."""
 
@@ -40,14 +49,6 @@ class NetworkChooser(Generic[MessageT]):
         """Set aside the messages that a partition blocks. On FIFO links they stay queued."""
         if self._cut and self.run.network != "fifo":
             self.run.links.hold_back_on(self._cut)
-
-    def _delay(self, messages: list[SentMessage[MessageT]]) -> Iterator[RunMove[MessageT]]:
-        """Hold these messages back; on links that keep the order, lose them if that is allowed."""
-        for sent in messages:
-            if self.run.network != "fifo":
-                self.run.links.hold_back(sent)
-            elif self.run.servers.setup.loss:
-                yield loss_of(sent)
 
     def _old_messages(self, count: int) -> list[RunMove[MessageT]]:
         """Deliveries of messages that were held back or delivered before, mostly recent ones."""

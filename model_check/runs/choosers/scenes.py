@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from model_check.runs.chooser import ChosenMoves
 from model_check.runs.choosers.actions import Do, ScriptPart
+from model_check.runs.choosers.network import delay
 from model_check.runs.choosers.scripted import ScriptedEnvironment
 from model_check.runs.servers import MessageT
 from raft_ref import NodeId
@@ -24,7 +25,7 @@ class SceneEnvironment(ScriptedEnvironment[MessageT]):
             yield from self._moves_of(Do.ELECT, node)
 
     def _hold_back_from(self, node: NodeId) -> ChosenMoves[MessageT]:
-        return self._delay([sent for sent in self.run.deliverable() if sent.link[0] == node])
+        return delay(self.run, [sent for sent in self.run.deliverable() if sent.link[0] == node])
 
     def _do(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:
         yield from self._moves_of(kind, node)

@@ -19,8 +19,9 @@ from itertools import takewhile
 from typing import Generic
 
 from model_check.runs.chooser import ChosenMoves
+from model_check.runs.choosers.network import delay
 from model_check.runs.polling import only_repeats, overdue_timeout
-from model_check.runs.run import NEW_COMMAND, Run, RunMove, SentMessage, delivery_of, loss_of
+from model_check.runs.run import NEW_COMMAND, Run, RunMove, SentMessage, delivery_of
 from model_check.runs.servers import MessageT
 from model_check.runs.stabilize import any_message, never
 from raft_ref import (
@@ -218,9 +219,4 @@ class PartitionChooser(Generic[MessageT]):
         return map(delivery_of, messages)
 
     def _hold_back_all(self) -> ChosenMoves[MessageT]:
-        """Hold all messages back; on links that keep the order, lose them if that is allowed."""
-        for sent in [*self.run.pending]:
-            if self.run.network != "fifo":
-                self.run.links.hold_back(sent)
-            elif self.run.servers.setup.loss:
-                yield loss_of(sent)
+        yield from delay(self.run, [*self.run.pending])
