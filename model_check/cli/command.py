@@ -14,7 +14,7 @@ from typing import Any
 
 import click
 
-from model_check.cli.help import HelpContext
+from model_check.cli.help import HelpContext, write_sections
 
 
 def _sections() -> Mapping[str, Collection[str]]:
@@ -51,10 +51,7 @@ class LongCommand(click.Command):
             if record is not None:
                 title = section_of.get(each.name or "", "Output")
                 sections.setdefault(title, []).append(record)
-        for title, records in sections.items():
-            if records:
-                with formatter.section(title):
-                    formatter.write_dl(records)
+        write_sections(formatter, sections)
 
 
 class ImportedCommands(MutableMapping[str, click.Command]):

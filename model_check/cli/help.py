@@ -74,13 +74,13 @@ class HelpContext(click.Context):
                 for each in entry.examples:
                     formatter.write(f"  raft-ref {words} {each}".rstrip() + "\n")
         if entry.common and not is_full:
-            _write_sections(formatter, {"Common options": self._options(entry.common.split())})
+            write_sections(formatter, {"Common options": self._options(entry.common.split())})
         elif isinstance(self.command, click.Group):  # which would list its commands, too
             click.Command.format_options(self.command, self, formatter)
         else:
             self.command.format_options(self, formatter)
         own = {"Commands": self._subcommands(words, is_full=is_full)}
-        _write_sections(formatter, own if words else _groups(is_full=is_full))
+        write_sections(formatter, own if words else _groups(is_full=is_full))
         if is_full:
             self.command.format_epilog(self, formatter)
         return formatter.getvalue().rstrip("\n")
@@ -117,9 +117,10 @@ def _groups(*, is_full: bool) -> dict[str, list[tuple[str, str]]]:
     return groups
 
 
-def _write_sections(
+def write_sections(
     formatter: click.HelpFormatter, sections: Mapping[str, Sequence[tuple[str, str]]]
 ) -> None:
+    """Write the sections of a help text that have rows, each under its title."""
     for title, rows in sections.items():
         if rows:
             with formatter.section(title):

@@ -42,6 +42,7 @@ from model_check.raft.system import RaftAction
 from model_check.stepped.confirming.fallbacks import clear
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.coverage import Coverage, describe_shortfalls, shortfalls
+from model_check.stepped.play.campaign import player_for
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import DEFAULT_KINDS, SelectedRun, named_runs
 from model_check.stepped.play.shortening import confirmed_finding
@@ -210,15 +211,8 @@ class _PlayedRuns:
             raise
 
     def _started(self) -> Player:
-        setup = self._setup
         if self._player is None:
-            self._player = Player(
-                setup.adapter,
-                setup.space,
-                setup.profile,
-                asks_for_leader=True,
-                baseline=setup.baseline,
-            )
+            self._player = player_for(self._setup)
         return self._player
 
     def close(self) -> None:

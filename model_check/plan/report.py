@@ -37,7 +37,6 @@ from model_check.present.json.conform import (
     CheckedLibrary,
     FindingPart,
     Judged,
-    Judgement,
     ProfileName,
     Unjudged,
     finding_part,
@@ -58,6 +57,7 @@ from model_check.runs.guided.extent import RunExtent
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.play.selection import ScheduleKind
+from model_check.stepped.setup import ConformanceVerdict
 from model_check.targets.coverage.meter import CodeCoverage
 from model_check.targets.target import target_of
 
@@ -227,7 +227,7 @@ class AdapterPlanReport(PlanReport, frozen=True, kw_only=True):
     core."""
 
     command: Literal["conform ladder"] = "conform ladder"
-    verdict: Judgement
+    verdict: ConformanceVerdict
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName

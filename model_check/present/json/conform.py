@@ -4,7 +4,7 @@ adapter. `model_check.conform.output.report` adds the baseline and the locations
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType, structs
@@ -47,11 +47,9 @@ from model_check.stepped.protocol.schedule import (
     encode_action,
     schedule_part,
 )
-from model_check.stepped.setup import AdapterSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, schedule_of
 from model_check.targets.library_part import LibraryPart
 from model_check.targets.target import target_of
-
-Judgement: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
 
 # --- fields of both an exploration and a campaign ------------------------------------------------
 
@@ -161,7 +159,7 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     """The exploration of an implementation."""
 
     command: Literal["conform explore"] = "conform explore"
-    verdict: Judgement
+    verdict: ConformanceVerdict
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName
@@ -201,7 +199,7 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     """Runs played on an implementation."""
 
     command: Literal["conform play"] = "conform play"
-    verdict: Judgement
+    verdict: ConformanceVerdict
     adapter: AdapterCommand
     options: AdapterOptions
     name: AdapterName

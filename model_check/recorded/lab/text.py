@@ -13,6 +13,7 @@ from model_check.findings.controls import describe_noticed
 from model_check.present.text.rows import as_line, as_rows
 from model_check.recorded.lab.report import LabFailure, LabReport, LabRun
 from model_check.recorded.wire.text import (
+    EXPECTED_EVENTS,
     LATER_FINDINGS,
     REMEDY,
     finding_lines,
@@ -22,8 +23,6 @@ from model_check.recorded.wire.text import (
 )
 from raft_ref.files.text import abridged
 
-_EXPECTED_EVENTS = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
-"""The events that a meaningful check includes. The report warns of any that no run has reached."""
 _ADVICE: Mapping[str, str] = {
     "panic": "",
     "exit": "It has printed last:",
@@ -71,7 +70,7 @@ def lab_rows(report: LabReport) -> Iterator[tuple[str, str]]:
         "reached",
         ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count),
     )
-    lacking = [name for name in _EXPECTED_EVENTS if not report.reached.get(name)]
+    lacking = [name for name in EXPECTED_EVENTS if not report.reached.get(name)]
     if report.verdict in ("conforms", "inconclusive"):
         lacking += [name for name, count in report.scenes.items() if not count]
         lacking += report.not_injected

@@ -92,16 +92,16 @@ class Belief:
 def first_belief(step: TraceStep, chains: Chains) -> Belief:
     """Return a server's first state: as ``step`` shows it, or else the state of a new server."""
     seen, empty = step.observed, chains.beginning()
-    log = rebased_log(empty, _given(seen.base, LogBase(0, 0)), seen.log, chains)
+    log = rebased_log(empty, given_or(seen.base, LogBase(0, 0)), seen.log, chains)
     log = log or _log_as_observed(empty, seen, 0, chains)
-    term = _given(seen.current_term, 0)
+    term = given_or(seen.current_term, 0)
     has_past = term > 0 or log.last_index > 0
     return Belief(
         log=log,
         current_term=term,
-        voted_for=_given(seen.voted_for, None),
-        role=_given(seen.role, "follower"),
-        commit_index=_given(seen.commit_index, 0),
+        voted_for=given_or(seen.voted_for, None),
+        role=given_or(seen.role, "follower"),
+        commit_index=given_or(seen.commit_index, 0),
         evidence=Evidence(
             unknown_messages=_UNKNOWN_PAST if has_past else frozenset(),
             applied_unseen=log.last_index,
@@ -140,7 +140,7 @@ def recording(
 
 def as_observed(belief: Belief, seen: ObservedFields, chains: Chains) -> Belief:
     """``belief`` overwritten with the observed fields. No rule is checked."""
-    term = _given(seen.current_term, belief.current_term)
+    term = given_or(seen.current_term, belief.current_term)
     keeps_term = term == belief.current_term
     log = _log_as_observed(belief.log, seen, term, chains)
     base = seen.base.index if isinstance(seen.base, LogBase) else min(belief.base, log.last_index)
@@ -153,9 +153,9 @@ def as_observed(belief: Belief, seen: ObservedFields, chains: Chains) -> Belief:
         base=base,
         is_installed=is_installed,
         current_term=term,
-        voted_for=_given(seen.voted_for, belief.voted_for if keeps_term else None),
-        role=_given(seen.role, belief.role if keeps_term else "follower"),
-        commit_index=_given(seen.commit_index, min(belief.commit_index, log.last_index)),
+        voted_for=given_or(seen.voted_for, belief.voted_for if keeps_term else None),
+        role=given_or(seen.role, belief.role if keeps_term else "follower"),
+        commit_index=given_or(seen.commit_index, min(belief.commit_index, log.last_index)),
         evidence=belief.evidence if keeps_term else belief.evidence.in_next_term(),
     )
 
@@ -171,12 +171,12 @@ def _log_as_observed(log: Chain, seen: ObservedFields, term: Term, chains: Chain
         return shown
     log = shown or log
     entries: tuple[Entry, ...] = ()
-    end = _given(seen.last_log_index, log.last_index)
+    end = given_or(seen.last_log_index, log.last_index)
     if not isinstance(seen.log, UnsetType):
         end, entries = seen.log.start - 1, seen.log.entries
     kept = log.until(end)
     if kept.last_index != end:
-        last_term = entries[0].term if entries else _given(seen.last_log_term, term)
+        last_term = entries[0].term if entries else given_or(seen.last_log_term, term)
         kept = chains.beginning(end, last_term)
     return chains.extended(kept, *entries)
 
@@ -217,5 +217,6 @@ def is_possible_within(before: Belief, observed: ObservedFields, after: Belief) 
     )
 
 
-def _given(value: X | UnsetType, otherwise: X) -> X:
+def given_or(value: X | UnsetType, otherwise: X) -> X:
+    """Return a field of a trace, or ``otherwise`` if the trace leaves it out."""
     return otherwise if isinstance(value, UnsetType) else value

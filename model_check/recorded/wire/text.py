@@ -20,6 +20,8 @@ from model_check.recorded.wire.report import (
 )
 from raft_ref.files.text import abridged, listed, shortened
 
+EXPECTED_EVENTS = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
+"""The events that a meaningful check includes. A report warns of any that no run has reached."""
 LATER_FINDINGS = "Later findings may follow from the first."
 REMEDY = (
     "--fields corrects the reading (see spec/formats/wire_format.md); until then, most rules are "
@@ -81,8 +83,7 @@ def summary_rows(wire: WireVerdict) -> Iterator[tuple[str, str]]:
         return
     yield "read", f"{wire.file}: {wire.lines:,} lines"
     yield "reached", ", ".join(f"{name} {count:,}" for name, count in wire.reached.items() if count)
-    kinds = ("leaders", "committed entries", "applied commands", "restarts", "snapshots")
-    if lacking := [name for name in kinds if not wire.reached[name]]:
+    if lacking := [name for name in EXPECTED_EVENTS if not wire.reached[name]]:
         yield not_reached_row(lacking)
     # Without findings, the headline already has the first reason.
     other_reasons = wire.reasons if wire.findings else wire.reasons[1:]

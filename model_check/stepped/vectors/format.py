@@ -25,16 +25,15 @@ import msgspec
 from msgspec import UNSET, Meta, Struct
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
+from model_check.encoding.values import Natural, NodeNumber
 from model_check.kernel.option import options_of
 from model_check.raft.bounds import Bounds, bounds_in_file
 from model_check.raft.feature_bounds import DECLARED_BOUNDS
 from model_check.stepped.vectors.values import (
     ConfigPart,
     EventPart,
-    Natural,
     NodeStatePart,
     OutputPart,
-    Server,
     VectorPart,
 )
 from raft_ref import Transition
@@ -202,7 +201,7 @@ class SentPart(VectorPart, frozen=True, kw_only=True):
 class TraceActionPart(VectorPart, frozen=True, kw_only=True):
     """An event at one server of a cluster, and its answer."""
 
-    node: Server
+    node: NodeNumber
     event: EventPart
     sent_in: SentPart | None
     """For a message that arrives: the last output before this action that sent it."""

@@ -8,12 +8,12 @@ from typing import Literal
 import msgspec
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
+from model_check.encoding.values import Natural
 from model_check.stepped.vectors.format import GeneratorPart
 from model_check.stepped.vectors.reading import NoSuite
 from model_check.stepped.vectors.values import (
     ConfigPart,
     EventPart,
-    Natural,
     NodeStatePart,
     OutputPart,
     VectorPart,

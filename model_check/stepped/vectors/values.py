@@ -6,18 +6,13 @@ belongs to an extension, which is off where the field is missing.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
-from msgspec import Meta, Struct
+from msgspec import Struct
 
-from model_check.encoding.parts import MOST, Format
+from model_check.encoding.parts import Format
 from raft_ref import Config, Event, NodeState, Output
 from raft_ref.schema import members_of
-
-Natural = Annotated[int, Meta(ge=0, le=MOST)]
-"""A term, an index or a count. The limit is the highest integer that JSON represents exactly in
-every language."""
-Server = Annotated[int, Meta(ge=1, le=MOST)]
 
 
 class VectorPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -9,14 +9,13 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple, TypeVar
-
-from msgspec import UnsetType
+from typing import NamedTuple
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
+from model_check.recorded.traces.belief import given_or
 from model_check.recorded.traces.describe import describe_step
 from model_check.recorded.traces.fallbacks import judge_with_fallbacks
 from model_check.recorded.traces.order import in_order
@@ -49,8 +48,6 @@ from raft_ref import (
 from spec.monitor.fallbacks import Fallbacks
 from spec.monitor.profiles import Profile
 from spec.observation.observed_step import BARE_ROLES
-
-_T = TypeVar("_T")
 
 
 class ShownProof(NamedTuple):
@@ -114,20 +111,16 @@ def traced_run(trace: Trace, profile: Profile, fallbacks: Fallbacks = ()) -> Tra
     return TracedRun(f"a trace ({names})", tuple(positions), hidden, headings, said, first_shown)
 
 
-def _shown(value: _T | UnsetType, otherwise: _T) -> _T:
-    return otherwise if isinstance(value, UnsetType) else value
-
-
 def _state_after(before: NodeState, step: TraceStep) -> NodeState:
     seen = step.observed
     if isinstance(step.cause, Start | Restart):
         before = replace(before, last_applied=0)
-    term = _shown(seen.current_term, before.current_term)
-    vote = _shown(seen.voted_for, before.voted_for)
+    term = given_or(seen.current_term, before.current_term)
+    vote = given_or(seen.voted_for, before.voted_for)
     return NodeState(
         PersistentState(term, vote, _log_after(before.log, seen)),
-        BARE_ROLES[_shown(seen.role, role_name(before.role))],
-        _shown(seen.commit_index, before.commit_index),
+        BARE_ROLES[given_or(seen.role, role_name(before.role))],
+        given_or(seen.commit_index, before.commit_index),
         max((each.index for each in step.applied), default=before.last_applied),
     )
 
