@@ -25,7 +25,7 @@ from raft_ref.events import (
 )
 from raft_ref.features import MEMBERSHIP
 from raft_ref.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
-from raft_ref.types import Candidate, Follower, Leader, NodeState
+from raft_ref.types import Candidate, Follower, Leader, Members, NodeState
 from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.elections import milestones as elections
 from spec.extensions.leases import milestones as leases
@@ -121,6 +121,24 @@ def _truncation(step: RaftStep) -> bool:
     return any(differences(held, step.after.log, until=held.last_index))
 
 
+def _figure_8(step: RaftStep) -> bool:
+    """Whether a leader learns that a later leader has another entry in the place of one that it
+    knows to be on a majority."""
+    role, log = step.before.role, step.before.log
+    match step.event:
+        case Receive(AppendEntries() as request) if isinstance(role, Leader):
+            index = request.prev_log_index
+        case _:
+            return False
+    is_later = request.term > step.before.current_term
+    if not is_later or log.term_at(index) in (None, request.prev_log_term):
+        return False
+    holders = {peer for peer, known in role.match_index.items() if known >= index}
+    everyone = Members(frozenset({request.source, request.destination, *role.match_index}))
+    members = log.members_at(log.last_index) or everyone
+    return members.is_quorum(frozenset({request.destination, *holders}))
+
+
 def _commit(step: RaftStep) -> bool:
     is_leader = isinstance(step.after.role, Leader)
     return is_leader and step.after.commit_index > step.before.commit_index
@@ -203,6 +221,12 @@ MILESTONES: tuple[RaftMilestone, ...] = (
 )
 """The milestones, in the order in which a run usually reaches them."""
 
+FIGURE_8: RaftMilestone = Milestone(
+    "figure_8", "a later leader lacked an entry of a majority, as in Figure 8", _figure_8
+)
+"""The reason why a leader commits no entry of an older term by counting (§5.4.2). It reads the
+leader's ``match_index``, so only checks of a core look for it."""
+
 FEATURE_MILESTONES: dict[str, tuple[RaftMilestone, ...]] = {
     **replication.BY_FEATURE,
     **elections.BY_FEATURE,
@@ -236,6 +260,7 @@ DESCRIPTIONS = {
     each.name: each.description
     for each in (
         *milestones_of(FEATURE_MILESTONES),
+        FIGURE_8,
         OUTSTANDING_WRITE,
         LOST_WRITE,
         membership.LEARNER_PROMOTED,

@@ -1,11 +1,12 @@
 """Raft's core is safe: an exhaustive search, and a Hypothesis stateful test.
 
-The core is the pure function ``step(config, state, event)``; see ``raft_ref/figure_2.py``. Both
+The core is the pure function ``step(config, state, event)``. With its extensions off, as here, it
+equals the short ``step`` in ``raft_ref/figure_2.py``; ``core/test_figure_2.py`` tests that. Both
 tests run it on three servers, over a network that may lose, delay, reorder and repeat messages.
 Both assert three properties from Figure 3 of the Raft paper (https://raft.github.io/raft.pdf).
 
-- The search takes *every* run, but only within small bounds.
-- The stateful test takes *random* runs, which go far beyond those bounds.
+- The search covers *every* run, but only within small bounds, here without restarts.
+- The stateful test takes *random* runs, with restarts, which go far beyond those bounds.
 
     pytest tests/test_safety.py
     HYPOTHESIS_PROFILE=deep pytest tests/test_safety.py    # 1,000 new runs; see conftest.py
@@ -41,7 +42,8 @@ def test_every_state_within_two_terms_is_safe():
     """The reference engine searches breadth-first, and stores states and steps in a networkx graph.
 
     The algorithm is in ``model_check/kernel/graph_search.py``, and the properties are in
-    ``spec/properties/figure_3.py``. ``reduce`` leaves out states that cannot change the verdict.
+    ``spec/properties/figure_3.py``. ``reduce`` leaves out states that cannot change the verdict;
+    ``docs/explanation/exploration.md`` says why.
     """
     setup = Setup(
         bounds=Bounds(servers=3, max_term=2, max_log=1, values=1),
@@ -70,7 +72,7 @@ class RaftCluster(RuleBasedStateMachine):
         super().__init__()
         self.configs = {server: Config(id=server, servers=frozenset(SERVERS)) for server in SERVERS}
         self.states = {server: NodeState() for server in SERVERS}
-        self.sent = []  # every message stays here, so it can arrive late, twice or never
+        self.sent = []  # delivery removes no message, so it can arrive late, twice or never
         self.commands = 0
 
         # Two properties speak of the whole run, so the test remembers its history.
@@ -141,7 +143,7 @@ class RaftCluster(RuleBasedStateMachine):
     @precondition(lambda self: self.sent)
     @rule(age=st.integers(0, 30))
     def deliver(self, age):
-        """An earlier message arrives, perhaps again. Age 0 is the newest."""
+        """One of the last 31 messages arrives, perhaps again. Age 0 is the newest."""
         message = self.sent[-1 - age % len(self.sent)]
         self.take_step(message.destination, Receive(message))
 

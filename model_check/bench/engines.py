@@ -82,6 +82,7 @@ REDUCED = (
     Means(engine="compiled", workers=2, eager=True),
     Means(engine="compiled", workers=2, forget=True),
     Means(engine="compiled", workers=2, eager=True, forget=True),
+    Means(engine="compiled", workers=2, eager=True, forget=True, subsume=True),
 )
 """These explore a reduced space, and must reach the same verdict."""
 
@@ -96,6 +97,7 @@ class Measurement:
     symmetry: bool
     eager: bool
     forget: bool
+    subsume: bool = False
     complete: bool
     """Whether the whole space was explored; otherwise, the figures are those of the explored
     part."""
@@ -203,6 +205,7 @@ def _explore(
         symmetry=found.renamings > 1,
         eager=means.eager,
         forget=means.forget,
+        subsume=means.subsume,
         complete=found.verdict == "holds",
         states=found.states,
         orbits=found.orbits,

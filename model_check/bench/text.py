@@ -165,7 +165,7 @@ def histories_table(speeds: Sequence[HistorySpeed]) -> Table:
 def _way(each: Measurement) -> str:
     if each.engine == "reference":
         return "reference" if each.complete else "reference, in part"
-    ways = [name for name in ("symmetry", "eager", "forget") if getattr(each, name)]
+    ways = [name for name in ("symmetry", "eager", "forget", "subsume") if getattr(each, name)]
     return ", ".join([each.engine, *ways, *(["2 workers"] if each.workers > 1 else [])])
 
 

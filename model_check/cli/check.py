@@ -280,7 +280,7 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
         except AsymmetryError as error:
             raise click.UsageError(f"--symmetry is not possible: {error}") from None
         except UnsoundReductionError as error:
-            raise click.UsageError(f"--forget is not possible: {error}") from None
+            raise click.UsageError(f"--eager is not possible: {error}") from None
     _downgrade_if_never_called(result)
     annotate(partial(check_answer, result))
     if write_json(report(result), options.json_path):

@@ -57,6 +57,7 @@ The modules, in the order in which to read them:
 - `explore`: the reference engine, which adds budgets to it and defines what the figures mean;
 - `interning`: the same system over numbers, which makes the reference engine faster;
 - `reductions`: an interned system with fewer states and the same verdict;
+- `forgetting`: which messages a reduction drops, and how that is verified;
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `state_graph`: that engine's graph, for queries;
 - `engine`: the compiled engine, and `checkpoints`: the files from which it resumes;

@@ -36,7 +36,8 @@ refused with a `ContractError`, unless stated otherwise.
 - `Node.renamings` and `Node.rename` are verified wherever they are used. If they are wrong, the
   compiled engine explores without symmetry and says so, or raises an `AsymmetryError` if symmetry
   was requested.
-- `Node.is_dead_message` is verified wherever dead messages are dropped (`UnsoundReductionError`).
+- `Node.is_dead_message` and `Node.equivalence` are verified wherever messages are dropped. If one
+  is wrong, the search begins again, keeps the messages of that type, and says so.
 - `Node.simulates` is believed. To verify it, one would have to compare everything that can happen
   in two states, which is the work that the claim saves. Two states that simulate each other are not
   used for a reduction; a longer cycle, whose states do not all simulate each other, is reported as

@@ -51,7 +51,7 @@ class AsymmetryError(ValueError):
 class UnsoundReductionError(ValueError):
     """A reduction relied on a claim of the node that is wrong.
 
-    Either a message declared dead still has an effect, or `Node.simulates` is not transitive.
+    Either a message that was dropped still has an effect, or `Node.simulates` is not transitive.
     """
 
 

@@ -147,9 +147,6 @@ class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
     def sender(self, message: int) -> NodeNumber:
         return self.node.sender(self.message_numbers[message])
 
-    def is_dead_message(self, state: int, message: int) -> bool:
-        return self.node.is_dead_message(self.state_numbers[state], self.message_numbers[message])
-
     def simulates(self, state: int, other: int) -> bool:
         return self.node.simulates(self.state_numbers[state], self.state_numbers[other])
 

@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, cast, get_args
 
 from model_check.kernel.actions import Action
-from model_check.kernel.checkpoints import CheckpointError, Checkpoints
+from model_check.kernel.checkpoints import CheckpointError, Checkpoints, read_manifest
 from model_check.kernel.deadline import interrupts_deferred
 from model_check.kernel.explore import (
     Beam,
     Budget,
     Exploration,
     Figures,
-    UnsoundReductionError,
     explore,
     ignore,
 )
+from model_check.kernel.forgetting import DropPolicy, RefutedClaimError
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Memory
 from model_check.kernel.network import Q
@@ -86,6 +87,13 @@ class Means:
         needs=("engine compiled or reference or ray", "network replayable or once"),
     )
     """Likewise."""
+    subsume: bool = option(
+        False,
+        help="Also drop a message while an equivalent message is in flight, such as a second "
+        "request of an old term.",
+        needs=("forget", "network replayable"),
+    )
+    """Likewise."""
     reduce: bool = option(
         False,
         help="Use the reductions that suit the network, and say which. The verdict is the same; a "
@@ -96,6 +104,8 @@ class Means:
     """Which states of each level the compiled engine follows; None for all of them."""
     checkpoints: Checkpoints | None = None
     """Where the compiled engine saves the search, or resumes it from."""
+    kept: tuple[str, ...] = ()
+    """The names of the types of messages that ``forget`` and ``subsume`` never drop."""
 
     @property
     def needs_single_states(self) -> bool:
@@ -119,7 +129,7 @@ def explore_system(
     """Explore any system by ``means``.
 
     Raises:
-        UnsoundReductionError: if a message that was dropped would have had an effect.
+        UnsoundReductionError: if eager steps form a cycle.
         ValueError: if symmetry was requested, and the system is not symmetric.
     """
     budget, deadline = budget.begun()
@@ -135,23 +145,40 @@ def _explore_system(
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    if not means.reduce or means.engine == "symbolic":
-        return ENGINES[means.engine](system, budget, means, on_progress)
-    found, words = with_reductions(
-        system, budget, means, lambda it: ENGINES[it.engine](system, budget, it, on_progress)
-    )
-    found.notes.insert(0, f"--reduce chose {words}")
+    chosen = []
+    if means.reduce and means.engine != "symbolic":
+        means, words = reductions_for(system, budget, means)
+        chosen.append(f"--reduce chose {words}")
+    engine = ENGINES[means.engine]
+    found, refuted = with_true_claims(means, lambda it: engine(system, budget, it, on_progress))
+    found.notes[:0] = chosen + refuted
     return found
 
 
-def with_reductions(
-    system: System[S, E, O, M, Q, H], budget: Budget, means: Means, search: Callable[[Means], T]
-) -> tuple[T, str]:
-    """The result of ``search`` with the reductions that suit ``system``, and their names."""
+def with_true_claims(means: Means, search: Callable[[Means], T]) -> tuple[T, list[str]]:
+    """The result of ``search`` by ``means``, and a note on each claim of the node that it refuted.
 
-    def by(chosen: Means, words: str) -> tuple[T, str]:
-        return search(replace(chosen, reduce=False)), words
+    A faulty node may react to a message that a correct node ignores. The search then begins again
+    and keeps all messages of that type, but still drops the others.
+    """
+    notes = []
+    saved = means.checkpoints
+    if saved is not None and saved.resume:
+        with suppress(CheckpointError):  # the engine reports it
+            means = replace(means, kept=(*read_manifest(saved.directory).subject.get("kept", ()),))
+    while True:
+        try:
+            return search(means), notes
+        except RefutedClaimError as error:
+            notes.append(f"no {error.message_type} was dropped: {error}")
+            anew = saved and replace(saved, resume=False, restart=True)
+            means = replace(means, kept=(*means.kept, error.message_type), checkpoints=anew)
 
+
+def reductions_for(
+    system: System[S, E, O, M, Q, H], budget: Budget, means: Means
+) -> tuple[Means, str]:
+    """``means`` with the reductions that suit ``system``, and their names."""
     network, eager = system.network, replace(means, eager=True)
     is_suited = network.has_independent_links and system.node.count <= MOST_SYMBOLIC_NODES
     if is_suited and not network.keeps_delivered and not means.needs_single_states:
@@ -160,17 +187,15 @@ def with_reductions(
                 "--reduce chooses --engine symbolic here, but keeping states in files needs "
                 "--engine compiled"
             )
-        return by(Means(engine="symbolic"), "--engine symbolic")
+        return Means(engine="symbolic"), "--engine symbolic"
     if not network.is_monotonic:
-        return by(means, "nothing: the symbolic engine does not go with the other options")
-    if type(system.node).is_dead_message is Node.is_dead_message:  # it declares none
-        return by(eager, "--eager")
-    try:
-        return by(replace(eager, forget=True), "--eager --forget")
-    except UnsoundReductionError as error:
-        if means.checkpoints is not None:  # a directory holds one search
-            raise
-        return by(eager, f"--eager without --forget: {error}")
+        return means, "nothing: the symbolic engine does not go with the other options"
+    claims = type(system.node)
+    if network.keeps_delivered and claims.equivalence is not Node.equivalence:
+        return replace(eager, forget=True, subsume=True), "--eager --forget --subsume"
+    if claims.is_dead_message is not Node.is_dead_message:
+        return replace(eager, forget=True), "--eager --forget"
+    return eager, "--eager"
 
 
 # --- the engines ---------------------------------------------------------------------------------
@@ -193,7 +218,8 @@ class Engine(Protocol):
 def reference_system(system: System[S, E, O, M, Q, H], means: Means) -> InternedSystem[S, E, O, M]:
     """``system`` as the reference engine explores it: interned, and reduced as ``means`` says."""
     if (means.eager or means.forget) and system.network.is_monotonic:
-        return ReducedSystem(system, eager=means.eager, forget=means.forget)
+        policy = DropPolicy(means.subsume, means.kept) if means.forget else None
+        return ReducedSystem(system, eager=means.eager, forget=policy)
     return InternedSystem(system)
 
 
@@ -260,6 +286,8 @@ def _with_options(
         symmetry=means.symmetry,
         eager=means.eager,
         forget=means.forget,
+        subsume=means.subsume,
+        kept=means.kept,
         beam=means.beam,
         checkpoints=means.checkpoints,
     )

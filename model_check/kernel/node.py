@@ -9,7 +9,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
 from spec.property_forms import E, NodeNumber, O, Renaming, S
 
@@ -38,6 +38,15 @@ class Outcome(Generic[S, O, M]):
     """The exception that the step raised, as text; None if it raised none."""
     notes: tuple[str, ...] = field(default=(), compare=False, repr=False)
     """The node's remarks on the step, for the reader of a run."""
+
+
+class Equivalence(NamedTuple):
+    """A message's place among those that have the same effect: see `Node.equivalence`."""
+
+    kind: Hashable
+    """None for the messages that are equivalent to no message at all."""
+    rank: tuple[int, ...] = ()
+    """Of the equivalent messages in flight, those of the least rank are kept."""
 
 
 class Node(ABC, Generic[S, E, O, M]):
@@ -96,6 +105,15 @@ class Node(ABC, Generic[S, E, O, M]):
         relies on this claim checks it.
         """
         return False
+
+    def equivalence(self, state: S, message: M) -> Equivalence | None:
+        """The equivalence class of ``message`` at its receiver, which is in ``state``, if any.
+
+        Messages of one sender are equivalent if their ``kind`` is equal. Their arrivals must have
+        the same effect, in ``state`` and in every state that the receiver can reach from there.
+        Kind and rank must not depend on names. An engine that relies on this claim checks it.
+        """
+        return None
 
     def simulates(self, state: S, other: S) -> bool:
         """Whether a node in ``state`` can do all that one in ``other`` can, now and ever after.

@@ -1,18 +1,19 @@
-"""Eager steps and dropping dead messages, for the reference engine.
+"""Eager steps and dropping messages, for the reference engine.
 
 `ReducedSystem` has the verdict of the system that it wraps, and far fewer states. The compiled
-engine has the same two reductions; `model_check.kernel.engine.layout.EAGER` and
-`model_check.kernel.engine.kernels.prune` say why they are sound.
+engine has the same reductions; `model_check.kernel.engine.layout.EAGER` and
+`model_check.kernel.forgetting` say why they are sound.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from graphlib import CycleError, TopologicalSorter
 from typing import TypeAlias
 
 from model_check.kernel.actions import Action, Deliver, Occur
 from model_check.kernel.explore import UnsoundReductionError
+from model_check.kernel.forgetting import DropPolicy, Forgetting
 from model_check.kernel.interning import InternedSystem, Memo
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
@@ -29,23 +30,25 @@ _Step: TypeAlias = tuple[Action[int, int], LocalStep[int, int]]
 class ReducedSystem(InternedSystem[S, E, O, M]):
     """An interned system with fewer transitions. Each of its runs is also a run of the original.
 
-    With ``eager``, a state that has an eager step has no other transition. With ``forget``, no
-    state has a dead message in flight. The network must be monotonic (`Network.is_monotonic`).
+    With ``eager``, a state that has an eager step has no other transition. With ``forget``,
+    dead and subsumed messages are dropped. The network must be monotonic (`Network.is_monotonic`).
     """
 
-    def __init__(self, system: System[S, E, O, M, Q, H], *, eager: bool, forget: bool) -> None:
+    def __init__(
+        self, system: System[S, E, O, M, Q, H], *, eager: bool, forget: DropPolicy | None
+    ) -> None:
         super().__init__(system)
         self._eager, self._forget = eager, forget
         self._eager_events = Memo(self._compute_eager_events)
         self._eager_deliveries = Memo(self._compute_eager_deliveries)
-        self._is_dead = Memo(self._compute_is_dead)
+        self._forgetting = _ReferenceForgetting(system, self, forget or DropPolicy())
         self._alive = Memo(self._compute_alive)
 
     def successors(self, state: _State) -> Iterator[_Successor]:
         """The first eager step that changes ``state``, or else every enabled action.
 
         Raises:
-            UnsoundReductionError: if a message that is declared dead has an effect.
+            UnsoundReductionError: if a message that is dropped has an effect.
         """
         if self._eager:
             for node, (action, local) in self._eager_steps(state):
@@ -61,7 +64,7 @@ class ReducedSystem(InternedSystem[S, E, O, M]):
         local: LocalStep[int, int],
         remaining: tuple[int, ...],
     ) -> StepTarget[int, int, int] | None:
-        """The target of a local step, without the messages that are dead there."""
+        """The target of a local step, without the messages that are dropped there."""
         target = super().apply(state, node, local, remaining)
         if target is None or target[0] is state or not self._forget:
             return target
@@ -82,7 +85,7 @@ class ReducedSystem(InternedSystem[S, E, O, M]):
         if self._eager:
             self._check_simulations()
         if self._forget:
-            self._check_dead_messages(check_deadline)
+            self._forgetting.check_lasting(self._next_states(lambda *_: True), check_deadline)
 
     # --- eager steps -----------------------------------------------------------------------------
 
@@ -139,42 +142,12 @@ class ReducedSystem(InternedSystem[S, E, O, M]):
                 "not all states simulate each other"
             ) from None
 
-    # --- dead messages ---------------------------------------------------------------------------
+    # --- dropped messages ------------------------------------------------------------------------
 
     def _compute_alive(self, key: tuple[int, NodeNumber, int]) -> int:
         outbox, node, own = key
-        dead = [each for each in self._messages_to(node, outbox) if self._is_dead[node, own, each]]
-        return self.network.without(outbox, dead)
-
-    def _compute_is_dead(self, key: tuple[NodeNumber, int, int]) -> bool:
-        _, own, message = key
-        if not self.node.is_dead_message(own, message):
-            return False
-        for local in self._deliveries(*key):
-            if local.state != own or local.messages or not self._is_invisible(local):
-                raise UnsoundReductionError(f"{self._claim(*key)}, but has an effect")
-        return True
-
-    def _check_dead_messages(self, check_deadline: Callable[[], None]) -> None:
-        """Check that dead messages stay dead in every state that their receiver can reach."""
-        next_states = self._next_states(lambda _before, _local: True)
-        frontier = [key for key, is_dead in self._is_dead.items() if is_dead]
-        while frontier:
-            check_deadline()
-            node, own, message = frontier.pop()
-            for _, after in next_states.get((node, own), ()):
-                key = node, after, message
-                if key not in self._is_dead:
-                    frontier.append(key)
-                if not self._is_dead[key]:
-                    raise UnsoundReductionError(
-                        f"{self._claim(node, own, message)}, but not in {self._original(after)}, "
-                        "to which a step of the node leads"
-                    )
-
-    def _claim(self, node: NodeNumber, own: int, message: int) -> str:
-        original = self._interned_node.message_numbers[message]
-        return f"{original}, to node {node} in {self._original(own)}, is declared dead"
+        dropped = self._forgetting.dropped((node, own), [*self._messages_to(node, outbox)])
+        return self.network.without(outbox, dropped)
 
     # --- shared ----------------------------------------------------------------------------------
 
@@ -199,3 +172,31 @@ class ReducedSystem(InternedSystem[S, E, O, M]):
 
     def _original(self, own: int) -> S:
         return self._interned_node.state_numbers[own]
+
+
+class _ReferenceForgetting(Forgetting[_Local, S, M]):
+    """`Forgetting` over the numbers of a `ReducedSystem`."""
+
+    def __init__(
+        self,
+        original: System[S, E, O, M, Q, H],
+        reduced: ReducedSystem[S, E, O, M],
+        policy: DropPolicy,
+    ) -> None:
+        super().__init__(original, policy)
+        self._system = reduced
+
+    def receiver(self, local: _Local) -> tuple[NodeNumber, S]:
+        return local[0], self._system._original(local[1])
+
+    def message(self, number: int) -> M:
+        return self._system._interned_node.message_numbers[number]
+
+    def effects(self, local: _Local, message: int) -> Hashable:
+        return frozenset(self._system._deliveries(*local, message))
+
+    def has_effect(self, local: _Local, message: int) -> bool:
+        return any(
+            step.state != local[1] or step.messages or not self._system._is_invisible(step)
+            for step in self._system._deliveries(*local, message)
+        )

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias, cast
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import UNLIMITED, without_garbage_collection
 from model_check.kernel.interning import InternedNode, InternedSystem
-from model_check.kernel.means import Means, reference_system, with_reductions
+from model_check.kernel.means import Means, reductions_for, reference_system, with_true_claims
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
@@ -79,7 +79,9 @@ def state_graph(
             return _explored(interned, max_states, until_violation, deadline or Deadline())
 
     means = Means(engine="reference")
-    return with_reductions(system, UNLIMITED, means, explored)[0] if reduce else explored(means)
+    if reduce:
+        means, _ = reductions_for(system, UNLIMITED, means)
+    return with_true_claims(means, explored)[0]
 
 
 def _explored(

@@ -18,7 +18,7 @@ from raft_ref.files.limits import MAX_RUN_SERVERS, MAX_VALUES
 from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.milestones import LEARNER_PROMOTED
-from spec.milestones import RaftMilestone, milestones_of
+from spec.milestones import FIGURE_8, RaftMilestone, milestones_of
 from spec.monitor.checker import RuleChecker
 from spec.property_forms import Limit, Property
 
@@ -342,6 +342,7 @@ class Bounds:
     def milestones(self) -> tuple[RaftMilestone, ...]:
         """The milestones of Figure 2, and those of the extensions that are on."""
         others = {
+            FIGURE_8: True,
             LEARNER_PROMOTED: self.learners,
             OUTSTANDING_WRITE: self.disk == "async",
             LOST_WRITE: self.disk == "async" and self.restarts,

@@ -52,7 +52,6 @@ def check(
 
     Raises:
         AssertionError: if the replay does not end in the same violation: a defect of the engine.
-        UnsoundReductionError: if a message that was dropped would have had an effect.
         ValueError: if symmetry was requested, and the system is not symmetric.
     """
     budget, deadline = budget.begun()

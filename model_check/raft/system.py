@@ -9,7 +9,7 @@ from typing import TypeAlias, assert_never
 from model_check.kernel.actions import Action
 from model_check.kernel.monitor import Memory, PropertyMonitor
 from model_check.kernel.network import Network, Q
-from model_check.kernel.node import Node, Outcome, T
+from model_check.kernel.node import Equivalence, Node, Outcome, T
 from model_check.kernel.system import System
 from model_check.raft.age import ClusterAge, aged
 from model_check.raft.bounds import Bounds
@@ -256,6 +256,21 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
             case _:
                 assert_never(message)
 
+    def equivalence(self, state: NodeState, message: Message) -> Equivalence | None:
+        """All requests of one type and an old term are equivalent: the receiver rejects them with
+        its own term, whatever they ask (Figure 2, receiver rules 1). A refused vote tells a
+        candidate only the term, which it may already know."""
+        match message:
+            case RequestVoteReply(vote_granted=False, term=term) if term == state.current_term:
+                return Equivalence(None)
+            case RequestVote(term=term) if term < state.current_term:
+                return Equivalence(RequestVote, (term,))
+            case AppendEntries(term=term) if term < state.current_term:
+                rank = term, message.prev_log_index, len(message.entries), message.leader_commit
+                return Equivalence(AppendEntries, rank)
+            case _:
+                return None
+
     def is_restart(self, event: Event) -> bool:
         return isinstance(event, Restart)
 
@@ -285,7 +300,7 @@ def _is_known(reply: AppendEntriesReply, role: Role) -> bool:
             return False
         case Leader(match_index=known, reads=reads):
             is_counted = reply.round <= reads.answered.get(reply.source, reads.confirmed)
-            return is_counted and reply.success and known[reply.source] >= reply.match_index
+            return is_counted and reply.success and known.get(reply.source, -1) >= reply.match_index
         case _:
             assert_never(role)
 

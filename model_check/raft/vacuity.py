@@ -1,16 +1,35 @@
-"""Determines the properties and rules whose violation a search could not have found."""
+"""Determines what a search could not have found, and the bounds that could."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Iterable, Mapping
 from itertools import chain
+from pathlib import Path
 
 from model_check.kernel.explore import Exploration
 from model_check.kernel.node import M
+from model_check.raft.bounds import Bounds
 from spec.property_forms import E, Property
 
 NO_LEADER = "no leader was elected"
 NO_COMMIT = "no entry was committed"
+
+SMALLEST_BOUNDS = Path(__file__).with_name("smallest_bounds.json")
+"""By milestone: the options of the smallest search of the core that reaches it. These searches take
+minutes, so ``python -m tests.regenerate smallest-bounds`` runs them, and stores the result."""
+
+
+def unreached(bounds: Bounds, reached: Collection[str]) -> dict[str, list[str]]:
+    """The milestones of ``bounds`` that were not ``reached``, by the options of the smallest search
+    that reaches them. The rarest come first. The options are empty if no such search is known."""
+    smallest: dict[str, str] = json.loads(SMALLEST_BOUNDS.read_text("utf-8"))
+    missed = {each.name for each in bounds.milestones}.difference(reached)
+    by_options: dict[str, list[str]] = {}
+    for name in (*reversed(smallest), *sorted(missed - smallest.keys())):
+        if name in missed:
+            by_options.setdefault(smallest.get(name, ""), []).append(name)
+    return by_options
 
 
 def vacuous(properties: Iterable[Property], found: Exploration[E, M]) -> dict[str, tuple[str, ...]]:

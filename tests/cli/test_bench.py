@@ -41,22 +41,24 @@ def measured() -> list[bench.Measurement]:
 @pytest.mark.expensive
 def test_every_configuration_is_explored_in_every_way() -> None:
     measurements = measured()
-    assert [each.configuration for each in measurements] == 8 * ["complete"] + 8 * ["too large"]
+    assert [each.configuration for each in measurements] == 9 * ["complete"] + 9 * ["too large"]
     assert {each.states for each in measurements[:5]} == {13}
-    assert {each.states for each in measurements[9:13]} == {37}
-    assert (measurements[8].states, measurements[8].complete) == (20, False)
-    assert [each.speedup for each in measurements[::8]] == [1, 1]
+    assert {each.states for each in measurements[10:14]} == {37}
+    assert (measurements[9].states, measurements[9].complete) == (20, False)
+    assert [each.speedup for each in measurements[::9]] == [1, 1]
     assert all((each.speedup or each.reduction or 0) > 0 for each in measurements)
 
 
 def test_reductions_are_measured_by_what_they_save() -> None:
-    *_, eager, forget, both = (each for each in measured() if each.complete)
+    *_, eager, forget, both, every = (each for each in measured() if each.complete)
     assert [(each.eager, each.forget) for each in (eager, forget, both)] == [
         (True, False),
         (False, True),
         (True, True),
     ]
     assert 1 < (eager.reduction or 0) < (both.reduction or 0)
+    assert every.subsume
+    assert every.states <= both.states
     assert both.states * (both.reduction or 0) == pytest.approx(37)
 
 
@@ -105,7 +107,7 @@ def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["bench", "--size", "small", "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
     Draft202012Validator(formats.schema("bench_report")).validate(report)
-    assert len(report["measurements"]) == 16
+    assert len(report["measurements"]) == 18
 
 
 @pytest.mark.usefixtures("_measured_once")

@@ -102,11 +102,11 @@ TABLES: Mapping[str, Callable[[], Iterator[Sequence[object]]]] = {
 
 def _headlines() -> Mapping[str, Sequence[object]]:
     blind, (release,) = _blind_total(), {each.release for each in _group("blind").values()}
-    largest = next(row for row in chain(*SEARCHES.values()) if row.title)
+    headline = next(row for row in chain(*SEARCHES.values()) if row.title)
     known = [bug for each in libraries().values() for bug in known_bugs_of(each)]
     ways = Counter(bug.found_by for bug in known if bug.kind == "bug")
     return {
-        r"\[(\d+) billion states\]": [largest.states // 10**9],
+        r"\[(\d+) million states\]": [round(headline.states / 10**6)],
         r"(\d+) old bugs": [blind["bugs"]],
         r"([\d.]+), not tuned": [release],
         r"\[found (\d+)\]": [blind["found"]],

@@ -56,16 +56,22 @@ def test_states_that_simulate_each_other_hide_no_violation():
 
 
 @pytest.mark.parametrize(
-    ("node", "means", "complaint"),
+    ("node", "complaint"),
     [
-        (FullCounters(broken_at=-1), FORGET, "is declared dead, but has an effect"),
-        (FullCounters(resets=True), FORGET, "is declared dead, but not in 0, to which a step"),
-        (Rounds(3, lambda state, other: state == (other + 1) % 3), EAGER, "must be transitive"),
+        (FullCounters(broken_at=-1), "is declared dead, but has an effect"),
+        (FullCounters(resets=True), "is declared dead, but not in 0, to which a step"),
     ],
 )
-def test_a_wrong_claim_is_detected(node, means, complaint):
-    with pytest.raises(UnsoundReductionError, match=complaint):
-        explore_system(counters(node), UNLIMITED, means)
+def test_a_message_that_is_wrongly_declared_dead_is_kept(node, complaint):
+    plain, found = (explore_system(counters(node), UNLIMITED, means) for means in (PLAIN, FORGET))
+    assert (found.verdict, found.states) == (plain.verdict, plain.states)
+    assert complaint in found.notes[0]
+
+
+def test_a_cycle_of_simulations_is_detected():
+    node = Rounds(3, lambda state, other: state == (other + 1) % 3)
+    with pytest.raises(UnsoundReductionError, match="must be transitive"):
+        explore_system(counters(node), UNLIMITED, EAGER)
 
 
 @pytest.mark.parametrize(("network", "is_reduced"), [("once", True), ("fifo", False)])

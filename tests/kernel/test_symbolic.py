@@ -195,7 +195,7 @@ def test_systems_that_it_cannot_explore_are_refused() -> None:
 @pytest.mark.parametrize(
     ("options", "engine", "choice"),
     [
-        ("", "compiled", "--eager --forget"),
+        ("", "compiled", "--eager --forget --subsume"),
         ("--network once", "symbolic", "--engine symbolic"),
         ("--network once --symmetry", "compiled", "--eager --forget"),
         ("--network fifo --no-loss", "symbolic", "--engine symbolic"),
@@ -216,4 +216,4 @@ def test_reduce_keeps_messages_that_are_not_dead(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(RaftNode, "is_dead_message", lambda *_: True)
     found = check(Setup(bounds=Bounds(servers=2)), UNLIMITED, Means(reduce=True)).exploration
     assert found.verdict == "holds"
-    assert found.notes[0].startswith("--reduce chose --eager without --forget: ")
+    assert found.notes[1].startswith("no RequestVote was dropped: ")

@@ -13,7 +13,7 @@ from tests.regenerate import Files
 
 QUICK = ("schemas", "kept-runs", "locks", "tables", "state-graph")
 """In this order, since the tables are made from the files before them."""
-SLOW = ("known-answers", "what-to-log", "unsat-cores", "findings")
+SLOW = ("known-answers", "smallest-bounds", "what-to-log", "unsat-cores", "findings")
 """These take minutes even if nothing is stale, and the last builds other implementations."""
 
 

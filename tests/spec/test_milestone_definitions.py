@@ -74,7 +74,20 @@ def ignores_candidate(s: StepFacts) -> bool:
     return s.on == "RequestVote" and s.message.term > s.new.term
 
 
+def contradicts_majority(s: StepFacts) -> bool:
+    index, term = s.message.prev_log_index, s.message.prev_log_term
+    known = dict(s.old.state.role.match_index.pairs) | {s.message.destination: s.old.last}
+    members = s.old.members(s.old.last)
+    groups = [members.voters, members.outgoing] if members else [{*known, s.message.source}]
+    return s.old.terms.get(index, term) != term and all(
+        2 * sum(known.get(it, -1) >= index for it in group) > len(group)
+        for group in groups
+        if group
+    )
+
+
 DEFINITIONS = {
+    "figure_8": lambda s: on_later(s, "AppendEntries") and s.old.leads and contradicts_majority(s),
     "election": lambda s: s.is_elected,
     "contested_election": lambda s: s.on_current("RequestVote") and refuses(s) and s.new.vote,
     "split_vote": lambda s: (s.on, s.old.role) == ("ElectionTimeout", "candidate"),
@@ -177,6 +190,7 @@ MILESTONES = {
     each.name: each
     for each in (
         *milestones.milestones_of(milestones.FEATURE_MILESTONES),
+        milestones.FIGURE_8,
         milestones.OUTSTANDING_WRITE,
         milestones.LOST_WRITE,
         LEARNER_PROMOTED,

@@ -3,12 +3,11 @@
 import re
 import subprocess
 import sys
-from pathlib import Path
 from typing import NamedTuple
 
-from model_check.adapters import skeletons
+from model_check.adapters import SOURCES
 
-SKELETON = Path(skeletons.__file__).parent / "python/adapter.py"
+SKELETON = SOURCES / "skeletons/python/adapter.py"
 _ON_APPEND = '        self.role, index = "follower", m["prev_log_index"]\n'
 _ON_RESTART = "        self.votes: list[int] = []\n"
 _ON_COMMIT = "    def _advance_commit(self) -> None:\n"

@@ -32,9 +32,14 @@ class GrowingArray(Generic[Whole]):
         """Add a number or a row at the end. It is copied to the array on the next access."""
         self._pending.append(value)
 
+    def extend(self, values: Sequence[int]) -> None:
+        """`append` each of these numbers."""
+        self._pending.extend(values)
+
     def put(self, at: int, row: Sequence[int] | Int64s) -> None:
         """Set a row, and `pad` the array up to it."""
-        self.pad(at + 1)
+        if at >= self._length:
+            self.pad(at + 1)
         self.array[at] = row
         self.checksum = zlib.crc32(self._data[at].tobytes(), self.checksum ^ at)
 

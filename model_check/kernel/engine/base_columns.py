@@ -6,7 +6,7 @@ entry, and stores the answer in numbers.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from typing import Any, Generic
 
 import numpy as np
@@ -20,7 +20,7 @@ from model_check.kernel.engine.layout import BaseTables
 from model_check.kernel.engine.steps import Effect, Effects, Steps
 from model_check.kernel.engine.symmetry import mapped
 from model_check.kernel.engine.values import Number, Values
-from model_check.kernel.interning import Memo, Numbering
+from model_check.kernel.interning import Numbering
 from model_check.kernel.network import Addressed, Q
 from model_check.kernel.node import M
 from spec.property_forms import E, H, NodeNumber, O, S
@@ -35,9 +35,6 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         self._steps = steps
         self._node = values.system.node
         self._network = values.network
-        self.pruned_outboxes = Memo(self._without_dead)
-        """By outbox and the local state of a receiver: the outbox without the messages that are
-        dead there."""
         nodes, generators = self._node.count, len(values.group.generators)
         self._environment, self._environment_effects = numbers(2), numbers()
         self._effects = GrowingArray(len(Effect._fields), np.int64)
@@ -74,6 +71,12 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
     def messages_of(self, inbox: Number) -> Iterator[M]:
         """The messages of an inbox."""
         return (self._values.messages[message] for message in self._inbox_numbers[inbox])
+
+    def part_of(
+        self, inbox: Number, choose: Callable[[tuple[int, ...]], tuple[int, ...]]
+    ) -> Number:
+        """The inbox of the messages that ``choose`` selects from another."""
+        return self._inbox(choose(self._inbox_numbers[inbox]))
 
     def tables(self) -> BaseTables:
         """The current contents of the base tables, for compiled functions to read."""
@@ -137,7 +140,8 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
                 kept = self._network.restart(outbox, sender + 1, restarted + 1)
                 self._restarted.enter(high, low, self._values.outboxes.number(kept))
             case layout.BASE_MISS_PRUNED:
-                self._pruned.enter(high, low, self.pruned_outboxes[high, low])
+                kept = self._network.without(self._values.outboxes[high], self._inbox_numbers[low])
+                self._pruned.enter(high, low, self._values.outboxes.number(kept))
             case layout.BASE_MISS_OUTBOX:
                 self.analyse_outbox(high)
             case _:
@@ -230,8 +234,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         if number == known:
             self._longest_inbox = max(self._longest_inbox, len(messages))
             self._inboxes.append((len(self._inbox_messages), len(messages)))
-            for message in messages:
-                self._inbox_messages.append(message)
+            self._inbox_messages.extend(messages)
         return number
 
     def analyse_outbox(self, outbox: Number) -> None:
@@ -244,19 +247,21 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         messages: list[list[int]] = [[] for _ in nodes]
         remaining: list[list[Number]] = [[] for _ in nodes]
         for deliver, rest in self._network.deliveries(contents):
-            if self._network.keeps_delivered and rest != contents:
+            is_kept = rest is contents or rest == contents
+            if self._network.keeps_delivered and not is_kept:
                 raise ContractError(
                     f"{type(self._network).__name__} says that it keeps what it delivers, but "
                     f"{self._values.messages[deliver.message]} does not stay in flight"
                 )
             receiver = self._values.receivers[deliver.message]
             messages[receiver - 1].append(deliver.message)
-            remaining[receiver - 1].append(self._values.outboxes.number(rest))
+            remaining[receiver - 1].append(
+                outbox if is_kept else self._values.outboxes.number(rest)
+            )
         starts = []
         for after_each in remaining:
             starts.append(len(self._remaining_outboxes))
-            for number in after_each:
-                self._remaining_outboxes.append(number)
+            self._remaining_outboxes.extend(after_each)
         first = len(self._loss_outboxes)
         for _, rest in self._network.losses(contents):
             self._loss_outboxes.append(self._values.outboxes.number(rest))
@@ -265,15 +270,3 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         losses = len(self._loss_outboxes) - first
         self._outbox_losses.put(outbox, (first, losses))
         self._most_losses = max(self._most_losses, losses)
-
-    def _without_dead(self, key: tuple[Number, Number]) -> Number:
-        """An outbox without the messages that are dead at a receiver in some local state."""
-        outbox, local = key
-        node, _ = self._values.locals[local]
-        contents = self._values.outboxes[outbox]
-        dead = [
-            message
-            for message in self._network.messages(contents)
-            if self._values.receivers[message] == node and self._steps.dead[local, message]
-        ]
-        return self._values.outboxes.number(self._network.without(contents, dead))

@@ -63,7 +63,7 @@ def component_of(base: BaseTables, derived: DerivedTables, local: int, outbox: i
 
 @inlined
 def record_miss(misses: Int64s, missed: int, kind: int, high: int, low: int) -> int:
-    """Record a base miss. Returns the number of misses."""
+    """Record a miss. Returns the number of misses."""
     misses[missed, 0], misses[missed, 1], misses[missed, 2] = kind, high, low
     return missed + 1
 

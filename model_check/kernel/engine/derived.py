@@ -239,22 +239,22 @@ def derive_pruned(
     base: BaseTables,
     derived: DerivedTables,
     component: int,
-    other: int,
+    dropped: int,
     misses: Int64s,
     missed: int,
 ) -> int:
-    """Derive a component without the messages that are dead at a node in the local state ``other``.
+    """Derive a component without the messages of the inbox ``dropped``.
 
     Returns the number of misses.
     """
     local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
-    kept = find(base.pruned_keys, base.pruned_values, outbox, other)
+    kept = find(base.pruned_keys, base.pruned_values, outbox, dropped)
     if kept == UNKNOWN:
-        return record_miss(misses, missed, BASE_MISS_PRUNED, outbox, other)
+        return record_miss(misses, missed, BASE_MISS_PRUNED, outbox, dropped)
     target = component_of(base, derived, local, kept)
     if target == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_OUTBOX, kept, ZERO)
-    put(derived.pruned_keys, derived.pruned_values, pair_key(component, other), target)
+    put(derived.pruned_keys, derived.pruned_values, pair_key(component, dropped), target)
     derived.counts[PRUNED] += 1
     return missed
 

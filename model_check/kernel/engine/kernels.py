@@ -26,11 +26,13 @@ from model_check.kernel.engine.compiled import (
     pair_key,
     wide,
 )
+from model_check.kernel.engine.component_steps import record_miss
 from model_check.kernel.engine.intrinsics import prefetch
 from model_check.kernel.engine.layout import (
     EAGER,
     LIMITED,
     MISS_DISCONNECTED,
+    MISS_DROPPED,
     MISS_INTERNAL,
     MISS_MEMORY,
     MISS_PAIR,
@@ -104,8 +106,7 @@ def gather(
                 bits = tables.received[slot, 3]
                 kind, key = MISS_RECEIVED, inbox
             if first == UNKNOWN:
-                misses[missed, 0], misses[missed, 1], misses[missed, 2] = kind, component, key
-                missed += 1
+                missed = record_miss(misses, missed, kind, component, key)
                 continue
             prefetch(tables.entries[natural(first)], np.uint64(0))
             enabled[count, 0], enabled[count, 1] = first, first + (size >> 32)
@@ -121,16 +122,34 @@ def gather(
 
 
 @inlined
+def prune_link(
+    tables: KernelTables, row: Int32s, sender: int, receiver: int
+) -> tuple[int, int, int]:
+    """Remove from ``row`` the messages of ``sender`` that are dropped at ``receiver``.
+
+    Returns zeros, or a miss: its kind and its key.
+    """
+    component = natural(row[sender])
+    inbox = wide(tables.inbox[component, receiver])
+    if inbox != 0:
+        local = wide(tables.local[natural(row[receiver])])
+        dropped = find(tables.dropped_keys, tables.dropped_values, inbox, local)
+        if dropped == UNKNOWN:
+            return MISS_DROPPED, inbox, local
+        if dropped != 0:
+            pruned = find(tables.pruned_keys, tables.pruned_values, component, dropped)
+            if pruned == UNKNOWN:
+                return MISS_PRUNED, component, dropped
+            row[sender] = pruned
+    return ZERO, ZERO, ZERO
+
+
+@inlined
 def prune(tables: KernelTables, row: Int32s, node: int, after: Int32s) -> tuple[int, int, int]:
-    """Remove the dead messages from ``after``, to which a step of ``node`` leads from ``row``.
+    """Drop messages from ``after``, to which a step of ``node`` leads from ``row``.
 
-    A message is dead if it can no longer affect its receiver (`Node.is_dead_message`). The states
-    with and without it are bisimilar, and properties do not see what is in flight. This is the
-    reduction by live variables (M. Bozga, J.-C. Fernandez and L. Ghirvu, "State Space Reduction
-    Based on Live Variables Analysis", 1999), applied to messages.
-
-    ``row`` has no dead messages. So only messages to ``node`` can have died, if its state changed,
-    and only messages from it can be dead on sending.
+    `model_check.kernel.forgetting` says which. ``row`` has none to drop. So there can only be some
+    to ``node``, if its state changed, and from it, if it sent any.
 
     Returns zeros, or a miss: its kind and its key.
     """
@@ -138,19 +157,12 @@ def prune(tables: KernelTables, row: Int32s, node: int, after: Int32s) -> tuple[
     moved = tables.local[own] != tables.local[row[node]]
     sent = tables.outbox[own] != tables.outbox[row[node]]
     for other in range(row.shape[0] - 1):
-        if moved and tables.inbox[after[other], node] != 0:
-            local = wide(tables.local[own])
-            pruned = find(tables.pruned_keys, tables.pruned_values, after[other], local)
-            if pruned == UNKNOWN:
-                return MISS_PRUNED, wide(after[other]), local
-            after[other] = pruned
-        if sent and tables.inbox[after[node], other] != 0:
-            local = wide(tables.local[after[other]])
-            pruned = find(tables.pruned_keys, tables.pruned_values, after[node], local)
-            if pruned == UNKNOWN:
-                return MISS_PRUNED, wide(after[node]), local
-            after[node] = pruned
-    return 0, 0, 0
+        kind, high, low = prune_link(tables, after, other, node) if moved else (ZERO, ZERO, ZERO)
+        if sent and kind == 0:
+            kind, high, low = prune_link(tables, after, node, other)
+        if kind != 0:
+            return kind, high, low
+    return ZERO, ZERO, ZERO
 
 
 @inlined
@@ -254,8 +266,8 @@ def eager_successor(
 ) -> tuple[int, int, int, int]:
     """Write the row to which the first eager step leads from ``row`` to ``after``.
 
-    Returns whether there is an eager step that still changes ``row`` after dead messages are
-    removed; or `UNKNOWN` and a miss: its kind and its key. See `layout.EAGER`.
+    Returns whether there is an eager step that still changes ``row`` after messages are
+    dropped; or `UNKNOWN` and a miss: its kind and its key. See `layout.EAGER`.
     """
     for at in range(count):
         for entry in range(buffers.enabled[at, 0], buffers.enabled[at, 1]):
@@ -285,50 +297,50 @@ def emit_successors(
     prunes: bool,
     renamings: int,
     eager: bool,
-) -> tuple[int, int, int, int]:
+    missed: int,
+) -> tuple[int, int, int, int, int]:
     """Emit every successor of ``row`` that violates nothing. `gather` found ``count`` lists of
     steps.
 
-    Returns the lowest rank of the violations, the size of the orbit of ``row``, whether only an
-    eager step was taken, and the number of steps that are not enabled because they exceed a limit;
-    or `UNKNOWN` and a miss: its kind and its key.
+    Returns the number of misses recorded so far. If there is no new one, the other results are the
+    lowest rank of the violations, the size of the orbit of ``row``, whether only an eager step was
+    taken, and the number of steps that are not enabled because they exceed a limit.
     """
     enabled, after, least = buffers.enabled, buffers.scratch[0], buffers.scratch[1]
-    stabilizer = 1
+    misses, stabilizer = buffers.misses, 1
     if renamings > 1:
         stabilizer, kind, key = canonical(tables, buffers.labelling, row, least)
         if stabilizer == 0:
-            return UNKNOWN, kind, key, 0
-    lowest, over_limit = wide(NO_VIOLATION), ZERO
+            return record_miss(misses, missed, kind, key, ZERO), ZERO, ZERO, ZERO, ZERO
+    lowest, orbit, over_limit = wide(NO_VIOLATION), renamings // stabilizer, ZERO
     if eager:
         is_eager, kind, high, low = eager_successor(tables, buffers, row, count, prunes, after)
-        if is_eager == UNKNOWN:
-            return UNKNOWN, kind, high, low
+        if is_eager == 1:
+            kind, high = emit(tables, buffers, after, parent, renamings, least)
+        if kind != 0:
+            missed = record_miss(misses, missed, kind, high, low)
         if is_eager:
-            kind, key = emit(tables, buffers, after, parent, renamings, least)
-            if kind != 0:
-                return UNKNOWN, kind, key, ZERO
-            return lowest, renamings // stabilizer, wide(1), ZERO
+            return missed, lowest, orbit, wide(1), ZERO
     for at in range(count):
         node, sender = natural(enabled[at, 2]), wide(enabled[at, 3])
         for entry in range(natural(enabled[at, 0]), natural(enabled[at, 1])):
             rank, kind, high, low = successor(
                 tables, keeps_delivered, prunes, row, entry, node, sender, after
             )
-            if rank == UNKNOWN:
-                return UNKNOWN, kind, high, low
             if rank == OVER_LIMIT:
                 over_limit += 1
                 continue
-            if tables.entries[entry, 3] & LIMITED:
-                buffers.reached[1] |= tables.entry_reached[entry]
-            if rank < NO_VIOLATION:
-                lowest = min(lowest, wide(rank))
-            elif not is_same(row, after):
-                kind, key = emit(tables, buffers, after, parent, renamings, least)
-                if kind != 0:
-                    return UNKNOWN, kind, key, 0
-    return lowest, renamings // stabilizer, ZERO, over_limit
+            if rank != UNKNOWN:
+                if tables.entries[entry, 3] & LIMITED:
+                    buffers.reached[1] |= tables.entry_reached[entry]
+                if rank < NO_VIOLATION:
+                    lowest = min(lowest, wide(rank))
+                elif not is_same(row, after):
+                    kind, high = emit(tables, buffers, after, parent, renamings, least)
+            # Go on after a miss, or the row would be expanded again for each of its successors.
+            if kind != 0 and missed < misses.shape[0]:
+                missed = record_miss(misses, missed, kind, high, low)
+    return missed, lowest, orbit, ZERO, over_limit
 
 
 @compiled
@@ -371,15 +383,11 @@ def expand(
         if fullest + entries > room:
             return taken, deferred, missed, transitions
         parent = batch[taken] * owners + worker
-        unlabelled = buffers.labelling.missed[0]
-        lowest, orbit, is_eager, over_limit = emit_successors(
-            tables, buffers, row, count, parent, keeps_delivered, prunes, renamings, eager
+        missed_before, unlabelled = missed, buffers.labelling.missed[0]
+        missed, lowest, orbit, is_eager, over_limit = emit_successors(
+            tables, buffers, row, count, parent, keeps_delivered, prunes, renamings, eager, missed
         )
-        if lowest == UNKNOWN:  # the other three results are then the miss
-            misses = buffers.misses
-            misses[missed, 0], misses[missed, 1], misses[missed, 2] = orbit, is_eager, over_limit
-            missed += 1
-        if lowest == UNKNOWN or buffers.labelling.missed[0] != unlabelled:
+        if missed > missed_before or buffers.labelling.missed[0] != unlabelled:
             for owner in range(owners):
                 buffers.counts[owner] = counts_before[owner]
             buffers.deferred[deferred] = batch[taken]

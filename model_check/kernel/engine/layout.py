@@ -56,10 +56,10 @@ Such an entry always stands for one transition, which does not count if the limi
 milestones that it reaches are in `KernelTables.entry_reached`.
 """
 
-_KINDS = [cast(int, np.int64(kind)) for kind in range(11)]
+_KINDS = [cast(int, np.int64(kind)) for kind in range(12)]
 MISS_INTERNAL, MISS_RECEIVED, MISS_MEMORY, MISS_PAIR = _KINDS[:4]
 MISS_REMAINING, MISS_DISCONNECTED, MISS_IMAGES, MISS_MEMORY_IMAGES = _KINDS[4:8]
-MISS_PRUNED, MISS_COLOURS, MISS_WORD = _KINDS[8:11]
+MISS_PRUNED, MISS_COLOURS, MISS_WORD, MISS_DROPPED = _KINDS[8:12]
 """The kinds of misses in `KernelTables`. A miss is a row of three numbers: its kind and a key."""
 
 
@@ -142,10 +142,15 @@ class KernelTables(NamedTuple):
     """A hash table of four columns: component and inbox as one key, then the list of deliveries of
     the inbox to the component. The sender is always another node: a step replaces the components of
     receiver and sender, which must be two."""
+    dropped_keys: UInt64s
+    """Inbox, and the local state of its receiver."""
+    dropped_values: Int32s
+    """The messages that are dropped there, as an inbox. This table is far smaller than one by
+    component would be, and most of its values are 0."""
     pruned_keys: UInt64s
-    """Component, and the local state of a receiver."""
+    """Component, and one of the `dropped_values`."""
     pruned_values: Int32s
-    """The component without the messages that are dead there."""
+    """The component without these messages."""
     memory_keys: UInt64s
     """Memory and fact."""
     memory_values: Int32s
@@ -247,9 +252,9 @@ class BaseTables(NamedTuple):
     restarted_values: Int32s
     """The outbox after the restart."""
     pruned_keys: UInt64s
-    """Outbox, and the local state of a receiver."""
+    """Outbox, and one of `KernelTables.dropped_values`."""
     pruned_values: Int32s
-    """The outbox without the messages that are dead there."""
+    """The outbox without these messages."""
     local_images: Int32s
     """By local state and generator."""
     outbox_images: Int32s

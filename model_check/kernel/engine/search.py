@@ -37,7 +37,9 @@ from model_check.kernel.explore import (
     Exploration,
     Figures,
     verdict,
+    without_garbage_collection,
 )
+from model_check.kernel.forgetting import DropPolicy
 from model_check.kernel.machine import cores
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
@@ -73,7 +75,10 @@ class EngineOptions:
     """Whether to use confluence reduction, which takes invisible steps first: see `layout.EAGER`.
     """
     forget: bool = False
-    """Whether to drop messages that can no longer affect their receiver: see `kernels.prune`."""
+    """Whether to drop messages that can no longer affect their receiver: see `forgetting`."""
+    subsume: bool = False
+    kept: tuple[str, ...] = ()
+    """With ``forget``: see `DropPolicy`."""
     beam: Beam | None = None
     """The beam search to use; None for a complete search."""
     checkpoints: Checkpoints | None = None
@@ -107,9 +112,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         self._started = time.monotonic()
         self._system = system
         self._budget, self._deadline = budget.begun()
-        self.tables = Tables(
-            system, group, prunes=options.forget, check_deadline=self._deadline.check
-        )
+        policy = DropPolicy(options.subsume, options.kept) if options.forget else None
+        self.tables = Tables(system, group, forget=policy, check_deadline=self._deadline.check)
         self._group = group
         self._batch = BATCH * GENERATORS_OF_BATCH // max(len(group.generators), GENERATORS_OF_BATCH)
         self._batch *= options.batch_factor
@@ -148,7 +152,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         """Search until the end, and return the result."""
         found = self.found
         try:
-            self._run()
+            with without_garbage_collection():
+                self._run()
         except WorkerLost:
             found.stopped_by = LOSS
             if self._at.is_violated:
@@ -222,8 +227,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         if self._options.eager:
             steps.check_simulations()
         if self._options.forget:
-            with self._deadline.phase("checking that dead messages stay dead"):
-                steps.check_dead_messages()
+            with self._deadline.phase("checking that dropped messages stay without effect"):
+                self.tables.forgetting.check_lasting(steps.next_states(), self._deadline.check)
 
     def _begin(self) -> None:
         """Store the initial state, or restore the checkpoint."""

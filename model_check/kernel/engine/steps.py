@@ -1,7 +1,6 @@
 """The local steps of a system as numbers. Each costs one call of the node's step function.
 
-The claims that a node makes are verified here: that a step is the same under every renaming, and
-that dead messages have no effect.
+The node's claim that a step is the same under every renaming is verified here.
 """
 
 from __future__ import annotations
@@ -17,6 +16,7 @@ from model_check.kernel.engine.compiled import Int32s
 from model_check.kernel.engine.layout import NO_VIOLATION
 from model_check.kernel.engine.values import Alternatives, Number, Values
 from model_check.kernel.explore import AsymmetryError, UnsoundReductionError
+from model_check.kernel.forgetting import Claim, DropPolicy, Forgetting
 from model_check.kernel.interning import Memo
 from model_check.kernel.network import Q
 from model_check.kernel.node import M
@@ -67,10 +67,6 @@ class Steps(Generic[S, E, O, M, Q, H]):
         """By local state and message: the effects of the delivery."""
         self.environment = Memo(self._compute_environment)
         """By local state: the effects of each event that the environment may cause."""
-        self.dead = Memo(self._compute_dead)
-        """By local state and message: whether the message is dead (`Node.is_dead_message`)."""
-        self._equally_dead: set[tuple[Number, Number]] = set()
-        """The keys of `dead` for whose whole orbit the node is known to claim the same."""
         self.calls = 0
         """The number of calls of the node's step function."""
 
@@ -146,7 +142,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
     def _compute_delivered(self, key: tuple[Number, Number]) -> Effects:
         effects = self.delivered[key] = self._delivery_effects(*key)
         if self._values.is_symmetric:
-            for image in self._images(key):
+            for image in self.images(key):
                 if image not in self.delivered:
                     self.delivered[image] = self._delivery_effects(*image)
             values, (local, message) = self._values, key
@@ -181,7 +177,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
                 )
         return effects
 
-    def _images(self, key: tuple[Number, Number]) -> list[tuple[Number, Number]]:
+    def images(self, key: tuple[Number, Number]) -> list[tuple[Number, Number]]:
         """The distinct images of a local state and a message."""
         locals_, messages = self._values.local_images[key[0]], self._values.message_images[key[1]]
         chosen = self._values.group.representatives(locals_, messages)
@@ -275,6 +271,13 @@ class Steps(Generic[S, E, O, M, Q, H]):
                 "not all states simulate each other"
             ) from None
 
+    def next_states(self) -> dict[Number, set[Number]]:
+        """By local state: the other states that the steps computed so far lead to."""
+        found: dict[Number, set[Number]] = {}
+        for local, effects in self._all_effects():
+            found.setdefault(local, set()).update({effect.after for effect in effects} - {local})
+        return found
+
     def _all_effects(self) -> Iterator[tuple[Number, Effects]]:
         """All effects computed so far, each with the local state before the step."""
         for (local, _), effects in self.delivered.items():
@@ -283,73 +286,47 @@ class Steps(Generic[S, E, O, M, Q, H]):
             for effects in by_event.values():
                 yield local, effects
 
-    # --- dead messages -----------------------------------------------------------------------
 
-    def _compute_dead(self, key: tuple[Number, Number]) -> bool:
-        is_dead = self._is_claimed_dead(*key)
-        # There may be no effects at all: a delivery without outcomes is not enabled.
-        effects = (
-            {effect._replace(reached=0) for effect in self.delivered[key]} if is_dead else set()
+class CompiledForgetting(Forgetting[Number, S, M]):
+    """`Forgetting` over the numbers of the compiled engine."""
+
+    def __init__(
+        self, values: Values[S, E, O, M, Q, H], steps: Steps[S, E, O, M, Q, H], policy: DropPolicy
+    ) -> None:
+        super().__init__(values.system, policy)
+        self._values, self._steps = values, steps
+
+    def receiver(self, local: Number) -> tuple[NodeNumber, S]:
+        """The node and the state of a local state."""
+        return self._values.locals[local]
+
+    def message(self, number: Number) -> M:
+        """The message with this number."""
+        return self._values.messages[number]
+
+    def effects(self, local: Number, message: Number) -> Effects:
+        """The effects of the delivery."""
+        return self._steps.delivered[local, message]
+
+    def has_effect(self, local: Number, message: Number) -> bool:
+        """Whether any effect changes something. A delivery without outcomes has no effects."""
+        nothing = local, self._values.nothing_sent, self._values.no_fact, NO_VIOLATION, False
+        return any(
+            (each.after, each.sent, each.fact, each.rank, each.restarts) != nothing
+            for each in self.effects(local, message)
         )
-        if not effects <= {self._no_effect(key[0])}:
-            raise UnsoundReductionError(
-                f"{self._description(*key)} is declared dead, but has an effect"
-            )
-        if self._values.is_symmetric and key not in self._equally_dead:
-            images = self._images(key)
-            if any(self._is_claimed_dead(*image) != is_dead for image in images):
+
+    def _checked_claim(self, key: tuple[Number, Number]) -> Claim:
+        claim = self.claim(*key)
+        for image in self._steps.images(key) if self._values.is_symmetric else ():
+            if self.claim(*image) != claim:
+                node, state = self.receiver(key[0])
                 raise AsymmetryError(
-                    f"{self._description(*key)} is declared dead under some renamings only"
+                    f"{self.message(key[1])}, to node {node} in {state}, is declared dead or "
+                    "equivalent under some renamings only"
                 )
-            self._equally_dead.update(images)
-        return is_dead
-
-    def check_dead_messages(self) -> None:
-        """Check that dead messages stay dead in every state that their receiver can reach.
-
-        Raises:
-            UnsoundReductionError: if one does not.
-        """
-        next_states: dict[Number, set[Number]] = {}
-        for local, effects in self._all_effects():
-            next_states.setdefault(local, set()).update(effect.after for effect in effects)
-        frontier = [key for key, is_dead in self.dead.items() if is_dead]
-        known = set(frontier)
-        while frontier:
-            local, message = frontier.pop()
-            for after in next_states.get(local, ()):
-                key = after, message
-                if not self.dead[key]:
-                    raise UnsoundReductionError(
-                        f"{self._description(local, message)} is declared dead, but not in "
-                        f"{self._values.locals[after][1]}, to which a step of the node leads"
-                    )
-                if key not in known:
-                    known.add(key)
-                    frontier.append(key)
-
-    def _no_effect(self, local: Number) -> Effect:
-        """The effect of a delivery that changes nothing."""
-        sent, fact = self._values.nothing_sent, self._values.no_fact
-        return Effect(
-            local,
-            sent,
-            fact,
-            NO_VIOLATION,
-            restarts=False,
-            reached=0,
-            is_limited=False,
-            is_eager=self._values.network.keeps_delivered,
-        )
-
-    def _is_claimed_dead(self, local: Number, message: Number) -> bool:
-        return self._node.is_dead_message(
-            self._values.locals[local][1], self._values.messages[message]
-        )
-
-    def _description(self, local: Number, message: Number) -> str:
-        node, state = self._values.locals[local]
-        return f"{self._values.messages[message]}, to node {node} in {state},"
+            self._claims[image] = claim
+        return claim
 
 
 def _differing(known: dict[E, Effects], again: dict[E, Effects]) -> object:

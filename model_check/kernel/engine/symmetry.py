@@ -29,6 +29,8 @@ from model_check.kernel.engine.layout import GroupTables
 from model_check.kernel.explore import AsymmetryError
 from spec.property_forms import Renaming
 
+FEW_RENAMINGS = 24
+"""Up to this many images, Python compares them faster than numpy."""
 LARGEST_SMALL_GROUP = 240
 """The renamings of five nodes and two values. Tables of all images grow with the square of this."""
 
@@ -103,6 +105,10 @@ class RenamingGroup:
 
     def classes(self, *images: Int32s) -> tuple[list[int], Int64s]:
         """The `representatives`, and by renaming the position of the one with the same images."""
+        if len(self) <= FEW_RENAMINGS:
+            rows = list(zip(*(each.tolist() for each in images), strict=True))
+            places = {row: place for place, row in enumerate(dict.fromkeys(rows))}
+            return [*map(rows.index, places)], np.array([places[row] for row in rows], np.int64)
         keys, bound = np.zeros(len(self), np.int64), 1
         for each in images:
             radix = int(each.max()) + 1
@@ -153,7 +159,7 @@ class Images:
 
     def by_generator(self, value: int) -> list[int]:
         """The image of ``value`` under each generator."""
-        return self._member(value).by_generator
+        return (self._members.get(value) or self._member(value)).by_generator
 
     def colours(self, value: int) -> Int64s:
         """By node: a number for the part that the node has in ``value``.
@@ -177,14 +183,15 @@ class Images:
             return
         # The images of an image follow by composition. So the group acts correctly on the numbers
         # even if the node would rename an image wrongly.
-        values, first, inverse = np.unique(images, return_index=True, return_inverse=True)
+        first, inverse = self._group.classes(images)
+        values = images[first]
         further = images[self._group.appended]
         by_generator = further[:, first]
         is_new = self._members.keys().isdisjoint(values.tolist())
         if not is_new or not np.array_equal(by_generator.take(inverse, axis=1), further):
             raise AsymmetryError(_TWO_IMAGES)
         classes = self._group.origins[images == images[0]].min(axis=0)
-        members = zip(values.tolist(), first.tolist(), by_generator.T.tolist(), strict=True)
+        members = zip(values.tolist(), first, by_generator.T.tolist(), strict=True)
         for value, renaming, row in members:
             self._members[value] = _Member(images, renaming, row, classes)
 
@@ -192,7 +199,10 @@ class Images:
         if value not in self._members:
             found = np.array([value], np.int32)
             for level in self._group.levels:
-                distinct, inverse = np.unique(found, return_inverse=True)
+                is_one = len(found) == 1
+                distinct, inverse = (
+                    (found, [0]) if is_one else np.unique(found, return_inverse=True)
+                )
                 renamed = [[self._rename(each, by) for each in distinct.tolist()] for by in level]
                 if renamed[0] != distinct.tolist():
                     raise AsymmetryError("the identity renaming changes a value")

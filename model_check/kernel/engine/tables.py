@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Hashable, Iterator
+from functools import partial
 from typing import Generic, cast
 
 import numpy as np
@@ -25,9 +26,10 @@ from model_check.kernel.engine.growing import empty_tables, rows_used, with_room
 from model_check.kernel.engine.layout import KernelTables, LabellingTables
 from model_check.kernel.engine.property_tables import PropertyTables
 from model_check.kernel.engine.rows import canonical
-from model_check.kernel.engine.steps import Steps
+from model_check.kernel.engine.steps import CompiledForgetting, Steps
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.engine.values import Number, Values
+from model_check.kernel.forgetting import DropPolicy
 from model_check.kernel.network import Network, Q
 from model_check.kernel.node import M
 from model_check.kernel.system import State, System
@@ -47,11 +49,11 @@ class Tables(Generic[S, E, O, M, Q, H]):
         system: System[S, E, O, M, Q, H],
         group: RenamingGroup,
         *,
-        prunes: bool = False,
+        forget: DropPolicy | None = None,
         check_deadline: Callable[[], None] = lambda: None,
     ) -> None:
-        """With ``prunes``, rows have no dead messages. ``check_deadline`` is called regularly, and
-        may raise an exception to stop."""
+        """With ``forget``, rows have no messages to drop. ``check_deadline`` is called regularly,
+        and may raise an exception to stop."""
         self._values = Values(system, group)
         self.steps = Steps(self._values)
         self._base = BaseColumns(self._values, self.steps)
@@ -59,9 +61,10 @@ class Tables(Generic[S, E, O, M, Q, H]):
         self._network = self._values.network
         self._node = system.node
         self._group = group
-        self._prunes = prunes
+        self._prunes = forget is not None
+        self.forgetting = CompiledForgetting(self._values, self.steps, forget or DropPolicy())
         self._check_deadline = check_deadline
-        self._memories_after, self._pair_ranks = Lookup(), Lookup()
+        self._memories_after, self._pair_ranks, self._dropped = Lookup(), Lookup(), Lookup()
         self._memory_images = numbers(len(group.generators))
         self._memory_colours = GrowingArray(system.node.count, np.int64)
         self._labelling = labelling_buffers(shape_of(group))
@@ -82,12 +85,20 @@ class Tables(Generic[S, E, O, M, Q, H]):
         for local, in_flight in zip(locals_, state.in_flight, strict=True):
             outbox = self._values.outbox(in_flight)
             if self._prunes:
-                for other in locals_:
-                    outbox = self._base.pruned_outboxes[outbox, other]
+                outbox = self._pruned(outbox, locals_)
             self._base.analyse_outbox(outbox)
             row.append(component_of(self._base.tables(), self._derived, local, outbox))
         self._make_room()
         return np.array([*row, self._values.memory(state.memory)], np.int32)
+
+    def _pruned(self, outbox: Number, locals_: list[Number]) -> Number:
+        """An outbox without the messages that are dropped at nodes in these local states."""
+        values = self._values
+        contents = values.outboxes[outbox]
+        for node, local in enumerate(locals_, start=1):
+            inbox = [it for it in self._network.messages(contents) if values.receivers[it] == node]
+            contents = self._network.without(contents, self.forgetting.dropped(local, inbox))
+        return values.outboxes.number(contents)
 
     def canonical(self, row: Int32s) -> tuple[Int32s, int]:
         """The canonical representative of the orbit of ``row``, and the size of its stabilizer."""
@@ -156,6 +167,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
         self._memory_colours.pad(len(self._values.memories))
         memory_keys, memory_values = self._memories_after.arrays()
         pair_keys, pair_values = self._pair_ranks.arrays()
+        dropped_keys, dropped_values = self._dropped.arrays()
         derived = self._derived._asdict()
         return KernelTables(
             **{name: derived[name] for name in KernelTables._fields if name in derived},
@@ -164,6 +176,8 @@ class Tables(Generic[S, E, O, M, Q, H]):
             memory_rank=self._values.memory_rank.array,
             pair_keys=pair_keys,
             pair_values=pair_values,
+            dropped_keys=dropped_keys,
+            dropped_values=dropped_values,
             symmetry=LabellingTables(
                 self._group.tables,
                 self._derived.images,
@@ -194,8 +208,8 @@ class Tables(Generic[S, E, O, M, Q, H]):
     def fill(self, misses: Int64s) -> None:
         """Fill in the entries that the search missed."""
         requests = distinct_misses(misses)
-        of_properties = np.isin(requests[:, 0], _OF_PROPERTIES)
-        for kind, high, low in requests[of_properties].tolist():
+        is_direct = np.isin(requests[:, 0], _NOT_DERIVED)
+        for kind, high, low in requests[is_direct].tolist():
             self._check_deadline()
             match kind:
                 case layout.MISS_MEMORY:
@@ -205,9 +219,12 @@ class Tables(Generic[S, E, O, M, Q, H]):
                 case layout.MISS_MEMORY_IMAGES:
                     self._memory_images.put(high, self._values.memory_images.by_generator(high))
                     self._memory_colours.put(high, self._values.memory_images.colours(high))
+                case layout.MISS_DROPPED:
+                    dropped = self._base.part_of(high, partial(self.forgetting.dropped, low))
+                    self._dropped.enter(high, low, dropped)
                 case _:
                     raise AssertionError(f"there is no miss of kind {kind}")
-        self._derive(requests[~of_properties])
+        self._derive(requests[~is_direct])
 
     def _derive(self, requests: Int64s) -> None:
         """Derive the requested entries, and fill in the base tables as far as that needs them."""
@@ -238,7 +255,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
         self._derived = with_room(self._derived, self._base.slack * 4 + requests)
 
 
-_OF_PROPERTIES = (layout.MISS_MEMORY, layout.MISS_PAIR, layout.MISS_MEMORY_IMAGES)
+_NOT_DERIVED = layout.MISS_MEMORY, layout.MISS_PAIR, layout.MISS_MEMORY_IMAGES, layout.MISS_DROPPED
 """The kinds of misses that do not concern components."""
 
 

@@ -32,8 +32,7 @@ NOT_RUN = "not run"
 """The label of the changed lines that no run has reached. They concern the user's own change, so
 this caveat comes first, and is the last to lose its own row."""
 LEFT_OUT = "left out"
-"""The label of the faults that a pass says nothing about. A cut would hide some of them, so a long
-list takes the line of the advice."""
+"""The label of the faults that a pass says nothing about."""
 
 
 class FittedAnswer(NamedTuple):
@@ -167,8 +166,8 @@ class _Page:
             part.drop_clauses(1)
         yield from _cut_tallest(self._checked)
         yield from self._merge_caveats()
-        omissions = (row for row in self._caveats if row.prefix == _label(LEFT_OUT))
-        if self._is_pass and any(len(row.lines) > 2 for row in omissions):
+        if self._is_pass:  # a cut would hide a part of what the pass does not cover
+            yield
             self._advice = []
         steps = (part for step in self._steps for part in self._step_paragraphs[step])
         title, rows = self._worst[:2], self._worst[2:]

@@ -10,7 +10,7 @@ A *milestone* is an event, such as a commit, that shows how far the runs got. A 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from model_check.findings import stall
@@ -27,6 +27,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.feature_bounds import SWITCHES
 from model_check.raft.own_core import mutant_named
+from model_check.raft.vacuity import unreached
 from model_check.stepped.describe import describe_action, server_name
 from model_check.stepped.describe_violation import violation_title
 from model_check.stepped.protocol.observed import AdapterReplay
@@ -72,6 +73,31 @@ def check_notes(result: CheckResult) -> Iterator[Note]:
     if bounds.membership != "none" and "configuration_committed" not in found.reached:
         yield Note("these bounds never committed a change of the members; see --max-log", "warning")
     yield from notes_on_limits(bounds.features)
+    if missed := unreached(bounds, found.reached):
+        yield _note_on_unreached(missed)
+
+
+def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
+    """Return a warning on the milestones that no run within the bounds reaches.
+
+    ``missed`` has them by the options of the smallest search that does.
+    """
+
+    def wording(most: int | None, lead: str = "") -> str:
+        groups = []
+        for options, names in missed.items():
+            text = ", ".join(names[:most]).replace("_", " ").capitalize()
+            text += f" and {len(names) - most} more" if most and len(names) > most else ""
+            groups.append(f"{text} ({lead}{options})" if options else text)
+        return ". ".join(groups)
+
+    described = "; ".join(
+        ", ".join(DESCRIPTIONS[name] for name in names)
+        + (f" (smallest bounds: {options})" if options else "")
+        for options, names in missed.items()
+    )
+    wordings = wording(None, "needs "), wording(2, "needs "), wording(1, "needs "), wording(1)
+    return Note(f"in no run {described}", "warning", caveat=("not reached", *wordings))
 
 
 def notes_on_limits(features: Collection[str]) -> Iterator[Note]:

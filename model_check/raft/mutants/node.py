@@ -57,10 +57,6 @@ class MutantNode(RaftNode):
     def in_force(self) -> AbstractContextManager[None]:
         return self.mutant.in_force()
 
-    def is_dead_message(self, state: NodeState, message: Message) -> bool:
-        """Always False: a message that has no effect in Raft may have one in a mutant."""
-        return False
-
     def _step_before_sync(self, node: NodeId, state: BeforeSync, event: Event) -> RaftOutcome:
         """A step that sends its messages before its writes are durable.
 

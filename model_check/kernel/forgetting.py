@@ -1,0 +1,146 @@
+"""Which messages in flight a search may drop, and the verification of the claims that allow it.
+
+A message is dropped if it is *dead*: it can no longer affect its receiver (`Node.is_dead_message`).
+On a network that keeps what it delivers, a message is also dropped if it is *subsumed*: an
+equivalent message of the same sender stays in flight (`Node.equivalence`). The states with and
+without the message are bisimilar, and properties do not see what is in flight. This is the
+reduction by live variables (M. Bozga, J.-C. Fernandez and L. Ghirvu, "State Space Reduction Based
+on Live Variables Analysis", 1999), applied to messages.
+
+No claim is believed. When a message is dropped, its delivery is computed in the receiver's state.
+At the end of the search, the same is done in every state that the receiver reached from there. By
+induction on the length of a run, no run of the full system leaves these states.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Collection, Hashable, Mapping
+from dataclasses import dataclass
+from typing import Any, Generic, Literal, TypeAlias, TypeVar
+
+from model_check.kernel.explore import UnsoundReductionError
+from model_check.kernel.interning import Memo
+from model_check.kernel.node import Equivalence, M
+from model_check.kernel.system import System
+from spec.property_forms import NodeNumber, S
+
+L = TypeVar("L", bound=Hashable)
+"""A node and its local state, as an engine numbers them."""
+
+Claim: TypeAlias = Literal["dead"] | Equivalence | None
+
+
+@dataclass(frozen=True, slots=True)
+class DropPolicy:
+    """Which of a node's claims a search uses."""
+
+    subsume: bool = False
+    """Whether subsumed messages are dropped, besides dead ones."""
+    kept: Collection[str] = ()
+    """The names of the types of messages that are never dropped."""
+
+
+class RefutedClaimError(UnsoundReductionError):
+    """A message that was dropped has an effect that no message in flight replaces."""
+
+    def __init__(self, text: str, message_type: str) -> None:
+        super().__init__(text)
+        self.message_type = message_type
+
+
+class Forgetting(ABC, Generic[L, S, M]):
+    """Decides which messages are dropped. Each engine supplies its numbered values and steps."""
+
+    def __init__(self, system: System[S, Any, Any, M, Any, Any], policy: DropPolicy) -> None:
+        self._node, self._kept = system.node, policy.kept
+        # Otherwise, two equivalent messages allow one more delivery than one message does.
+        self._subsumes = policy.subsume and system.network.keeps_delivered
+        self._claims = Memo(self._checked_claim)
+        self._drops: dict[tuple[L, int, int | None], None] = {}
+        """Each receiver and message dropped so far, with the message that subsumes it, if any."""
+
+    @abstractmethod
+    def receiver(self, local: L) -> tuple[NodeNumber, S]:
+        """The node and the state that ``local`` stands for."""
+
+    @abstractmethod
+    def message(self, number: int) -> M:
+        """The message with this number."""
+
+    @abstractmethod
+    def effects(self, local: L, message: int) -> Hashable:
+        """All that the delivery does, in a form that can be compared."""
+
+    @abstractmethod
+    def has_effect(self, local: L, message: int) -> bool:
+        """Whether the delivery does anything but reach a milestone."""
+
+    def dropped(self, local: L, messages: Collection[int]) -> tuple[int, ...]:
+        """The messages to drop, of the ``messages`` that one node has in flight to ``local``.
+
+        Raises:
+            RefutedClaimError: if a claim about one of them is wrong in this state.
+        """
+        claims = {it: claim for it in messages if (claim := self._claims[local, it]) is not None}
+        least: dict[Hashable, tuple[tuple[int, ...], int]] = {}
+        for message, claim in claims.items():
+            if claim != "dead":
+                ranked = claim.rank, message
+                least[claim.kind] = min(least.get(claim.kind, ranked), ranked)
+        dropped = []
+        for message, claim in claims.items():
+            if claim == "dead" or claim.rank > least[claim.kind][0]:
+                self._verify(local, message, None if claim == "dead" else least[claim.kind][1])
+                dropped.append(message)
+        return tuple(dropped)
+
+    def check_lasting(
+        self, next_states: Mapping[L, Collection[L]], check_deadline: Callable[[], None]
+    ) -> None:
+        """Check that each dropped message is also dropped in all later states of its receiver.
+
+        Raises:
+            RefutedClaimError: if one is not.
+        """
+        checked = 0
+        while pending := list(self._drops)[checked:]:
+            checked += len(pending)
+            for local, message, other in pending:
+                check_deadline()
+                in_flight = (message,) if other is None else (message, other)
+                for after in next_states.get(local, ()):
+                    is_known = (after, message, other) in self._drops
+                    if not is_known and message not in self.dropped(after, in_flight):
+                        later = self.receiver(after)[1]
+                        why = f"not in {later}, to which a step of the node leads"
+                        raise self._refuted(local, message, other, why)
+
+    def claim(self, local: L, number: int) -> Claim:
+        """The node's claim about a message, as far as the policy uses it."""
+        state, message = self.receiver(local)[1], self.message(number)
+        if type(message).__name__ in self._kept:
+            return None
+        if self._node.is_dead_message(state, message):
+            return "dead"
+        found = self._node.equivalence(state, message) if self._subsumes else None
+        return "dead" if found is not None and found.kind is None else found
+
+    def _checked_claim(self, key: tuple[L, int]) -> Claim:
+        """The `claim`. An engine that uses symmetry also checks the images of ``key``."""
+        return self.claim(*key)
+
+    def _verify(self, local: L, message: int, other: int | None) -> None:
+        if (local, message, other) in self._drops:
+            return
+        if other is None and self.has_effect(local, message):
+            raise self._refuted(local, message, other, "has an effect")
+        if other is not None and self.effects(local, message) != self.effects(local, other):
+            raise self._refuted(local, message, other, "has another effect")
+        self._drops[local, message, other] = None
+
+    def _refuted(self, local: L, number: int, other: int | None, why: str) -> RefutedClaimError:
+        (node, state), message = self.receiver(local), self.message(number)
+        claim = "dead" if other is None else f"equivalent to {self.message(other)}"
+        text = f"{message}, to node {node} in {state}, is declared {claim}, but {why}"
+        return RefutedClaimError(text, type(message).__name__)
