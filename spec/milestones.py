@@ -151,8 +151,8 @@ def _follower_commit(step: RaftStep) -> bool:
 
 def _commit_of_older_term(step: RaftStep) -> bool:
     index = step.before.commit_index + 1
-    # The same step may compact the entry.
-    term = step.after.log.term_at(index) or step.before.log.term_at(index)
+    is_compacted = index < step.after.log.snapshot_index  # by the same step
+    term = (step.before if is_compacted else step.after).log.term_at(index)
     return _commit(step) and term is not None and term < step.after.current_term
 
 

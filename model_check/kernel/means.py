@@ -161,7 +161,7 @@ def with_true_claims(means: Means, search: Callable[[Means], T]) -> tuple[T, lis
     A faulty node may react to a message that a correct node ignores. The search then begins again
     and keeps all messages of that type, but still drops the others.
     """
-    notes = []
+    notes: list[str] = []
     saved = means.checkpoints
     if saved is not None and saved.resume:
         with suppress(CheckpointError):  # the engine reports it

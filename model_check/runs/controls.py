@@ -21,7 +21,6 @@ from model_check.runs.stabilize import retrying, take_moves
 from raft_ref import (
     ClientRequest,
     ElectionTimeout,
-    Event,
     HeartbeatTimeout,
     Leader,
     NodeId,
@@ -31,6 +30,7 @@ from raft_ref import (
 )
 from spec.monitor.run import MonitoredStep
 from spec.observation.key_value import ReadValue
+from spec.properties import RaftStep
 from spec.property_forms import Step
 
 _NOTICED_BY: Mapping[Control, frozenset[str]] = {
@@ -89,14 +89,15 @@ def _damaged_runs(
             yield [*_erased(before), *(run.steps or ())]
         earlier.append(run)
     # Some Rafts resist, as when each server has its own terms. Then the record is altered.
-    renamed = (replace(step, node=step.node % len(nodes) + 1) for step in run.steps or ())
-    yield [*_erased(run), *renamed]
+    last = earlier[-1]
+    renamed = (replace(step, node=step.node % len(nodes) + 1) for step in last.steps or ())
+    yield [*_erased(last), *renamed]
 
 
 def _erased(run: Run[Any]) -> Sequence[MonitoredStep]:
     """Return the steps of ``run``, and a restart of each server with an empty disk."""
     states = zip(run.nodes, run.states, run.servers.initial, strict=True)
-    erasures = (Step(node, old, Restart(), new, ()) for node, old, new in states)
+    erasures: Iterator[RaftStep] = (Step(at, old, Restart(), new, ()) for at, old, new in states)
     return cast("Sequence[MonitoredStep]", [*(run.steps or ()), *erasures])
 
 
@@ -112,7 +113,7 @@ def _led_by(
         before_each()
         run.take(move)
 
-    def cause(first: Event) -> None:
+    def cause(first: ElectionTimeout | ClientRequest) -> None:
         for event in first, HeartbeatTimeout():
             for moves in run.moves_for(leader, event), retrying(run, run.nodes):
                 take_moves(run, moves, limit=limit, take=take)

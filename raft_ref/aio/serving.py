@@ -124,7 +124,7 @@ class _Starter:
         self._setups: dict[str, Setup] = {}
 
     def __call__(self, node: int, nodes: list[int], options: dict[str, str]) -> AsyncioAdapter:
-        threshold = options.get(_THRESHOLD["option"], _THRESHOLD["default"])
+        threshold = options.get(_THRESHOLD["option"], str(DEFAULT_THRESHOLD))
         if not threshold.isdecimal() or not int(threshold):
             raise adapter.Unsupported(f"{_THRESHOLD['option']} is {threshold!r}: give 1 or more")
         return AsyncioAdapter(self._setup(nodes, options), node, int(threshold))

@@ -14,6 +14,7 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.kernel.explore import COMPILING
+from model_check.stepped.protocol.speed import SPEED
 from spec import formats
 from tests.support import broken_cores
 from tests.support.deadlines import out_of_time_when, use_deadline
@@ -434,6 +435,8 @@ def test_a_graph_takes_no_longer_than_there_is_time(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     late = out_of_time_when("writing the state graph")
+    monkeypatch.setattr(SPEED, "steps", 0)  # the adapter of an earlier test may have been slow
+    monkeypatch.setattr(SPEED, "start_seconds", 0)
     use_deadline(monkeypatch, late)
     outcome = Outcome(["check", "--graph", str(tmp_path / "graph.json")], capsys)
     assert (outcome.code, outcome.out) == (4, "")

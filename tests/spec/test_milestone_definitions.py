@@ -103,7 +103,10 @@ DEFINITIONS = {
     "apply": lambda s: s.out("Apply"),
     "redirect": lambda s: any(each.leader for each in s.out("NotLeader")),
     "commit_of_older_term": lambda s: (
-        s.commits and s.new.leads and s.new.terms.get(s.old.commit + 1, 99) < s.new.term
+        s.commits
+        and s.new.leads
+        and (s.old if s.old.commit + 1 < s.new.base else s.new).terms.get(s.old.commit + 1, 99)
+        < s.new.term
     ),
     "election_with_entries": lambda s: s.is_elected and s.old.entries,
     "vote_refused_for_log": lambda s: s.on_current("RequestVote") and refuses(s) and not s.new.vote,

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import permutations
 from random import Random
 from typing import Generic
@@ -75,7 +75,7 @@ class NetworkChooser(Generic[MessageT]):
             end = chance.randrange(2)
             self._cut = frozenset(link for link in self._cut if link[end] == first)
 
-    def _split(self, side: list[NodeId]) -> None:
+    def _split(self, side: Sequence[NodeId]) -> None:
         """Cut exactly the links between ``side`` and the other servers."""
         links = permutations(self.run.nodes, 2)
         self._cut = frozenset(link for link in links if (link[0] in side) != (link[1] in side))
