@@ -45,8 +45,11 @@ class RefutedClaimError(UnsoundReductionError):
     """A message that was dropped has an effect that no message in flight replaces."""
 
     def __init__(self, text: str, message_type: str) -> None:
-        super().__init__(text)
-        self.message_type = message_type
+        super().__init__(text, message_type)
+        self.text, self.message_type = text, message_type
+
+    def __str__(self) -> str:
+        return self.text
 
 
 class Forgetting(ABC, Generic[L, S, M]):

@@ -16,20 +16,29 @@ NO_LEADER = "no leader was elected"
 NO_COMMIT = "no entry was committed"
 
 SMALLEST_BOUNDS = Path(__file__).with_name("smallest_bounds.json")
-"""By milestone: the options of the smallest search of the core that reaches it. These searches take
+"""By milestone: the bounds of the smallest search of the core that reaches it. These searches take
 minutes, so ``python -m tests.regenerate smallest-bounds`` runs them, and stores the result."""
 
 
 def unreached(bounds: Bounds, reached: Collection[str]) -> dict[str, list[str]]:
-    """The milestones of ``bounds`` that were not ``reached``, by the options of the smallest search
-    that reaches them. The rarest come first. The options are empty if no such search is known."""
-    smallest: dict[str, str] = json.loads(SMALLEST_BOUNDS.read_text("utf-8"))
+    """The milestones of ``bounds`` that were not ``reached``, by the options that raise ``bounds``
+    to a search that reaches them. The rarest come first. The options are empty if unknown."""
+    smallest: dict[str, dict[str, object]] = json.loads(SMALLEST_BOUNDS.read_text("utf-8"))
     missed = {each.name for each in bounds.milestones}.difference(reached)
     by_options: dict[str, list[str]] = {}
     for name in (*reversed(smallest), *sorted(missed - smallest.keys())):
         if name in missed:
-            by_options.setdefault(smallest.get(name, ""), []).append(name)
+            by_options.setdefault(_options(bounds, smallest.get(name, {})), []).append(name)
     return by_options
+
+
+def _options(bounds: Bounds, needed: Mapping[str, object]) -> str:
+    """The options for each number or switch in ``needed`` that ``bounds`` fall short of."""
+    return " ".join(
+        f"--{name.replace('_', '-')} {least}".removesuffix(" True")
+        for name, least in needed.items()
+        if isinstance(least, int) and (getattr(bounds, name) or 0) < least
+    )
 
 
 def vacuous(properties: Iterable[Property], found: Exploration[E, M]) -> dict[str, tuple[str, ...]]:

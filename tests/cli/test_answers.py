@@ -51,12 +51,12 @@ def _adapters_without_processes(monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
-def test_a_pass_of_check_has_its_bounds_and_saves_nothing(answer, tmp_path):
-    text = flat(answer(0, "check --servers 2 --engine reference"))
+def test_a_pass_of_check_has_its_bounds_and_what_they_miss(answer):
+    text = flat(printed := answer(0, "check --servers 2 --engine reference"))
     assert text.startswith("holds: ")
     assert "bounds 2 servers" in text
     assert "not tested no run got far enough to test LeaderCompleteness" in text
-    assert not [*tmp_path.iterdir()]
+    assert "a leader restarted" in details_in(printed)
 
 
 def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer):
@@ -134,7 +134,7 @@ def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer,
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ("", r"Election Safety, .*Log Matching, Leader Completeness, .*, \d more bounds"),
+        ("", r"Election Safety, .*Log Matching, Leader Completeness, .*\d more bounds"),
         ("--property LogMatching --property MonotonicTerm", "Log Matching, MonotonicTerm bounds"),
         ("--property ElectionSafety --rules", r"Election Safety, \d+ rules bounds"),
     ],

@@ -75,6 +75,7 @@ def test_an_option_is_refused_without_the_one_that_it_needs(
     other = need.partition(" ")[0]
     without = {
         "network fifo": ["--network", "once"],
+        "network replayable": ["--network", "once", "--forget"],
         "network replayable or once": ["--network", "fifo"],
         "engine ray": [],
         "engine compiled or ray": ["--engine", "reference"],

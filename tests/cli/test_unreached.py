@@ -25,17 +25,22 @@ def answer(capsys, monkeypatch):
 
 
 def test_holds_names_figure_8_and_restarts(answer):
-    text = answer("--servers 2 --max-term 2")
-    assert "not reached Figure 8 (needs --max-term 4)" in text
-    assert "--restarts)" in text
+    assert "not reached Figure 8 (needs --max-term 4)" in answer("--max-log 1")
+    assert "a leader restarted" in answer("--servers 2 --verbose")
+
+
+def test_only_the_bounds_that_fall_short_are_named():
+    missed = unreached(Bounds(servers=2, max_term=4, max_log=0), reached=())
+    assert "figure_8" in missed["--max-log 1 --servers 3"]
+    assert "restart_of_leader" in missed["--max-log 1 --restarts --servers 3"]
 
 
 def test_a_milestone_that_was_reached_is_not_named(answer):
-    assert "--restarts)" not in answer("--servers 2 --restarts")
+    assert "a leader restarted" not in answer("--servers 2 --restarts --verbose")
 
 
 def test_every_milestone_of_figure_2_has_bounds():
-    assert "" not in unreached(Bounds(), reached=())
+    assert {each.name for each in Bounds().milestones} <= SMALLEST.keys()
 
 
 @pytest.mark.expensive
@@ -43,7 +48,7 @@ def test_every_milestone_of_figure_2_has_bounds():
 def test_the_named_bounds_reach_their_milestones(options, capsys):
     run(["check", "--values", "1", "--reduce", *options.split(), "--json", "-"])
     reached = json.loads(capsys.readouterr().out)["reached"]
-    named = [name for name, each in SMALLEST.items() if each == options]
+    named = unreached(Bounds(), reached=())[options]
     assert named
     assert all(reached[name] is not None for name in named)
 

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from itertools import product
 
 from model_check import Bounds, Means, Setup, check
@@ -40,21 +40,14 @@ def _sizes() -> Iterator[dict[str, object]]:
     for term, log in sorted(
         product(range(1, 5), range(1, 4)), key=lambda it: 2 * it[0] + 3 * it[1]
     ):
-        sizes = {"max_term": term, "max_log": log}
+        sizes = {"servers": 3, "max_term": term, "max_log": log}
         yield sizes
         if term == 1:
             yield from (sizes | {"restarts": True}, sizes | {"redirects": True})
 
 
-def _options(settings: Mapping[str, object]) -> str:
-    """The command line that changes the default bounds to these."""
-    changed = {name: it for name, it in settings.items() if it != getattr(Bounds(), name)}
-    words = (f"--{name.replace('_', '-')} {it}" for name, it in changed.items())
-    return " ".join(each.removesuffix(" True") for each in words)
-
-
 def files() -> Files:
-    smallest: dict[str, str] = {}
+    smallest: dict[str, dict[str, object]] = {}
     searched: set[str] = set()
     for feature in _features():
         wanted = {each.name for each in Bounds(**feature).milestones} - searched
@@ -68,7 +61,8 @@ def files() -> Files:
             for name in sorted(
                 wanted & found.reached.keys(), key=lambda it: (found.reached[it], it)
             ):
-                smallest.setdefault(name, _options(feature | sizes) or "--max-term 1")
+                smallest.setdefault(name, feature | sizes)
             if found.verdict != "holds":
                 break
-    yield SMALLEST_BOUNDS, json.dumps(smallest, indent=1) + "\n"
+    lines = (f' "{name}": {json.dumps(it, sort_keys=True)}' for name, it in smallest.items())
+    yield SMALLEST_BOUNDS, "{\n" + ",\n".join(lines) + "\n}\n"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from model_check.findings.consequence import Consequence
@@ -26,6 +26,7 @@ _PAPER_NAMES = {
     "LeaderCompleteness": "Leader Completeness",
     "StateMachineSafety": "State Machine Safety",
 }
+_BEST_KNOWN = "ElectionSafety", "LogMatching", "LeaderCompleteness"
 
 
 def check_answer(result: CheckResult) -> ShortAnswer:
@@ -41,7 +42,7 @@ def check_answer(result: CheckResult) -> ShortAnswer:
         is_pass=found.verdict == "holds",
         checked=f"{core_name(setup.core, setup.mutant)} in {found.states:,} states",
         caveats=[
-            ("properties", _describe_checks(setup)),
+            ("properties", *(_describe_checks(setup, it) for it in (_PAPER_NAMES, _BEST_KNOWN))),
             bounds_caveat(setup),
             allowed_caveat(profile_named(setup.profile)),
             *note_rows(check_notes(result)),
@@ -51,11 +52,11 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     return with_core_causes(answer, [(result, None)] if result.counterexample else [])
 
 
-def _describe_checks(setup: Setup) -> str:
-    """Return what each state was checked for: the paper's properties by the names in its Figure 3,
+def _describe_checks(setup: Setup, shown: Collection[str]) -> str:
+    """Return what each state was checked for: the ``shown`` properties by their names in Figure 3,
     and the number of the others."""
     names = setup.applicable_properties
-    named = [name for name in names if name in _PAPER_NAMES or len(names) <= 2]
+    named = [name for name in names if name in shown or len(names) <= 2]
     parts = [_PAPER_NAMES.get(name, name) for name in named]
     if others := len(names) - len(named):
         parts.append(f"{others} more" if named else count(others, "property", "properties"))

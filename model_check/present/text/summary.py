@@ -78,26 +78,26 @@ def check_notes(result: CheckResult) -> Iterator[Note]:
 
 
 def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
-    """Return a warning on the milestones that no run within the bounds reaches.
+    """Return a note on the milestones that no run within the bounds reaches.
 
-    ``missed`` has them by the options of the smallest search that does.
+    ``missed`` has them by the options with which a run does.
     """
 
-    def wording(most: int | None, lead: str = "") -> str:
-        groups = []
+    def groups(most: int | None) -> Iterator[str]:
         for options, names in missed.items():
             text = ", ".join(names[:most]).replace("_", " ").capitalize()
             text += f" and {len(names) - most} more" if most and len(names) > most else ""
-            groups.append(f"{text} ({lead}{options})" if options else text)
-        return ". ".join(groups)
+            yield f"{text} (needs {options})" if options else text
 
     described = "; ".join(
-        ", ".join(DESCRIPTIONS[name] for name in names)
-        + (f" (smallest bounds: {options})" if options else "")
+        ", ".join(DESCRIPTIONS[name] for name in names) + (f" (needs {options})" if options else "")
         for options, names in missed.items()
     )
-    wordings = wording(None, "needs "), wording(2, "needs "), wording(1, "needs "), wording(1)
-    return Note(f"in no run {described}", "warning", caveat=("not reached", *wordings))
+    wordings = [". ".join(groups(most)) for most in (None, 2, 1)]
+    for shown in range(len(missed) - 1, 0, -1):
+        others = sum(map(len, [*missed.values()][shown:]))
+        wordings.append(". ".join([*groups(1)][:shown]) + f". The details name {others} more")
+    return Note(f"in no run {described}", caveat=("not reached", *wordings))
 
 
 def notes_on_limits(features: Collection[str]) -> Iterator[Note]:

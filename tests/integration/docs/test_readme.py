@@ -27,8 +27,7 @@ def activated():
 def test_the_first_command_explores_the_core(tmp_path):
     """``.ci/run`` runs all of it, with the installation."""
     (answer,) = (text for _, language, text in FENCED.findall(PAGE) if language == "text")
-    lines = (*answer.splitlines(), "3 servers, terms up to 2, logs of up to 1 entry")
-    check = Shown(FIRST.rpartition(".venv/bin/")[2], lines)
+    check = Shown(FIRST.rpartition(".venv/bin/")[2], tuple(answer.splitlines()))
     cache = tmp_path / "compiled"
     done = run(check.command, tmp_path, activated() | {"NUMBA_CACHE_DIR": str(cache)})
     assert check.problem(done) == ""
