@@ -241,6 +241,12 @@ class ThreadedCheck:
         remedy = "fix that, or set Config.IgnoreMessages if their fields mean something else"
         doubts = [f"the messages were not judged in full, since {doubt}; {remedy}"] * bool(doubt)
         reasons = [*doubts, *result.inconclusive_reasons, *why_inconclusive(controls)]
+        is_tested = result.search.is_calm or result.reached.get("runs with snapshots")
+        if result.scope.has_fixed_threshold and not is_tested:
+            reasons.append(
+                "the program seems to take snapshots, but no run shows one: give the Raft "
+                "s.SnapshotThreshold(), or add Snapshots to Config.Without if it takes none"
+            )
         return replace(result, controls=controls, inconclusive_reasons=reasons)
 
     def _search(self, runs: int) -> ThreadedSearch:

@@ -68,6 +68,8 @@ const (
 	Resets = protocol.Resets
 	// LongPauses stop a whole process, which breaks a lease that counts ticks.
 	LongPauses = protocol.LongPauses
+	// Snapshots are expected if a function of the program has a name such as snapshot or compact.
+	Snapshots = protocol.Snapshots
 )
 
 // A Command sets a key. No two commands have the same Value, such as "v0017". raft-ref finds it in

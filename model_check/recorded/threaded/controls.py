@@ -35,7 +35,7 @@ _REMEDIES = {
         "server's Log and Commit"
     ),
     Control.FORGOTTEN_VOTE: (
-        "give the adapter a State with the running server's Term and Role, and two or more servers"
+        "give the adapter a State with the running server's Term and Role; one server is too few"
     ),
     Control.STALE_READ: "let Read return the Value of the last committed Command with that Key",
 }

@@ -21,6 +21,9 @@ func main() {
 	if is("declares-memory") {
 		config.Without = goroutines.Restarts
 	}
+	if is("declares-no-snapshots") {
+		config.Without = goroutines.Snapshots
+	}
 	goroutines.Main(config, start)
 }
 

@@ -99,6 +99,14 @@ def test_a_guess_costs_the_pass(check, case, reason):
     assert reason in " ".join(report["doubts"])
 
 
+@pytest.mark.parametrize("answer", ["", "threshold", "declares-no-snapshots"])
+def test_snapshots_that_no_run_can_reach_cost_the_pass(check, answer, monkeypatch):
+    monkeypatch.setattr("model_check.conform.threads.has_snapshots", lambda _: True)
+    report = check(f"read {answer}")
+    assert report["verdict"] == ("conforms" if answer else "inconclusive")
+    assert ("s.SnapshotThreshold()" in " ".join(report["doubts"])) == (not answer)
+
+
 @pytest.mark.parametrize(
     ("case", "rule", "key"),
     [

@@ -1,6 +1,7 @@
 """The world of the kit for goroutines, with the example and with odd or mistaken adapters."""
 
 import json
+import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -80,6 +81,14 @@ def test_a_load_makes_a_long_log_and_repeats(run, case):
     assert (
         run(case, LOADED_SEED, schedule=first.world.schedule).world.records == first.world.records
     )
+
+
+def test_a_load_never_overwrites_its_first_values(run):
+    """Later writes would hide a state machine that has missed a snapshot."""
+    texts = (event.text for event in run("restores", LOADED_SEED).world.events)
+    keys = [found[1] for text in texts if (found := re.search(r"writes (\w+)=v[1-8]", text))]
+    assert keys.count(keys[0]) == 1
+    assert keys.count(keys[-1]) > 1
 
 
 @pytest.mark.parametrize("seed", range(2))

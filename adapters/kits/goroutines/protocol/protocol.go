@@ -105,6 +105,7 @@ const (
 	PowerLosses
 	Resets
 	LongPauses
+	Snapshots
 )
 
 // DiskFaults is a set of the faults that an adapter can switch on.

@@ -30,8 +30,9 @@ type operation struct {
 	// answer is nil while the call is open.
 	answer     *protocol.Answer
 	answeredAt float64 // in milliseconds
-	// loading is nil unless the call is part of a load.
+	// loading is nil unless the call is part of a load. Its client then goes on with nextKey.
 	loading *loading
+	nextKey string
 }
 
 func (op *operation) hasSucceeded() bool { return op.answer != nil && !op.answer.HasFailed }

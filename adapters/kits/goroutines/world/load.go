@@ -17,6 +17,9 @@ const (
 	load = "load"
 	// Each client has a key of its own and one open call, so the history stays easy to check.
 	loadClients = 16
+	// The first values of a load are never overwritten, or the later ones would repair a state
+	// machine that a snapshot has left wrong.
+	uniqueValues = 4
 	// firstLoaded is the number of the first such value. Single calls stay below it.
 	firstLoaded = 1000
 	// longestLoad is in election timeouts.
@@ -57,10 +60,14 @@ func (w *world) loadNext(l *loading, key string) {
 		return
 	}
 	it := &item{At: now(), Kind: l.kind, Servers: l.Servers, Key: key, Value: protocol.Value(l.First + l.sent)}
+	if l.sent < l.Unique {
+		it.Key = fmt.Sprint("u", l.First+l.sent)
+	}
 	noteEvent(object{"server": l.Servers[0], "value": it.Value}, "%s", callText(it))
 	l.sent++
 	w.loaded++
-	w.call(it).loading = l
+	op := w.call(it)
+	op.loading, op.nextKey = l, key
 }
 
 // continueLoad takes the answer to a call of a load. A client stops at an error.
@@ -73,14 +80,14 @@ func (w *world) continueLoad(op *operation) {
 	if op.Kind == protocol.Propose { // which does not wait for the commit
 		pause = 2 * w.scaled(usualRoundTrip)
 	}
-	w.after(pause, func() { w.loadNext(op.loading, op.Key) })
+	w.after(pause, func() { w.loadNext(op.loading, op.nextKey) })
 }
 
 // drawLoad returns the length of the run's long log; mostly 0. The lengths pass the usual thresholds.
 // Such runs are costly, so they are rare unless the Raft may take snapshots.
 func (w *world) drawLoad() int {
 	d, share, shareOfLongest := w.kindDice(load), 0.02, 0.0
-	if mayTakeSnapshots() {
+	if w.mayTakeSnapshots() {
 		share, shareOfLongest = 0.1, 0.15
 	}
 	if steering.Number("CALM") != 0 || !d.Chance(share) {
@@ -131,7 +138,7 @@ func (p *planner) lengthenLog(count int) {
 // runLoad injects a load at the leader, waits for its end, and reports whether it has made all its calls.
 func (p *planner) runLoad(first, count int, lasts time.Duration) bool {
 	w := p.w
-	it := p.inject(0, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Lasts: lasts})
+	it := p.inject(0, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Unique: uniqueValues, Lasts: lasts})
 	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
 		w.runFor(w.scaled(time.Millisecond))
 	}

@@ -130,7 +130,9 @@ func main() {
 	w.finish()
 }
 
-func mayTakeSnapshots() bool { return steering.Number("SNAPSHOTS") != 0 }
+func (w *world) mayTakeSnapshots() bool {
+	return steering.Number("SNAPSHOTS") != 0 && w.Without&protocol.Snapshots == 0
+}
 
 func isHello() bool { return steering.Number("HELLO") != 0 }
 

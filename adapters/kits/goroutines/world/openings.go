@@ -13,7 +13,7 @@ import (
 func (p *planner) open() {
 	if p.leader.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
 		p.leaveBehind(8)
-	} else if mayTakeSnapshots() && p.Chance(0.2) { // the Raft may take them by itself
+	} else if p.w.mayTakeSnapshots() && p.Chance(0.2) { // the Raft may take them by itself
 		p.leaveBehind(int(p.Pick(16, 16, 40, 120)))
 	}
 	if choice := p.Intn(7); choice == 0 {

@@ -70,7 +70,7 @@ func (w *world) goals() []goal {
 		add("additions of servers", "", "set Raft.AddServer", protocol.Add)
 	}
 	add("removals of servers", "", "set Raft.RemoveServer", protocol.Remove)
-	if mayTakeSnapshots() {
+	if w.mayTakeSnapshots() {
 		add("different snapshot thresholds", "", "use s.SnapshotThreshold()", variedThreshold)
 		add("a snapshot that arrives after newer entries", "", "", outdatedSnapshot)
 	}

@@ -141,7 +141,7 @@ func (p *planner) readAtNewLeader() {
 // another, and further entries, before the first arrives.
 func (p *planner) delaySnapshot() {
 	w, followers := p.w, p.followers()
-	if len(followers) < 2 || !mayTakeSnapshots() {
+	if len(followers) < 2 || !w.mayTakeSnapshots() {
 		return
 	}
 	s, absence := followers[0], 2*w.unit/5

@@ -60,6 +60,8 @@ type item struct {
 	Member int    `json:"member,omitempty"`
 	First  int    `json:"first,omitempty"`
 	Count  int    `json:"count,omitempty"`
+	// Unique is the number of a load's first values that get a key of their own.
+	Unique int `json:"unique,omitempty"`
 	// IsMutual makes a cut stop both directions.
 	IsMutual bool                    `json:"mutual,omitempty"`
 	Delays   *steering.MessageFaults `json:"delays,omitempty"`

@@ -41,7 +41,7 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
         yield from scope.checks_left_out
     is_full = _is_full(outcome)
     if is_full and harness.may_snapshot and not outcome.result.reached.get("runs with snapshots"):
-        how = "give the Raft s.SnapshotThreshold(), and call Restore"
+        how = "call Restore when the Raft loads a snapshot"
         yield LeftOut(what="snapshots", why="no run shows one", how=how)
     if harness.doubted:
         why = "they seem to be broken even without faults"

@@ -174,8 +174,9 @@ def threaded_notes(outcome: ThreadedOutcome) -> list[Note]:
 def _advice(outcome: ThreadedOutcome) -> str:
     if outcome.replay:
         return "" if outcome.causes else "raft-ref conform searches for the violation in other runs"
-    if outcome.status == "inconclusive" and outcome.result.scope and outcome.baseline.is_complete:
-        return "raft-ref conform replay SEED shows one run"
+    is_stopped = any(it.startswith("stopped by") for it in outcome.result.inconclusive_reasons)
+    if outcome.status == "inconclusive" and outcome.result.scope and not is_stopped:
+        return "raft-ref conform replay 0 shows a run"
     if not outcome.causes and outcome.baseline.is_complete:
         return "--depth deep makes more runs, and --seed N other ones"
     if not outcome.causes:

@@ -88,6 +88,11 @@ class CheckScope:
         return bool(self.checks["messages"]) and 10 * self._wire_obstacles.total() <= self.runs
 
     @property
+    def has_fixed_threshold(self) -> bool:
+        """Whether the Raft may take snapshots, and has never asked the world when to do so."""
+        return "different snapshot thresholds" in (self._left_out or ())
+
+    @property
     def unreached(self) -> list[LeftOut]:
         """The faults, commands and situations that no run has reached."""
         return [*(self._left_out or {}).values()]
