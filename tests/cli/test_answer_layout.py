@@ -59,7 +59,7 @@ def test_any_answer_fits_and_keeps_each_kind_of_caveat(text, is_pass):
     assert len(lines) <= (10 if is_pass else 40)
     assert all(cell_len(line) <= 100 and line.isprintable() for line in lines)
     assert all(f"{label} 0" in shown for label in LABELS)
-    assert len(re.findall("300 in all", shown)) == len(LABELS)
+    assert len(re.findall("cut from 300 items", shown)) == len(LABELS)
     assert is_pass or (shown.count("^ here") == 2 and "47 more: CRASH" in shown)
 
 

@@ -71,7 +71,7 @@ class Paragraph:
         """Shrink to ``most`` lines, with "..." for the middle if no wording fits; return self."""
         self.reworded(most)
         text, half = self.briefest, most * (WIDTH - self._indent) // 2
-        total = f" ({len(self.items):,} in all: see details)" if len(self.items) > 1 else ""
+        total = f" (cut from {len(self.items):,} items: see details)" if len(self.items) > 1 else ""
         # Keep `half` characters at each end, fewer in each round. If the start must be longer to
         # include the `kept` words, the end gives up as much.
         needed = text.find(self._kept) + len(self._kept) + 1

@@ -45,7 +45,7 @@ from model_check.targets.target import target_of
 from spec.monitor.run import RuleViolation
 
 MAY_BE_FIXED = "the saved run no longer fits, so the bug may be fixed; raft-ref conform checks that"
-CHECK_ADAPTER = "check the adapter's events and declared features; raft-ref adapter test helps"
+CHECK_ADAPTER = "remove the cause in the first line; raft-ref adapter test checks your adapter"
 """The advice for a check that was not stopped, but whose runs reached too little for a verdict."""
 
 
