@@ -38,6 +38,7 @@ from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from model_check.runs.guided.extent import RunExtent, greatest
+from model_check.runs.guided.guarantees import RESTORED_SNAPSHOT
 from model_check.runs.healing.exemptions import REMEDIES
 from model_check.runs.healing.healed import Healed
 from raft_ref import Compact
@@ -50,6 +51,19 @@ EFFECTS: Mapping[str, str] = {
     ASYNC_DISK: "outstanding_write",
 }
 """For each feature that has rules, the milestone which shows that it has had an effect."""
+_HIDDEN_COMMITS = (
+    "no commit can be observed: report the commit index (in the Python kit, return it and the log "
+    "from state, not None)"
+)
+_NO_INSTALLATION = (
+    "no run installed a snapshot: let a leader compact past a lagging follower (in the Python kit, "
+    "give your Raft self.snapshot_threshold unchanged, or turn compaction off and remove "
+    "last_included)"
+)
+_HIDDEN_CONTENTS = (
+    "nothing could have shown a snapshot's contents: report the state machine (in the Python kit, "
+    "add applied_state)"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -328,7 +342,8 @@ class PlanResult(Generic[CounterexampleT]):
             yield NO_LEADER
             return
         if "commit" not in self.reached:
-            yield NO_COMMIT
+            is_hidden = any("commit_index" in fields for fields in self.unjudged.values())
+            yield _HIDDEN_COMMITS if is_hidden else NO_COMMIT
             return
         effective = {
             kind for result in self.results if result.coverage for kind in result.coverage.effective
@@ -342,6 +357,15 @@ class PlanResult(Generic[CounterexampleT]):
             if name in self.subject.features_to_exercise and milestone not in self.reached:
                 lack = f"in no run {DESCRIPTIONS[milestone]}"
                 yield self._with_remedy(name, f"the feature {name} had no effect: {lack}")
+        yield from self._unseen_snapshots()
+
+    def _unseen_snapshots(self) -> Iterator[str]:
+        """Yield a message if no run could have shown a snapshot with wrong contents."""
+        if RESTORED_SNAPSHOT in self.missed_scenes:
+            if "snapshot_installed" not in self.reached:
+                yield _NO_INSTALLATION
+            elif not any(it.coverage and it.coverage.shows_contents for it in self.results):
+                yield _HIDDEN_CONTENTS
 
     def _with_remedy(self, name: str, reason: str) -> str:
         remedy = self.subject.remedy_for(name)

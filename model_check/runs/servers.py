@@ -95,6 +95,8 @@ class Checks:
     monitor: type[RunMonitor] = RunMonitor
     promises: frozenset[str] = frozenset()
     """The labels of the guarantees in the library's own documentation, which its adapter checks."""
+    key_value: bool = False
+    """Whether the servers are observed as a key-value store."""
 
     def only(self, name: str) -> Checks:
         """The checks of one property or rule alone."""

@@ -50,6 +50,8 @@ class _Trial:
             self._try_state_machines()
             if defines(self._server, "client_read"):
                 self._try_reads()
+        elif self._leader.process.state.log and not self._leader.setup.traits.shows_commit_index:
+            self._refuse("state() gives None for the commit index after a write: return that index")
 
     def _event(self, machine: Machine, event: Callable[..., None], *args: object) -> None:
         machine.run(event, *args)

@@ -113,8 +113,14 @@ def _check_reply(receiver: Process, request: Message, sent: list[Message]) -> No
 
 
 def _check_entries(receiver: Process, before: Snapshot, message: Message) -> None:
-    """Notice entries that have reached a follower in a form that the kit overlooks."""
+    """Notice entries that have reached a follower in a form that the kit overlooks, or a log that
+    ``state`` hides. The rules would take either for a bug."""
     messages, state = receiver.outbox.messages, receiver.state
+    if message.kind == APPEND and message.fields["entries"] and not receiver.traits.shows_log:
+        raise Unsupported(
+            "the leader sends entries, but state() gives None for the log: return the log and the "
+            "commit index. None is only for a Raft that has no log yet"
+        )
     if state.last_index > before.last_index and state.role != "leader" and not messages.has_entries:
         if not receiver.traits.hides_entries:
             receiver.traits.hides_entries = True

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from raft_ref.aio.clients import shows_clients
 from raft_ref.aio.server import Server, defines
 from raft_ref.aio.traits import Traits
 
@@ -29,9 +30,11 @@ def unconfirmed(server: type[Server], traits: Traits) -> Iterator[str]:
     is_on_request = defines(server, "take_snapshot") and not traits.compacts_unasked
     if defines(server, "last_included") and not (traits.reads_threshold or is_on_request):
         yield (
-            "all servers compact at the same fixed threshold, which hides the bugs of late "
-            "snapshots: give your Raft self.snapshot_threshold, or compact only in take_snapshot"
+            "the kit cannot vary when the Raft compacts, which hides the bugs of late snapshots: "
+            "compact after self.snapshot_threshold entries, or only in take_snapshot"
         )
+    if defines(server, "last_included") and not shows_clients(server, traits.clients):
+        yield "nothing could have shown a snapshot's contents: add applied_state"
     if follower := traits.clients.idle_follower:
         yield (
             f"S{follower} did not apply what it had committed as a follower: let followers apply; "

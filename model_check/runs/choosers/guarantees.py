@@ -14,11 +14,14 @@ from model_check.runs.goals import content
 from model_check.runs.run import delivery_of
 from model_check.runs.servers import MessageT
 from raft_ref import InstallSnapshot, NodeId, NodeState, RequestTimeout, Restart
+from spec.monitor.run import MonitoredStep
+from spec.observation.key_value import Contents, ReadValue
 
 _POWER_LOSS = "PowerLoss"
 """The name of the event by which the Python kit loses unsynced writes."""
-_MOST_WRITES = 6
-"""The number of commands after which a scene no longer waits for a snapshot."""
+_MOST_WRITES, _MOST_STORE_WRITES = 6, 40
+"""The number of commands after which a scene no longer waits for a snapshot. A key-value store gets
+more, since it chooses by itself when to compact."""
 
 
 class GuaranteeEnvironment(SceneEnvironment[MessageT]):
@@ -29,7 +32,18 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
     """Whether the scene has brought its situation about."""
     down = frozenset[NodeId]()
     """The servers that stay cut off in the healing phase."""
+    shows_contents = False
+    """Whether a server has reported its whole state machine."""
     requests_time_out = False
+    _reader: NodeId | None = None
+    """The last server that has answered a read."""
+
+    def notice(self, step: MonitoredStep, count: float) -> None:
+        """Note what ``step`` shows of the state machine."""
+        super().notice(step, count)
+        self.shows_contents |= any(isinstance(each, Contents) for each in step.outputs)
+        if any(isinstance(each, ReadValue) for each in step.outputs):
+            self._reader = step.node
 
     def begin(self, leader: NodeId) -> ChosenMoves[MessageT]:
         """Yield an election of ``leader``, and a command that all servers commit."""
@@ -111,7 +125,7 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         has. That snapshot arrives only when the follower has applied more."""
         leader, follower, run = order[0], order[-1], self.run
         acknowledged, muted = self._state(leader).log.last_index, frozenset({(follower, leader)})
-        for _ in range(_MOST_WRITES):
+        for _ in range(_MOST_STORE_WRITES if run.servers.checks.key_value else _MOST_WRITES):
             self._cut = muted.union((leader, node) for node in order[1:-1])
             yield from self._commit(leader, Do.HEARTBEAT)
             self._cut = muted | {(leader, follower)}
@@ -145,12 +159,44 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         own, newer = (self._state(node).log.snapshot_index for node in (leader, follower))
         self.is_reached = 0 < own < newer
 
+    def restored_snapshot(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """A follower installs a snapshot, leads and gets a read, before another write can repair
+        its state. Then the old leader and this follower do so after a restart."""
+        leader, follower = order[0], order[-1]
+        self._split([follower])
+        held = self._state(follower).log.last_index
+        for number in range(_MOST_STORE_WRITES):
+            yield from self._commit(leader, Do.SYNC)
+            yield from self._do(Do.COMPACT, leader)
+            if number and self._state(leader).log.snapshot_index > held:
+                break
+        self._cut = frozenset()
+        for _ in range(2):  # it may wait for the replies to requests that were held back
+            yield from self.run.moves_for(leader, RequestTimeout())
+            yield from self._do(Do.SYNC, leader)
+        log = self._state(follower).log
+        later = log.between(log.snapshot_index, log.last_index)
+        yield from self._read_as_leader(follower)
+        is_read = self._reader == follower and not any(entry.payload for entry in later)
+        self.is_reached = log.snapshot_index > held and (is_read or self.shows_contents)
+        for node in (leader, follower) if Restart in self.run.servers.events else ():
+            yield from self._do(Do.RESTART, node)
+            yield from self._read_as_leader(node)
+        yield from self._commit(follower, Do.SYNC)  # some leaders read only after a write
+        yield from self._do(Do.READ, follower)
+
     # --- their parts -----------------------------------------------------------------------------
 
     def _commit(self, leader: NodeId, then: Do) -> ChosenMoves[MessageT]:
         """Yield a command, and ``then`` an action that replicates it."""
         yield from self._moves_of(Do.PROPOSE, leader)
         yield from self._moves_of(then, leader) if then is Do.COMMIT else self._do(then, leader)
+
+    def _read_as_leader(self, node: NodeId) -> ChosenMoves[MessageT]:
+        """Yield an election of ``node`` and reads there, without a command."""
+        yield from self._replace_by(node)
+        for kind in Do.SYNC, Do.READ, Do.HEARTBEAT, Do.HEARTBEAT, Do.READ, Do.HEARTBEAT:
+            yield from self._do(kind, node)
 
     def _state(self, node: NodeId) -> NodeState:
         return self.run.states[node - 1]

@@ -18,6 +18,7 @@ from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import NodeId, ReadRequest, Restart
 
+RESTORED_SNAPSHOT = "the contents of an installed snapshot"
 _THRESHOLD = "raft.snapshot_threshold"
 """The option of a setting that counts the applied entries between a server's snapshots."""
 
@@ -49,6 +50,7 @@ class GuaranteeSearch(ContinuingSearch[MessageT]):
             self._environment = environment
             yield NextRun(environment, 0, self.coverage.steps + steps)
             reached[scene.situation] = reached.get(scene.situation, True) and environment.is_reached
+            self.coverage.shows_contents |= environment.shows_contents
 
     def _servers_for(self, scene: _Scene) -> Servers[MessageT]:
         servers = self._servers
@@ -78,9 +80,11 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
     if ReadRequest in servers.events:
         yield _Scene("a read at a leader that lacks the last commit", kind.early_read)
     if "snapshots" in servers.checks.checker.features:
-        yield _Scene("a snapshot of applied entries", kind.late_snapshot, thresholds=(2, 9))
+        yield _Scene("a snapshot of applied entries", kind.late_snapshot, thresholds=(2, 99))
         newer = "a follower with a newer snapshot than its leader"
         yield _Scene(newer, kind.outdated_snapshot, thresholds=(5, 2))
+        if servers.checks.key_value:
+            yield _Scene(RESTORED_SNAPSHOT, kind.restored_snapshot, thresholds=(3, 99))
 
 
 def _moves(environment: GuaranteeEnvironment[Any], scene: _Scene) -> ChosenMoves[Any]:

@@ -115,6 +115,8 @@ class SearchCoverage:
     """The rules that could not be checked on some step, each with what was not observed."""
     scenes: dict[str, bool] = field(default_factory=dict)
     """The situations that scenes aim at, and whether each was brought about."""
+    shows_contents: bool = False
+    """Whether a server has reported its whole state machine in a scene."""
     extent: RunExtent = field(default_factory=RunExtent)
     healed: Healed = field(default_factory=Healed)
     """The statistics of the fault-free phases."""

@@ -142,6 +142,7 @@ class AdapterServers(Servers[AdapterMessage]):
             baseline=setup.baseline,
             base=setup.base.of_new_run if setup.base else None,
             monitor=MemoizedMonitor,
+            key_value=setup.space.key_value,
             promises=frozenset(
                 promise.label for promise in reader.init.promises if setup.space.rules
             ),

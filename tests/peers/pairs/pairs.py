@@ -118,6 +118,21 @@ class Compacting(Store):  # the entries up to `base` stay in the list, but are n
         return {"term": self.term}
 
 
+class WithNoOp(Compacting):
+    """A new leader can read before any client writes."""
+
+    async def ask(self, peer, term):
+        await super().ask(peer, term)
+        if self.role == "leader" and self.term_at(len(self.log)) != self.term:
+            self.submit(None)
+
+    def apply(self):
+        commands = (entry["command"] for entry in self.log[self.applied : self.commit])
+        self.values.update(filter(None, commands))
+        self.applied = self.commit
+        super().apply()
+
+
 class LateRole(Node):
     led = None  # the term in which this server won; every act of a leader checks it
 
@@ -293,6 +308,17 @@ class RefusesOldSnapshot(Compacting):
         return await super().append_entries(m)
 
 
+class IgnoresSnapshotData(WithNoOp):
+    async def install_snapshot(self, m):
+        return await super().install_snapshot(dict(m, data=self.values))
+
+
+class RestartsWithoutData(WithNoOp):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.values = {}
+
+
 # --- glue ---
 
 
@@ -315,6 +341,16 @@ class HidesVote(Tiny):
 class HidesCommit(Tiny):
     def state(self):
         return super().state()._replace(commit_index=0)
+
+
+class NoLog(Tiny):
+    def state(self):
+        return super().state()._replace(log=None, commit_index=None)
+
+
+class NoCommit(Tiny):
+    def state(self):
+        return super().state()._replace(commit_index=None)
 
 
 class HidesCommands(Tiny):
@@ -375,6 +411,14 @@ class Clients(Tiny):
         return self.node.values
 
 
+class ClientsWithoutLog(NoLog, Clients):
+    pass
+
+
+class ClientsWithoutCommit(NoCommit, Clients):
+    pass
+
+
 class NeverAcknowledges(Clients):
     async def client_write(self, key, value):
         await super().client_write(key, value)
@@ -389,10 +433,31 @@ class EveryTwo(Clients):
 
 
 class Drawn(EveryTwo):
+    least = 1
+
     async def start(self):
         self.node = self.node_class(self.id, list(self.peers), self.call, self.disk)
-        self.node.every = self.snapshot_threshold
+        self.node.every = max(self.least, self.snapshot_threshold)
         await self.node.run()
+
+
+class OnlyReads(Drawn):
+    applied_state, least = None, 8
+
+
+class OnlyWrites(OnlyReads):
+    client_read = None
+
+
+class OnlyProposes(OnlyWrites):
+    client_write = None
+
+    async def propose(self, command):
+        self.node.submit(["x", command])
+
+
+class CompactsRarely(Drawn):
+    least = 1000
 
 
 class OnRequest(EveryTwo):

@@ -21,6 +21,8 @@ FOUND_BY_SCENES = {
     "ReadsEarly Clients": "LinearizableReads",
     "InstallsLateSnapshot Drawn": "StateMachineOrder",
     "InstallsLateSnapshot OnRequest": "StateMachineOrder",
+    "IgnoresSnapshotData OnlyReads": "LinearizableReads",
+    "RestartsWithoutData OnlyReads": "LinearizableReads",
     "RefusesOldSnapshot Drawn": "does not catch up",
     "NeverReads Clients": "object has no attribute 'confirm_leadership'",
 }
@@ -30,9 +32,18 @@ INCONCLUSIVE = {
     "ForgetsVote NeverRestarts": "restarts = False hides",
     "InMemory Tiny": "set restarts = True",
     "InstallsLateSnapshot EveryTwo": "self.snapshot_threshold",
+    "IgnoresSnapshotData OnlyWrites": "a snapshot's contents: report the state machine",
+    "IgnoresSnapshotData OnlyProposes": "a snapshot's contents: add applied_state",
+    "IgnoresSnapshotData CompactsRarely": "no run installed a snapshot",
+    "Node NoCommit": "no commit can be observed",
     "LeasesAlone Clients": "reads as by a lease",
     "OnlyLeaderApplies Clients": "did not apply",
     "NeverCampaigns Tiny": "s of virtual time; its tasks wait at",
+}
+REFUSED = {
+    "WithNoOp NoLog": "gives None for the log",
+    "Store ClientsWithoutLog": "gives None for the log",
+    "Store ClientsWithoutCommit": "gives None for the commit index",
 }
 FOUND_BY_THE_PLAN = {
     "FailsAtGaps Swallows": "in handle swallows",
@@ -85,6 +96,17 @@ def test_a_scene_shows_a_gross_bug(check, only_scenes, pair):
 def test_a_check_that_could_not_fail_says_what_to_add(check, only_scenes, pair):
     code, text = check(pair)
     assert (code, INCONCLUSIVE[pair] in text) == (4, True), text
+
+
+@pytest.mark.parametrize("pair", REFUSED)
+def test_a_correct_raft_is_not_reported_for_what_its_glue_hides(check, only_scenes, pair):
+    code, text = check(pair)
+    assert (code, REFUSED[pair] in text) == (3, True), text
+
+
+def test_reads_suffice_to_show_the_contents_of_a_snapshot(check, only_scenes):
+    code, text = check("WithNoOp OnlyReads")
+    assert code == 0, text
 
 
 @pytest.mark.parametrize("pair", FOUND_BY_THE_PLAN)
