@@ -35,6 +35,7 @@ from model_check.cli.prove_core import (
     solvers_of,
     subject_of,
 )
+from model_check.cli.prove_progress import progress_command
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
@@ -211,6 +212,7 @@ def prove_command(
 
 
 prove_command.add_command(core_command)
+prove_command.add_command(progress_command)
 prove_command.add_command(paths_command)
 
 

@@ -65,6 +65,7 @@ from model_check.present.json.schedule import PlayedScheduleReport
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.vectors import VectorsReport
 from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
+from model_check.proof.progress.report import ProveProgressReport
 from model_check.proof.report import ProveReport, SatisfiableReport
 from model_check.recorded.lab.report import LabReport
 from model_check.recorded.maelstrom.report import MaelstromReport
@@ -208,7 +209,7 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "prove_report": Schema(
         "Report of raft-ref prove and its subcommands",
-        (ProveReport, ProveCoreReport, ProvePathsReport, SatisfiableReport),
+        (ProveReport, ProveCoreReport, ProveProgressReport, ProvePathsReport, SatisfiableReport),
     ),
     "path_vectors": Schema("Test vectors for the paths of the core", (PathCaseFile,)),
     "replay_report": Schema("Report of a replay by raft-ref check", (ReplayReport,)),

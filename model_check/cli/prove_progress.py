@@ -1,0 +1,85 @@
+"""``raft-ref prove progress``: the proof that Figure 2's source elects a leader and commits."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+
+import click
+
+from model_check.cli.answers import show_lines
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.github import annotate, github_option
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.output import require_writable, write_json
+from model_check.cli.prove_core import (
+    SolverChoice,
+    core_option,
+    core_proof,
+    mutant_option,
+    require_installed,
+    seed_option,
+    solver_option,
+    solvers_of,
+    subject_of,
+)
+from model_check.cli.verbose import verbose_option
+from model_check.proof.core.prove import CoreProof
+from model_check.proof.core.report import core_part
+from model_check.proof.progress.answer import progress_answer, progress_lines
+from model_check.proof.progress.prove import prove_progress
+from model_check.proof.progress.report import ProveProgressReport, progress_part
+from model_check.proof.solvers import missing
+
+
+@click.command("progress")
+@mutant_option
+@core_option
+@solver_option
+@jobs_option("How many cases of the proof of safety are proved at once.")
+@max_seconds_option
+@seed_option
+@verbose_option
+@github_option
+@json_option
+def progress_command(
+    *,
+    mutant: str | None,
+    core: str | None,
+    solver: SolverChoice,
+    jobs: int,
+    max_seconds: float | None,
+    seed: int,
+    json_path: Path | None,
+) -> int:
+    """Prove that the source of Figure 2 makes progress, without bounds.
+
+    From any reachable state, suppose that a majority stays up and connected, and that its timers
+    stop competing. Then a leader is elected, its followers catch up, and a new command is committed
+    and applied. The proof rests on that of safety, which it includes. Needs raft-ref[proof].
+
+    Exit codes: 0 proved; 1 violated: a real run meets the assumptions and gets stuck; 2 usage;
+    4 unknown: a lemma or safety is not proved, and no such run was found.
+    """
+    solvers, subject = solvers_of(solver), subject_of(mutant, core)
+    require_installed(missing(solvers))
+    require_writable(json_path)
+    deadline = deadline_of(max_seconds)
+
+    def prove_safety(features: frozenset[str]) -> CoreProof:
+        return core_proof(subject, features, solvers, jobs, deadline, seed, is_asynchronous=False)
+
+    proof = prove_progress(subject, solvers, prove_safety, deadline, seed)
+    report = ProveProgressReport(
+        verdict=proof.verdict,
+        solvers=solvers,
+        seed=seed,
+        progress=progress_part(proof),
+        core=core_part(proof.safety) if proof.safety else None,
+    )
+    answer = partial(progress_answer, proof, deadline.ended)
+    annotate(answer)
+    if write_json(report, json_path):
+        show_lines(answer, progress_lines(proof))
+    return EXIT_CODES[proof.verdict]
