@@ -11,6 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from msgspec.structs import replace
+
 from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
@@ -18,11 +20,14 @@ from model_check.recorded.threaded.runs import start_run
 from model_check.recorded.threaded.sources import STALE_READ, RunFinding
 from model_check.recorded.threaded.world.clients import LOST_WRITE
 from model_check.recorded.threaded.world.judges import judge_run
+from model_check.recorded.threaded.world.notes import StateNote, notes_of, read_notes
 from model_check.recorded.threaded.world.scope import CheckScope
+from model_check.recorded.threaded.world.states import StateJudge
 from model_check.targets.errors import TargetError
 
 MOST_ATTEMPTS = 8
 """The most runs for one control. By chance, the same servers may lead the same terms twice."""
+_RENAMING = 1_000
 _SIGNS = {
     Control.LOST_ENTRY: {"LeaderCompleteness", "StateMachineSafety", LOST_WRITE, STALE_READ},
     Control.FORGOTTEN_VOTE: {"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE"},
@@ -34,9 +39,7 @@ _REMEDIES = {
         "give the adapter Write and Read, or call s.ApplyAt, or give a State with the running "
         "server's Log and Commit"
     ),
-    Control.FORGOTTEN_VOTE: (
-        "give the adapter a State with the running server's Term and Role; one server is too few"
-    ),
+    Control.FORGOTTEN_VOTE: ("give the adapter a State with the running server's Term and Role"),
     Control.STALE_READ: "let Read return the Value of the last committed Command with that Key",
 }
 
@@ -63,10 +66,15 @@ def control_results(
 
 def _findings(harness: Harness, options: Mapping[str, str], name: str) -> Iterator[RunFinding]:
     """Yield the findings of a control's runs, which are made as they are needed."""
-    settings = {"OUTPUT": 0, "CONTROL": name}
+    settings, samples = {"OUTPUT": 0, "CONTROL": name}, list[StateNote]()
     for seed in range(MOST_ATTEMPTS):
         # The damage may look like a mistake of the adapter. Such a run shows nothing.
         with TemporaryDirectory(prefix="raft-ref-runs-") as folder, suppress(TargetError):
             spec = RunSpec(seed=seed, is_calm=True)
             ended = start_run(harness, spec, Path(folder), options, settings=settings)
             yield from judge_run(ended, harness, Path(folder, "history")).found
+            own = notes_of(StateNote, read_notes(ended.noted))
+            samples += (replace(it, server=it.server + seed * _RENAMING) for it in own)
+    # If each server has its own terms, no damage gives a term two leaders. Then the record is
+    # altered: the runs are judged as one, in which the servers of each run have other names.
+    yield from (it for it in StateJudge(samples).findings if it.rule == "ElectionSafety")

@@ -57,6 +57,7 @@ def unnoticed(report):
         "read",
         "no-messages state recovers-control-flow",
         "no-messages roles propose apply",
+        "no-messages roles propose apply owns-terms",
         "no-messages roles propose read",
         "no-messages roles propose apply in-memory declares-memory",
     ],
