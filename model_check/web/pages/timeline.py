@@ -5,14 +5,15 @@ beside the logs on one screen. Messages without an effect are folded: their dots
 together, and have no words. `diagram` is the long form, with every field that an action changes.
 
 `timeline` places the dots from left to right, each clear of the words of the previous dot in its
-row. It then splits each server's line into periods of one role and term, and draws each message as
-a curve that bends around the dots in its way.
+row. It then splits each server's line into periods of one role and term. A message moves sideways
+only between the rows, and passes each row in a gap, so it crosses no dot and no word.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from math import copysign, hypot
 from types import MappingProxyType
 from typing import Literal
@@ -37,7 +38,9 @@ LEFT, TOP = 22, 20
 STEP, FOLDED_STEP = 36, 12
 """The least distance between two actions, and between two folded actions."""
 RADIUS, FOLDED_RADIUS, CLEARANCE = 9, 3, 6
-"""The sizes of dots, and the distance that an arrow tries to keep from them."""
+"""The sizes of dots, and the distance that an arrow keeps from them and their words."""
+BAND, SLANT = 20, 7
+"""The height of the words above and below a line, and how far an arrow advances beside its dot."""
 CHARACTER, CHARACTERS = 6.4, 22
 """The width of a character, and the most characters beside a dot."""
 
@@ -75,19 +78,30 @@ class Dot:
 class MessageLine:
     """A message. If it is in flight, or the run does not show its sender, only one end is drawn."""
 
-    start: Point
-    end: Point
+    points: tuple[Point, ...]
+    """Its start, each point at which it leaves or enters the words of a row, and its end."""
     kind: Literal["arrived", "folded", "faulty", "dropped", "pending"]
     text: str
-    bend: float = 0
-    """How far it is drawn aside, so that it does not seem to end at another action."""
+
+    @property
+    def start(self) -> Point:
+        """Its first point."""
+        return self.points[0]
+
+    @property
+    def end(self) -> Point:
+        """Its last point."""
+        return self.points[-1]
 
     @property
     def path(self) -> str:
-        """Its way, for SVG."""
-        (x, y), (end_x, end_y) = self.start, self.end
-        control = f"{(x + end_x) / 2 + self.bend:g} {(y + end_y) / 2:g}"
-        return f"M{x:g} {y:g}Q{control} {end_x:g} {end_y:g}"
+        """Its way, for SVG: straight through the rows, and curved between them."""
+        parts = ["M{:g} {:g}".format(*self.start)]
+        for place, ((x, y), (to_x, to_y)) in enumerate(pairwise(self.points)):
+            lead, middle = min((to_x - x) / 3, SLANT / 2), (y + to_y) / 2
+            curve = f"C{x + lead:g} {middle:g} {to_x - lead:g} {middle:g} "
+            parts.append(f"{curve if place % 2 else 'L'}{to_x:g} {to_y:g}")
+        return "".join(parts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,10 +150,14 @@ def timeline(
         heading = headings.get(number)
         cause = heading.partition(" ")[2] if heading else cause_of(moment)
         changed = changes(moment.before, after) if moment.before and after else []
+        # Its arrow needs a gap in each row that it passes.
+        action = moment.action
+        source = action.message.source if isinstance(action, Deliver | Lose) else server
+        passed = (free[each] for each in free if (each - source) * (each - server) < 0)
         dot = Dot(
             number=number,
             server=server,
-            x=max(dots[-1].x + step if dots else LEFT, free[server]),
+            x=max(dots[-1].x + step if dots else LEFT, free[server], *passed),
             y=_line(server, row),
             term=after.current_term if after and "current_term" not in hidden else None,
             cause="" if is_folded else _shortened(cause),
@@ -156,7 +174,7 @@ def timeline(
         height=TOP + row * servers,
         row=row,
         periods=tuple(_periods(run.initial, moments, dots, row)),
-        messages=(*_pending(moments, dots, row), *_arrived(moments, dots)),
+        messages=(*_pending(moments, dots, row), *_arrived(moments, dots, row)),
         dots=tuple(dots),
     )
 
@@ -207,43 +225,40 @@ def _periods(
         yield Period(_line(server, row), left, None, *present)
 
 
-def _arrived(moments: Sequence[AnyMoment], dots: Sequence[Dot]) -> Iterator[MessageLine]:
+def _arrived(moments: Sequence[AnyMoment], dots: Sequence[Dot], row: int) -> Iterator[MessageLine]:
     for start, end, message in arrivals(moments):
         dot = dots[end]
         if message.source == dot.server:
             continue
-        if start is None:
-            source = dot.x - STEP / 2, dot.y + copysign(3 * RADIUS, message.source - dot.server)
-        else:
-            source = dots[start].x, dots[start].y
-        bend = 0 if start is None else _bend(dots[start], dot, dots[start + 1 : end])
+        back = copysign(BAND, message.source - dot.server)
+        entry = dot.x - SLANT, dot.y + back
         # The arrow ends at the edge of the dot, which would otherwise cover its head.
-        back_x, back_y = (source[0] - dot.x) / 2 + bend, (source[1] - dot.y) / 2
-        short = (dot.radius + 1) / hypot(back_x, back_y)
-        head = round(dot.x + back_x * short, 1), round(dot.y + back_y * short, 1)
-        yield MessageLine(source, head, _kind(dot), describe_way(message), bend)
+        short = (dot.radius + 1) / hypot(SLANT, BAND)
+        head = round(dot.x - SLANT * short, 1), round(dot.y + back * short, 1)
+        way = () if start is None else _way(dots[start], dot.server, entry[0], dots, row)
+        yield MessageLine((*way, entry, head), _kind(dot), describe_way(message))
 
 
-def _bend(start: Dot, end: Dot, between: Sequence[Dot]) -> float:
-    """Return the least bend that keeps an arrow clear of the dots ``between``, or else the best.
+def _way(
+    start: Dot, receiver: NodeId, limit: float | None, dots: Sequence[Dot], row: int
+) -> list[Point]:
+    """The points from ``start`` up to the row of ``receiver``, none to the right of ``limit``."""
+    sign = 1 if receiver > start.server else -1
+    x = start.x + SLANT
+    points = [(start.x, start.y), (x, start.y + sign * BAND)]
+    for server in range(start.server + sign, receiver, sign):
+        even = x if limit is None else x + (limit - x) / (abs(receiver - server) + 1)
+        x = _gap(server, even, dots) if limit is None else min(_gap(server, even, dots), limit)
+        points += [(x, _line(server, row) - sign * BAND), (x, _line(server, row) + sign * BAND)]
+    return points
 
-    The arrow is a quadratic Bézier curve whose control point is moved sideways by the bend. It
-    crosses the row of a dot at the parameter ``t``, and ``clearance`` measures the distance there.
-    """
-    width, height = end.x - start.x, end.y - start.y
-    crossed = [(t, dot) for dot in between if 0 < (t := (dot.y - start.y) / height) < 1]
 
-    def clearance(bend: float) -> float:
-        distances = (
-            abs(start.x + t * width + 2 * t * (1 - t) * bend - dot.x)
-            / hypot(1, (width + (2 - 4 * t) * bend) / height)
-            - dot.radius
-            for t, dot in crossed
-        )
-        return min([CLEARANCE, *distances])
-
-    # With more than half its width, an arrow would go back in time.
-    return max((round(width * share) for share in (0, -0.2, 0.2, -0.35, -0.5, 0.5)), key=clearance)
+def _gap(server: NodeId, x: float, dots: Sequence[Dot]) -> float:
+    """The first place from ``x`` on at which the row of ``server`` has no dot and no word."""
+    for dot in dots:
+        if dot.server == server and dot.x - dot.radius - CLEARANCE < x < dot.right + CLEARANCE:
+            x = dot.right + CLEARANCE
+    return round(x, 1)
 
 
 def _kind(dot: Dot) -> Literal["arrived", "folded", "faulty", "dropped"]:
@@ -256,6 +271,7 @@ def _pending(moments: Sequence[AnyMoment], dots: Sequence[Dot], row: int) -> Ite
     for (place, receiver), messages in in_flight(moments).items():
         dot = dots[place]
         if receiver != dot.server and not dot.is_folded:
-            y = _line(receiver, row) - copysign(RADIUS, receiver - dot.server)
+            way, y = _way(dot, receiver, None, dots, row), _line(receiver, row)
+            x, back = _gap(receiver, way[-1][0], dots), copysign(1, dot.server - receiver)
             text = "\n".join(f"In flight: {describe_way(each)}" for each in messages)
-            yield MessageLine((dot.x, dot.y), (dot.x + RADIUS + 3, y), "pending", text)
+            yield MessageLine((*way, (x, y + back * BAND), (x, y + back * RADIUS)), "pending", text)

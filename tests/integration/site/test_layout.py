@@ -127,3 +127,63 @@ def test_the_report_of_a_finding_leads_with_the_picture(page: Page, explored: Ju
     assert page.evaluate(OUT_OF_SIGHT, [*PICTURE, ".dot"]) == []
     page.set_viewport_size({"width": 360, "height": 800})
     assert page.evaluate("document.documentElement.scrollWidth") <= 360
+
+
+CROSSINGS = """() => {
+    const labels = [...document.querySelectorAll(".dot :is(.cause, .effect, .count)")]
+        .filter((each) => each.textContent).map((each) => [each.textContent, each.getBBox()]);
+    const isIn = (box, x, y) => box.x < x && x < box.x + box.width
+        && box.y + 1 < y && y < box.y + box.height - 1;
+    const found = labels.filter(([, a]) => labels.some(([, b]) => a !== b
+        && a.x < b.x + b.width && b.x < a.x + a.width
+        && a.y < b.y + b.height && b.y < a.y + a.height));
+    for (const path of document.querySelectorAll(".message path")) {
+        for (let at = 0, length = path.getTotalLength(); at < length; at += 3) {
+            const {x, y} = path.getPointAtLength(at);
+            found.push(...labels.filter(([, box]) => isIn(box, x, y)));
+        }
+    }
+    return [labels.length, found.map(([text]) => text)];
+}"""
+LEAST_CONTRAST = """() => {
+    const pen = new OffscreenCanvas(1, 1).getContext("2d", {willReadFrequently: true});
+    const light = (...colours) => {
+        for (const each of colours) { pen.fillStyle = each; pen.fillRect(0, 0, 1, 1); }
+        const [r, g, b] = [...pen.getImageData(0, 0, 1, 1).data].map((each) => each / 255)
+            .map((each) => each <= 0.04045 ? each / 12.92 : ((each + 0.055) / 1.055) ** 2.4);
+        return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+    };
+    const behind = (each) =>
+        each ? [...behind(each.parentElement), getComputedStyle(each).backgroundColor] : [];
+    const band = getComputedStyle(document.querySelector(".present")).stroke;
+    const texts = [...document.querySelectorAll(".overview *, .outlook *")].filter((each) =>
+        each.tagName != "title" && [...each.childNodes].some((it) => it.data?.trim()));
+    return texts.flatMap((each) => {
+        const style = getComputedStyle(each), isDrawn = each.tagName == "text";
+        const ink = light(isDrawn ? style.fill : style.color);
+        const grounds = each.matches(".inside")
+            ? [[getComputedStyle(each.parentElement.querySelector("circle")).fill]]
+            : isDrawn ? [behind(each), [band]] : [behind(each)];
+        return grounds.map((ground) => light(...ground))
+            .map((paper) => [Math.max(ink / paper, paper / ink), each.outerHTML]);
+    }).sort((a, b) => a[0] - b[0])[0];
+}"""
+
+
+@pytest.mark.parametrize("name", [name for name, query in RUNS.items() if query])
+def test_nothing_crosses_a_label_and_each_can_be_read_on_its_colour(
+    page: Page, url: str, name: str
+) -> None:
+    page.goto(url + RUNS[name])
+    slider = page.get_by_role("slider")
+    length = int(slider.get_attribute("max") or "")
+    for at in (length // 2 + 1, length):
+        slider.fill(str(at))
+        page.wait_for_function("at => now.textContent.startsWith(`${at} of`)", arg=at)
+        labels, crossed = page.evaluate(CROSSINGS)
+        assert labels
+        assert crossed == []
+        for scheme in ("light", "dark"):
+            page.emulate_media(color_scheme=scheme)
+            ratio, text = page.evaluate(LEAST_CONTRAST)
+            assert ratio >= 4.5, (scheme, text)  # WCAG 2, level AA
