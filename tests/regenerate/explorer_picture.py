@@ -15,6 +15,7 @@ def main() -> None:
         page.goto(url)
         page.get_by_role("button", name="(c)").click()
         page.locator("[aria-current=step]", has_text="(c)").wait_for()
+        page.get_by_text("Predict, then reveal").click()
         top = page.locator(".tabs").bounding_box()["y"]
         page.screenshot(path=PICTURE, clip={"x": 0, "y": 0, "width": 1100, "height": top})
     print(f"wrote: {PICTURE.relative_to(ROOT)}")

@@ -16,6 +16,7 @@ happen next is a button of it. So the pages work without scripts, too.
 `choices`     what can happen next at each server, and what cannot
 `inbox`       the messages to a server; those without an effect are folded
 `reasons`     why a server refuses or ignores something, with the rule that demands it
+`outlook`     who could win an election, and which entries can no longer be lost
 `comparison`  the reference core on the actions of another subject
 `search`      the nearest moment at which something happens
 `scenarios`   runs to begin with, with captions and exercises; `stories` helps to write them

@@ -22,6 +22,7 @@ from model_check.web.explorer.exports import replay_of
 from model_check.web.explorer.fallbacks import as_needed_for
 from model_check.web.explorer.inbox import Arrivals, inbox_of
 from model_check.web.explorer.moves import AddressError, Moves
+from model_check.web.explorer.outlook import outlook
 from model_check.web.explorer.run import LivePosition, RunAlarm, RunPosition, take
 from model_check.web.explorer.scenarios import SCENARIOS
 from model_check.web.explorer.search import goals
@@ -122,6 +123,7 @@ class RunPage:
         self._live = live[: self.at + 1]
         kind = self.subject.kind if self.subject else None
         self.core = core_beside(self._live) if kind in ("mutant", "rules") else None
+        self.outlook = outlook(self._live[-1]) if live else None
         self.goals = {} if kind in (None, "recording") else goals(self._live[-1])
         self.statuses = list(statuses(self._live)) if live else []
         self.tree = branch_tree((address.run, *address.branches)) if address.branches else ()

@@ -120,11 +120,43 @@ def _figure_7(story: Story) -> None:
         story.say(label, f"S{follower} {text}. It now has the leader's log.")
 
 
-def _figure_8_until_c(story: Story) -> None:
+def _until_term_2(story: Story) -> None:
+    """All five servers store an entry of term 1, and S1 leads term 2."""
     story.elect(2, 1, "13")
     story.request(2)
     story.send(2, "1345")
     story.elect(1, 2, "23")
+
+
+@scenario("Why Raft is safe: a commit after the next election", "servers=5")
+def _late_commit(story: Story) -> None:
+    _until_term_2(story)
+    story.elect(5, 2, "43")
+    story.say("one leader", "S1 and S5 both needed S3 in term 2, and S3 votes once.")
+    story.request(1)
+    story.exchange(1, "3")
+    story.say("choosable", "S1 and S3 store entry 2. S2 is still in term 2, and may yet accept it.")
+    other = story.fork()
+    story.elect(5, 3, "43")
+    story.say("refused", "S5 lacks entry 2, so S3 refuses it the third vote.")
+    story.elect(3, 4, "45")
+    story.say(
+        "elected",
+        "S3 leads term 4, and entry 2 is not committed. Can S1, of term 2, still commit it?",
+        "Yes. S2 has heard of no later term, and S1 already has the acknowledgement of S3.",
+    )
+    story.exchange(1, "2")
+    story.say("committed", "S1 has committed entry 2. S3 was elected before that, and has it.")
+    other.elect(5, 3, "24")
+    other.say(
+        "too late",
+        "Instead, S2 and S4 elect S5, which lacks entry 2. Now they and S5 reject term 2, so S1 "
+        "cannot commit the entry.",
+    )
+
+
+def _figure_8_until_c(story: Story) -> None:
+    _until_term_2(story)
     story.request(1)
     story.send(1, "2")
     story.say("(a)", "S1 leads term 2, and has replicated entry 2 to S2 alone.")

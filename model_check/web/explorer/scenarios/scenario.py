@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 from model_check.web.explorer.address import RunAddress, parse_address
@@ -37,6 +37,11 @@ class Scenario:
         )
         cluster, at = parse_address(self.cluster).cluster, min(map(len, self.captions))
         return RunAddress(cluster=cluster, scenario=self.id, run=run, branches=(*branches,), at=at)
+
+    def address_at(self, label: str) -> RunAddress:
+        """The position of the caption with this label."""
+        moves = {caption.label: moves for moves, caption in self.captions.items()}[label]
+        return replace(self.address(), at=0).then(*moves)
 
 
 def scenario(title: str, cluster: str = "") -> Callable[[Callable[[Story], None]], Scenario]:
