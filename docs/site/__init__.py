@@ -56,6 +56,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     """Register the extension."""
     app.add_config_value("with_python", False, "")
     app.add_post_transform(transforms.SiteLinks)
+    app.add_post_transform(transforms.RunLinks)
     app.add_post_transform(transforms.NameLinks)
     app.add_post_transform(transforms.FindingDiagrams)
     app.add_directive("scenarios", transforms.ScenarioList)

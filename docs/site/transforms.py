@@ -20,12 +20,16 @@ from model_check.web.explorer.page import DRAWN
 from model_check.web.explorer.recordings import finding_files
 from model_check.web.explorer.scenarios import SCENARIOS
 from model_check.web.pages.environment import environment, rule_page
+from spec.proof.invariants import INVARIANTS
+from spec.proof.invariants.consequences import CONSEQUENCES
 from spec.rules import RULES_BY_ID
 
 _PAGES = {name: f"liveness/{name}.html" for name in LIVENESS_BUGS}
 _PAGES |= {name: rule_page(name) for name in RULES_BY_ID} | {
     name: f"gallery/{name}.html" for name in MUTANTS
 }
+_INVARIANTS = {each.name for each in (*INVARIANTS, *CONSEQUENCES)}
+_OPENS = re.compile(r"raft-ref explore --open ([\w-]+)")
 _NAME = re.compile(r"(\w+(?:-\w+)+)")
 _WITHOUT_LINKS = nodes.reference | nodes.FixedTextElement | nodes.title | pending_xref
 
@@ -39,7 +43,10 @@ def _link(docname: str, page: str, *children: nodes.Node) -> nodes.reference:
 
 
 class SiteLinks(SphinxPostTransform):
-    """Links to files and directories lead to their pages, and ``site:PATH`` to a generated page."""
+    """Links to files and directories lead to their pages, and ``site:PATH`` to a generated page.
+
+    A link whose text is the name of an invariant leads to its statement in the gallery.
+    """
 
     default_priority = 5  # before references are resolved
 
@@ -54,6 +61,8 @@ class SiteLinks(SphinxPostTransform):
                 path = ((root / name).parent / target).resolve()
                 if target and path.suffix != ".md" and root in path.parents and path.exists():
                     page = f"source/{path.relative_to(root).as_posix()}.html"
+                    if link.astext() in _INVARIANTS:
+                        page = f"gallery/proof.html#{link.astext()}"
                     link.replace_self(_link(name, page, *link.children))
 
 
@@ -79,6 +88,29 @@ class NameLinks(SphinxPostTransform):
 
 def _may_link(node: nodes.Element | None) -> bool:
     return node is None or (not isinstance(node, _WITHOUT_LINKS) and _may_link(node.parent))
+
+
+class RunLinks(SphinxPostTransform):
+    """The command that opens a run leads to that run; to a caption, if ``, at *LABEL*`` follows."""
+
+    default_priority = 5
+
+    def run(self, **_: object) -> None:
+        """Link the commands in one page."""
+        for code in [*self.document.findall(nodes.literal)]:
+            opens = _OPENS.fullmatch(code.astext())
+            if (
+                not opens
+                or opens[1] not in {*SCENARIOS, *RULES_BY_ID}
+                or not _may_link(code.parent)
+            ):
+                continue
+            query, start = f"open={opens[1]}", code.parent.index(code) + 1
+            following = [each.astext() for each in code.parent.children[start : start + 2]]
+            if following[:1] == [", at "]:
+                query = str(SCENARIOS[opens[1]].address_at(following[1]))
+            page = f"explorer/index.html?{query}"
+            code.replace_self(_link(self.env.docname, page, code.deepcopy()))
 
 
 @cache
