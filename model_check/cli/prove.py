@@ -180,9 +180,8 @@ def prove_command(
     of_core = None
     if mutant or core or not (rules_only or properties or rules or invariants):
         features = frozenset(PROVED_FEATURES if extended_theory else FIXED_FEATURES)
-        of_core = core_proof(
-            subject, features, solvers, jobs, deadline, seed, is_asynchronous=bool(extended_theory)
-        )
+        scope = {"is_asynchronous": bool(extended_theory), "may_narrow": not extended}
+        of_core = core_proof(subject, features, solvers, jobs, deadline, seed, **scope)
     proof = ProofResult((), 0, 0)
     if of_core is None or (of_core.verdict != "violated" and deadline.ended is None):
         with live_status("generating the obligations") as update:

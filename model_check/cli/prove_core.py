@@ -63,7 +63,7 @@ mutant_option = click.option(
     "--mutant",
     metavar="ID|FILE.py:FUNCTION",
     help="Prove the core with a bug of raft-ref mutants list, or with a function of your own in "
-    "place of the core's function of that name.",
+    "place of the core's function of that name. Commas separate several functions.",
 )
 core_option = click.option(
     "--core",
@@ -130,6 +130,7 @@ def core_proof(
     seed: int,
     *,
     is_asynchronous: bool,
+    may_narrow: bool = False,
 ) -> CoreProof:
     """The proof of the core, with its progress shown."""
     with live_status("interpreting the core") as update:
@@ -138,6 +139,7 @@ def core_proof(
             features,
             solvers,
             is_asynchronous=is_asynchronous,
+            may_narrow=may_narrow,
             jobs=jobs,
             deadline=deadline,
             seed=seed,

@@ -12,7 +12,8 @@ and explore the core with it::
 
 The rest of the core stays as it is. A function that needs the original imports it under another
 name: ``from raft_ref.election import is_up_to_date as original``. A method, such as
-``Members.is_quorum``, is replaced by a function that takes ``self`` first.
+``Members.is_quorum``, is replaced by a function that takes ``self`` first. To replace several
+functions, separate their names by commas: ``mine.py:count_votes,has_majority``.
 
 To explore a core of your own, write a function with the signature of `raft_ref.step`, here in the
 module ``my_raft``::
@@ -106,7 +107,7 @@ def core_named(name: str) -> StepFunction:
 @cache
 def mutant_named(name: str) -> Mutant:
     """The mutant of the catalogue with this id, or the core with the function that ``FILE.py:NAME``
-    names in place of its own.
+    names in place of its own. Commas separate several names.
 
     Raises:
         ValueError: if there is no such mutant or function.
@@ -118,11 +119,19 @@ def mutant_named(name: str) -> Mutant:
             f"there is no mutant {name!r}: see raft-ref mutants list, or give FILE.py:FUNCTION"
         )
     place, _, wanted = name.rpartition(":")
+    parts = [_replacing(name, place, each) for each in dict.fromkeys(wanted.split(","))]
+    substitutions = tuple(each.substitutions[0] for each in parts)
+    title = f"in place of {' and '.join(each.where for each in substitutions)}"
+    return replace(parts[0], id=name, title=title, substitutions=substitutions)
+
+
+def _replacing(name: str, place: str, wanted: str) -> Mutant:
+    """The part of the mutant ``name`` that replaces one function."""
     given, original = _function(f"{place}:{wanted.rpartition('.')[2]}"), CORE_FUNCTIONS.get(wanted)
     if original is None:
         raise ValueError(
-            f"{name}: the core has no function of this name to replace; raft-ref rules says which "
-            "function obeys which rule"
+            f"{place}:{wanted}: the core has no function of this name to replace; raft-ref rules "
+            "says which function obeys which rule"
         )
 
     @wraps(given)
@@ -130,8 +139,7 @@ def mutant_named(name: str) -> Mutant:
         CALLED.add(name)
         return given(*arguments, **keywords)
 
-    made = mutant(original, rule="", seen_in=(), bounds=Bounds(), expected=())(replacement)
-    return replace(made, id=name, title=f"in place of {made.substitutions[0].where}")
+    return mutant(original, rule="", seen_in=(), bounds=Bounds(), expected=())(replacement)
 
 
 @cache  # as an import is: types that the code defines must be the same each time

@@ -35,8 +35,8 @@ saves solvers time.
 
 **What is trusted.**
 
-- Two majorities share a server, and a server is a majority alone only if it is the only one
-  (`vocabulary.ASSUMPTIONS`). The servers of a cluster never change.
+- An electing quorum shares a server with every quorum, as majorities do, and a server is a majority
+  alone only if it is the only one (`vocabulary.ASSUMPTIONS`). The servers never change.
 - A message that is received was sent, unchanged, to its receiver (`actions.action.DELIVERY`).
 - A step is atomic, and what it persists is durable before any of its outputs leaves the server.
 - Terms and indexes are integers. Logs begin empty, at index 1. Among the indexes of a log that

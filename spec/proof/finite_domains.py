@@ -25,7 +25,7 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.logic.grounding import grounded
 from spec.proof.logic.smtlib import SORT_DECLARATIONS, Printer, declarations
-from spec.proof.vocabulary import KINDS, is_majority_alone, is_member, kind
+from spec.proof.vocabulary import KINDS, is_electing, is_majority_alone, is_member, kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +64,7 @@ class FiniteDomains:
             values = self.values(sort)
             for number, value in enumerate(values):
                 yield from (Distinct(value, other) for other in values[:number])
+        yield from map(is_electing, self.values("Quorum"))
         for node, server in enumerate(self.values("Node")):
             yield Not(is_majority_alone(server))
             for number, quorum in enumerate(self.values("Quorum")):

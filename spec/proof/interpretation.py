@@ -116,6 +116,8 @@ def entry_and_set_symbols(undefined: Undefined) -> dict[str, object]:
     return {
         "entry_term": lambda entry: entry.term,
         "is_member": lambda server, some: server in some,
+        "is_electing": lambda _: True,  # the rules count by majorities, which are of every kind
+        "is_confirming": lambda _: True,
         "common_member": lambda one, other: min(one & other, default=undefined.server),
     }
 

@@ -30,7 +30,6 @@ from spec.proof.extended.vocabulary import intersect
 from spec.proof.induction import Induction, InductionAction, Obligation
 from spec.proof.logic.formulas import (
     FALSE,
-    TRUE,
     And,
     Equal,
     Expr,
@@ -55,6 +54,8 @@ from spec.proof.vocabulary import (
     REQUEST_VOTE,
     TIMEOUT_NOW,
     by_transfer,
+    is_confirming,
+    is_electing,
     is_member,
     kind,
     message_round,
@@ -180,6 +181,10 @@ def _invariants(state: ClusterState, ghosts: LeaseGhosts) -> dict[str, Expr]:
             )
 
         formulas["electors-have-overruled"] = ForAll(("Int",), has_overruled)
+    else:
+        formulas["electors-are-electing"] = ForAll(
+            ("Int",), lambda t: Implies(ghosts.is_superseded(t), is_electing(ghosts.electors(t)))
+        )
     return formulas
 
 
@@ -255,7 +260,7 @@ def _timers(pre: ClusterState) -> Iterator[_LeaseAction]:
 def _check_lease(theory: Induction) -> _LeaseAction:
     """As ``check-read``, but any round counts that has not expired."""
     is_extended = theory.pre is extended_state.PRE
-    is_quorum = UNCHANGED.is_quorum if is_extended else lambda _: TRUE
+    is_quorum = UNCHANGED.is_quorum if is_extended else is_confirming
     basic = read.check_read(is_quorum, after=GHOSTS.expired_round(SERVER))
     known = {**basic.hypotheses(), "no-transfer": Not(GHOSTS.has_transferred(SERVER))}
     post = extended_state.extended_post(basic.post) if is_extended else basic.post
@@ -289,6 +294,8 @@ _NEEDED: Mapping[str, str] = {
     "voters-have-reached-term": "is-first-leader ELECT-QUORUM not-a-leader voters "
     "received-votes-were-given votes-are-durable votes-are-of-terms-reached",
     "electors-have-moved-on": _OF_ACTIONS,
+    "electors-are-electing": "is-first-leader ELECT-QUORUM not-a-leader voters "
+    "majority-alone-is-only-server",
     "electors-have-overruled": "is-first-leader first-overruling-leaders-follow-directly",
     "transfers-end-leases": f"{_OF_ACTIONS} {_LEADS} LEASE-TRANSFER earlier-delivery "
     "one-leader-per-term leaders-are-unique-and-durable",
@@ -298,7 +305,7 @@ _NEEDED: Mapping[str, str] = {
     "leaders-have-reached-term sent-snapshots-match-leader-log",
     "has-voters": "leader may-count leader-has-voters",
     "quorums-meet": f"{_LEADS} majorities-intersect has-voters electors-have-overruled "
-    "may-count overruling-quorums-meet-leader",
+    "electors-are-electing may-count overruling-quorums-meet-leader",
     "is-not-superseded": "leader no-transfer quorums-meet electors-have-moved-on "
     "leases-are-protected received-answers-were-given",
     "no-later-term-is-required": "unconfirmed-read is-not-superseded later-leaders-supersede "

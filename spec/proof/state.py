@@ -135,7 +135,7 @@ class ClusterState:
     required_term: Annotated[StateSymbol, "Int", 2]
     """`highest_commit_term` at that time."""
     required_quorum: Annotated[StateSymbol, "Quorum", 2]
-    """The `commit_quorum` of that term at that time."""
+    """The `election_quorum` of that term."""
 
     def server(self, node: Expr) -> SymbolicServer:
         """The state of a server."""

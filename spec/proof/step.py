@@ -28,6 +28,7 @@ from spec.proof.vocabulary import (
     LEADER,
     SymbolicPersistent,
     any_persistent,
+    is_electing,
     is_majority_alone,
     is_member,
     kind,
@@ -205,7 +206,11 @@ class SymbolicStep:
         return And(Equal(self.after.role, LEADER), Distinct(self.before.role, LEADER))
 
     def is_elected_by(self, quorum: Expr) -> Expr:
-        """Whether each member of a majority is the server itself or has granted it a vote."""
+        """Whether a quorum is an electing one, and the server has its votes."""
+        return And(is_electing(quorum), self.has_votes_of(quorum))
+
+    def has_votes_of(self, quorum: Expr) -> Expr:
+        """Whether each member of a quorum is the server itself or has granted it a vote."""
         return ForAll(
             ("Node",),
             lambda m: Implies(
@@ -317,7 +322,7 @@ class SymbolicStep:
 
     def is_replicated_on(self, quorum: Expr, index: Expr) -> Expr:
         """Whether the log up to an index, not below the commit index, is known to be on every
-        member of a majority."""
+        member of a quorum."""
         return And(
             self.after.commit_index <= index,
             index <= self.after.log.length,
@@ -326,7 +331,7 @@ class SymbolicStep:
 
     def is_replicated(self, index: Expr) -> Expr:
         """Whether the log up to an index, not below the commit index, is known to be on every
-        member of some majority."""
+        member of some quorum."""
         return Exists(("Quorum",), lambda q: self.is_replicated_on(q, index))
 
     def _has_replica(self, server: Expr, index: Expr) -> Expr:

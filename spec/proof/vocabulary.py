@@ -1,4 +1,4 @@
-"""The symbols for servers, majorities, entries and messages; and logs and persistent states.
+"""The symbols for servers, quorums, entries and messages; and logs and persistent states.
 
 No symbol changes with time: a message has its fields whether or not it was ever sent.
 """
@@ -49,27 +49,38 @@ KINDS: tuple[type, ...] = (
     INSTALL_SNAPSHOT,
 ) = (expr_of(number) for number in range(len(KINDS)))
 
-# --- servers and majorities ----------------------------------------------------------------------
+# --- servers and quorums -------------------------------------------------------------------------
 
 is_member = FunctionSymbol("is_member", "Bool", 2)
-"""Whether a server belongs to a majority."""
+"""Whether a server belongs to a quorum: a set of servers that elects, commits or confirms."""
+is_electing = FunctionSymbol("is_electing", "Bool", 1)
+"""Whether the votes of a quorum elect a leader."""
+is_confirming = FunctionSymbol("is_confirming", "Bool", 1)
+"""Whether the answers of a quorum confirm a read."""
 common_member = FunctionSymbol("common_member", "Node", 2)
-"""A server that belongs to both of two majorities."""
+"""A server that belongs to both of two quorums, if there is one."""
 is_majority_alone = FunctionSymbol("is_majority_alone", "Bool", 1)
 """Whether a server is a majority by itself."""
 
 ASSUMPTIONS: dict[str, Expr] = {
     "majorities-intersect": ForAll(
         ("Quorum", "Quorum"),
-        lambda p, q: And(is_member(common_member(p, q), p), is_member(common_member(p, q), q)),
+        lambda p, q: Implies(
+            Or(is_electing(p), is_electing(q)),
+            And(is_member(common_member(p, q), p), is_member(common_member(p, q), q)),
+        ),
     ),
     "majority-alone-is-only-server": ForAll(
-        ("Node", "Node"), lambda n, m: Implies(is_majority_alone(n), Equal(n, m))
+        ("Node", "Node", "Quorum"),
+        lambda n, m, q: Implies(is_majority_alone(n), And(Equal(n, m), is_electing(q))),
     ),
 }
-"""All facts about majorities that the proof trusts. They hold for every number n of servers: two
-sets with more than n/2 members each have more than n together, so they share one; and if one server
-is more than n/2 servers, n is 1."""
+"""All that the proof assumes of quorums: an electing quorum meets every quorum, and the only server
+of a cluster elects itself. Two quorums that only commit need not meet (H. Howard et al., "Flexible
+Paxos", 2016).
+
+Majorities are such quorums for every number n of servers: two sets with more than n/2 members each
+have more than n together, so they share one; and if one server is more than n/2 servers, n is 1."""
 
 # --- entries and messages ------------------------------------------------------------------------
 

@@ -51,7 +51,7 @@ EFFECTS: dict[str, tuple[str, str, str]] = {
     "a read requires the highest commit index": (
         "begin-read",
         "read=1 sent_round(1)=3 led_commit_index(1)=1 read_has_led(1,1) read_is_confirmed(1,1) "
-        "highest_commit=2 highest_commit_term=1 commit_quorum(1)=3",
+        "highest_commit=2 highest_commit_term=1 election_quorum(1)=3",
         "read_is_pending(1,1) read_round(1,1)=3 read_commit_index(1,1)=1 read_has_led(1,1)=0 "
         "read_is_confirmed(1,1)=0 required_index(1,1)=2 required_term(1,1)=1 "
         "required_quorum(1,1)=3",
@@ -258,8 +258,8 @@ LEMMAS: dict[str, list[Example]] = {
         ("new_commit_index=1 leader_entry(0,1)=1", "log_length(0)=1 log_entry(0,1)=1")
     ],
     "no-later-term-is-required": [
-        ("required_index(0,0)=1 required_term(0,0)=1", "current_term(0)=1"),
-        ("required_index(0,0)=1 required_term(0,0)=1", "is_member(1,0)"),
+        ("required_index(0,0)=1 required_term(0,0)=1 is_confirming(0)", "current_term(0)=1"),
+        ("required_index(0,0)=1 required_term(0,0)=1 is_confirming(0)", "is_member(1,0)"),
     ],
     "earlier-commit-is-in-log": [
         (

@@ -33,8 +33,9 @@ EXAMPLES: dict[str, list[Example]] = {
     "candidates-vote-for-themselves": [("role(1)=CANDIDATE", "has_voted(1) voted_for(1)=1")],
     "received-votes-were-given": [("votes_granted(1,2)", "current_term(1)=1 voted(2,1,1)")],
     "leaders-have-majority": [
-        ("was_leader(1,1) is_member(2,0)", "voted(2,1,1)"),
-        ("was_leader(1,1) is_member(1,0)", "is_majority_alone(1)"),
+        ("was_leader(1,1)", "is_electing(0)"),
+        ("was_leader(1,1) is_member(2,0)", "is_electing(0) voted(2,1,1)"),
+        ("was_leader(1,1) is_member(1,0)", "is_electing(0) is_majority_alone(1)"),
     ],
     "leaders-have-reached-term": [("was_leader(1,1)", "current_term(1)=1 has_leader(1)")],
     "leader-of-term-was-leader": [("has_leader(1)", "leader(1)=2 was_leader(2,1)")],
@@ -128,7 +129,7 @@ EXAMPLES: dict[str, list[Example]] = {
         (f"{CHOOSABLE} has_leader(2)", "is_member(3,0) current_term(3)=2"),
     ],
     "majorities-reach-terms-with-leader": [
-        ("has_leader(1)", "common_member(0,0)=2 current_term(2)=1")
+        ("has_leader(1)", "common_member(0,0)=2 is_member(2,0) current_term(2)=1")
     ],
     # --- commit ----------------------------------------------------------------------------------
     "committed-is-on-majority": [
@@ -212,10 +213,14 @@ EXAMPLES: dict[str, list[Example]] = {
         (READ, "read_is_confirmed(1,1)"),
     ],
     "deposed-leaders-get-no-answers": [
-        (f"{DEPOSED} answered_round(2,0)=1", "current_term(2)=2 read_round(1,1)=1"),
-        (f"{DEPOSED} answered_round(2,0)=1", "current_term(2)=2 current_term(1)=1"),
-        (f"{DEPOSED} answered_round(2,1)=1", "current_term(2)=2 has_leader(1)"),
-        (f"{DEPOSED} answered_round(2,1)=1", "current_term(2)=2 required_term(1,1)=1"),
+        (READ, "is_electing(0)"),
+        (f"{DEPOSED} answered_round(2,0)=1", "is_electing(0) current_term(2)=2 read_round(1,1)=1"),
+        (f"{DEPOSED} answered_round(2,0)=1", "is_electing(0) current_term(2)=2 current_term(1)=1"),
+        (f"{DEPOSED} answered_round(2,1)=1", "is_electing(0) current_term(2)=2 has_leader(1)"),
+        (
+            f"{DEPOSED} answered_round(2,1)=1",
+            "is_electing(0) current_term(2)=2 required_term(1,1)=1",
+        ),
     ],
     "confirmed-reads-cover-required-index": [
         (f"{READ} read_is_confirmed(1,1)", "read_commit_index(1,1)=1"),

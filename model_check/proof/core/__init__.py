@@ -17,6 +17,7 @@ that nothing but `MalformedEvent` is raised.
 - With membership changes, `stages` cuts a step into steps of the rules. `configurations` reads the
   members of a log, `contracts` says that the core reads the same ones, and `changes` gives the
   formulas of `spec.proof.extended` their meaning.
+- `quorums` reads by which sets the code elects and commits; `intersection` proves that they meet.
 - `forwarding` reduces follower reads to reads at the leader. `leases` has the evidence of
   `spec.proof.leases`.
 - `disks` reduces the asynchronous disk of `raft_ref.disk` to a synchronous one. `side_cases` lists

@@ -37,7 +37,7 @@ def core_answer(proof: CoreProof) -> ShortAnswer:
     if (breach := proof.breach) is not None:
         return replace(
             answer,
-            causes=[_cause(breach)],
+            causes=[_cause(breach, proof.quorums)],
             advice=feature_advice(proof, breach)
             or "the details list the lines of the source that the last event runs",
             replay=(sys.executable, "1.py"),
@@ -73,15 +73,17 @@ def _scope(proof: CoreProof) -> Iterator[AnswerRow]:
     off = [name for name in FEATURES if name not in proof.features]
     others = off if proof.features else ["any feature beyond Figure 2"]
     yield from (("not proved", name) for name in ("liveness", *others))
+    yield from [("quorums", proof.quorums)] if proof.quorums else ()
 
 
-def _cause(breach: RuleBreach) -> AnswerCause:
+def _cause(breach: RuleBreach, quorums: str | None) -> AnswerCause:
     rule, events = breach.rule, breach.events
     mark = f"breaks {rule}" if rule else "the step raises here"
+    server = "server", as_python(breach.config)
     return AnswerCause(
         severity=severity_of([rule]) if rule else "CRASH",
         title=risk_of([rule]) if rule else breach.diagnosis,
-        rows=[rule_row(rule or ""), ("server", as_python(breach.config))],
+        rows=[rule_row(rule or ""), ("quorums", quorums or ""), server],
         steps=[
             KeyStep(str(at), describe_event(breach.config.id, each), mark * (at == len(events)))
             for at, each in enumerate(events, start=1)

@@ -88,7 +88,8 @@ def prove_case(
     """The proof of a case; None if it is ``only_if_mutated``, and calls nothing of the mutant.
     ``contracts`` are those that these solvers have proved; by default, they prove them first."""
     if isinstance(case, Figure2Case):
-        result = prove_case(case.case, FIGURE_2, solvers, seed)
+        plain = replace(FIGURE_2, has_own_quorums=subject.has_own_quorums)
+        result = prove_case(case.case, plain, solvers, seed)
         return result and replace(result, name=f"{result.name}, by {case.by}")
     if isinstance(case, SideCase):
         return _prove_side_case(case, subject, solvers, seed, only_if_mutated=only_if_mutated)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from model_check.proof.core.calls import valuation_of
 from model_check.proof.core.contracts import contract_summaries
+from model_check.proof.core.quorums import quorums_of
 from model_check.proof.core.scope import ProofCase
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.stages import (
@@ -142,6 +143,8 @@ def interpreted(
     statements. The ``contracts`` must have been proved."""
     arbitrary = ArbitraryValues(case.features)
     config, is_config, _ = any_config(arbitrary, **({ON_APPLY: TRUE} if case.is_on_apply else {}))
+    if subject.has_own_quorums:
+        config = ConfigView(config.value, quorums_of(subject))
     before = ServerView(
         arbitrary.record(NodeState, "state", role=arbitrary.record(case.role, "role"))
     )

@@ -150,7 +150,11 @@ class _LocalInvariant:
     def _votes_have_arrived(self, candidate: SymObject) -> Sym:
         has_arrived = self.evidence["votes_granted"]
         votes, own = members(candidate, "votes_granted"), self.config.id
-        return for_all(SERVERS, lambda it: votes.has(it).implies(it.equals(own) | has_arrived(it)))
+
+        def is_vote(voter: Sym) -> Sym:
+            return self.config.is_server(voter) & (voter.equals(own) | has_arrived(voter))
+
+        return for_all(SERVERS, lambda it: votes.has(it).implies(is_vote(it)))
 
     def _has_no_quorum(self, role: SymObject) -> Sym:
         return ~has_quorum(self.config, self.server, members(role, "votes_granted").has)

@@ -8,7 +8,7 @@ reads the fields, too.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from raft_ref.types import Entry, Index, Log, Members, NodeId, Term
@@ -74,11 +74,14 @@ METHODS: dict[tuple[type, str], object] = {
 
 
 @contextmanager
-def monitor_methods() -> Iterator[None]:
-    """Put `METHODS` in place of the core's while the context lasts. Not thread-safe."""
+def monitor_methods(also: Callable[[frozenset[NodeId]], bool] = lambda _: False) -> Iterator[None]:
+    """Put `METHODS` in place of the core's while the context lasts. Not thread-safe. Besides
+    majorities, the sets that ``also`` accepts are quorums."""
+    methods = dict(METHODS)
+    methods[Members, "is_quorum"] = lambda members, some: _is_quorum(members, some) or also(some)
     of_core = {(kind, name): vars(kind)[name] for kind, name in METHODS}
     try:
-        for (kind, name), method in METHODS.items():
+        for (kind, name), method in methods.items():
             setattr(kind, name, method)
         yield
     finally:

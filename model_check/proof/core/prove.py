@@ -13,6 +13,7 @@ from typing import Literal, TypeAlias, TypeVar
 
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.proof.core import intersection
 from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import (
     AnyCase,
@@ -73,12 +74,15 @@ class CoreProof:
     """The deadline or interrupt, if that is the `obstacle`."""
     """Whether it includes `disks`."""
     random_breach: RuleBreach | None = None
-    """A breach from `random_runs` or `backlogs`."""
+    """A breach from `random_runs`, `backlogs` or `intersection`."""
+    quorums: str | None = None
+    """What is known of the subject's quorums, if they are no majorities."""
+    needing_majorities: frozenset[str] = frozenset()
 
     @property
     def breach(self) -> RuleBreach | None:
         """A run that breaks a rule."""
-        return next((each.breach for each in self.cases if each.breach), self.random_breach)
+        return self.random_breach or next((it.breach for it in self.cases if it.breach), None)
 
     @property
     def clusters(self) -> list[ProvedCluster]:
@@ -132,13 +136,14 @@ def prove_core(
     solvers: tuple[SolverName, ...] = ("z3",),
     *,
     is_asynchronous: bool = False,
+    may_narrow: bool = False,
     jobs: int = 2,
     deadline: Deadline | None = None,
     seed: int = 0,
     on_progress: Callable[[int, int], None] = lambda done, total: None,
 ) -> CoreProof:
     """Prove a subject, until a violation is found. What is not done by the deadline, or when an
-    interrupt comes, is unknown.
+    interrupt comes, is unknown. If it ``may_narrow``, it leaves out features that need majorities.
 
     Raises:
         ValueError: if the subject cannot be loaded.
@@ -152,7 +157,14 @@ def prove_core(
     run = _ProofRun(proof, jobs, deadline, seed, on_progress)
     try:
         with deadline.phase("proving the core"):
+            with enforced(deadline):
+                needing = obstacle or intersection.needing_majorities(subject, solvers[0], seed)
+            if isinstance(needing, frozenset):
+                proof = _with_own_quorums(proof, needing & features, may_narrow=may_narrow)
+                run = _ProofRun(proof, jobs, deadline, seed, on_progress)
             run.prove()
+            if needing == "may be disjoint":
+                run.show_harm_of_quorums()
     except OutsideSubset as refusal:
         run.proof = replace(run.proof, obstacle=f"the proof cannot model {refusal}")
     except KeyboardInterrupt as interrupt:
@@ -160,6 +172,16 @@ def prove_core(
         run.proof = replace(run.proof, obstacle=f"stopped by {stopped_by}", stopped_by=stopped_by)
     cases, left_out = (*run.proof.cases, *run.results.values()), run.total - len(run.results)
     return replace(run.proof, cases=cases, left_out=left_out, seconds=monotonic() - start)
+
+
+def _with_own_quorums(proof: CoreProof, needing: frozenset[str], *, may_narrow: bool) -> CoreProof:
+    names = ", ".join(sorted(needing))
+    known = "its own quorums meet" + f", but majorities are needed for {names}" * bool(needing)
+    subject = replace(proof.subject, has_own_quorums=True)
+    proof = replace(proof, subject=subject, quorums=known, needing_majorities=needing)
+    if needing and not (may_narrow and needing.isdisjoint(subject.needed_features)):
+        return replace(proof, obstacle=known)
+    return replace(proof, features=proof.features - needing)
 
 
 class _ProofRun:
@@ -180,7 +202,9 @@ class _ProofRun:
         self._with_changes = [*cases_with_changes(features)]
         self._on_apply = [each for each in self._with_changes if each.is_on_apply]
         on_append = [each for each in self._with_changes if not each.is_on_apply]
-        groups: list[Sequence[AnyCase]] = [[*cases_of(without_changes(features))]]
+        meet = [SideCase("the quorums", intersection.intersection_goals, features)]
+        meet = meet if proof.subject.has_own_quorums else []
+        groups: list[Sequence[AnyCase]] = [[*meet, *cases_of(without_changes(features))]]
         needed = proof.subject.needed_features
         for group, is_first in (
             (on_append, has_changes(needed)),
@@ -190,7 +214,7 @@ class _ProofRun:
             groups.insert(0 if is_first else len(groups), group)
         if proof.subject == ProofSubject():
             plain: list[ProofCase | SideCase] = [*cases_of(frozenset()), *crash_cases(frozenset())]
-            groups.append([Figure2Case(each) for each in plain])
+            groups.append([Figure2Case(each) for each in (*meet, *plain)])
         self._groups = {each: number for number, group in enumerate(groups) for each in group}
         self._contracts: dict[str, CaseResult] = {}
         self.total = len(self._groups)
@@ -220,6 +244,15 @@ class _ProofRun:
             self.proof = replace(proof, obstacle="it is about a feature that is not proved")
         elif self._settle(only_if_mutated=False):
             self._begin()
+
+    def show_harm_of_quorums(self) -> None:
+        """Say how the quorums lose safety, and prefer that run to another that breaks its rule."""
+        breach = next((it.breach for it in self.results.values() if it.breach), self.proof.breach)
+        with enforced(self._deadline):
+            found = intersection.harm_of_quorums(self.proof.subject)
+        harm, known = found or (None, "not proved to meet")
+        is_better = harm and (breach is None or breach.rule == harm.rule)
+        self.proof = replace(self.proof, random_breach=harm if is_better else breach, quorums=known)
 
     def _settle(self, *, only_if_mutated: bool) -> bool:
         """Settle the cases, and return whether no goal is open. An open goal ends the proof after

@@ -16,6 +16,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 
 from model_check.proof.core.clients import wrong_answer
 from model_check.proof.core.monitor_methods import monitor_methods
+from model_check.proof.core.quorums import quorums_of
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.raft.system import StepFunction
@@ -150,7 +151,7 @@ class MonitoredServerRun:
             return breached(None, f"{type(error).__name__}: {error}".removesuffix(": "), None)
         try:
             seen = (*taken.outputs, *([Released(frozenset(left))] if own else ()))
-            with monitor_methods():
+            with monitor_methods(self._is_own_quorum):
                 observed = observe(self.monitor, event, taken.state, seen, after)
                 every = self.checker.verdicts(observed)
                 verdicts = [(rule.id, str(it)) for rule, it in every if isinstance(it, Mismatch)]
@@ -163,6 +164,10 @@ class MonitoredServerRun:
             return breached(*verdicts[0], taken)
         run = replace(self, monitor=observed.after, events=events, left=left, addressed=addressed)
         return replace(run, written=self._written(event, taken.state.persistent))
+
+    def _is_own_quorum(self, some: frozenset[NodeId]) -> bool:
+        quorums = quorums_of(self.subject).values() if self.subject.has_own_quorums else ()
+        return any(it.accepts(self.config.id, self.config.servers, some) for it in quorums)
 
     def _taken(self, event: ServerEvent, step: StepFunction) -> _TakenStep:
         """The step and the disk, composed as a driver does."""
@@ -230,11 +235,14 @@ def first_breach(
     core: str | None = None,
     members: Members | None = None,
     disk: RunDisk = "sync",
+    own_quorums: bool = False,
 ) -> str | None:
     """The first rule of safety that a new server breaks on these events, or the exception that it
     raises; None if there is neither. ``mutant`` and ``core`` are as on the command line. Its log
-    may name the first ``members``, and its ``disk`` may be that of `raft_ref.disk`."""
-    run = MonitoredServerRun.start(ProofSubject(mutant, core), config, members, disk)
+    may name the first ``members``, and its ``disk`` may be that of `raft_ref.disk`. With
+    ``own_quorums``, the rules count by the quorums of that code."""
+    subject = ProofSubject(mutant, core, has_own_quorums=own_quorums)
+    run = MonitoredServerRun.start(subject, config, members, disk)
     for event in events:
         run = run.after(event)
     return f"{run.breach.rule or 'raises'}: {run.breach.diagnosis}" if run.breach else None

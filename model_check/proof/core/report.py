@@ -93,6 +93,8 @@ class CorePart(ReportPart, frozen=True, kw_only=True):
     breach: CoreBreachPart | None
     clusters: Sequence[ProvedCluster] = BASIC_CLUSTERS
     """The kinds of clusters of which the verdict speaks."""
+    quorums: str | None = None
+    """What is known of the code's quorums, if they are no majorities."""
 
 
 class ProveCoreReport(Report, frozen=True, kw_only=True):
@@ -175,6 +177,7 @@ def core_part(proof: CoreProof) -> CorePart:
         features=[name for name in PROVED_FEATURES if name in proof.features],
         assumptions=assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous),
         clusters=proof.clusters,
+        quorums=proof.quorums,
         obstacle=proof.obstacle,
         seconds=round(proof.seconds, 3),
         cases=[_case_part(each) for each in proof.cases],

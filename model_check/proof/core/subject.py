@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cache
 from inspect import isfunction, unwrap
 
@@ -30,6 +30,8 @@ class ProofSubject:
 
     mutant: str | None = None
     core: str | None = None
+    has_own_quorums: bool = field(default=False, compare=False)
+    """Whether the rules count by the `quorums` of this code, and not by majorities."""
 
     @property
     def title(self) -> str:
@@ -119,6 +121,6 @@ def _mutant(name: str) -> Mutant:
     mutant = mutant_named(name)
     if name in ALL_MUTANTS:
         return mutant
-    (only,) = mutant.substitutions
-    own = replace(only, replacement=vars(only.replacement)["__wrapped__"])
-    return replace(mutant, substitutions=(own,))
+    wrapped = mutant.substitutions
+    own = (replace(it, replacement=vars(it.replacement)["__wrapped__"]) for it in wrapped)
+    return replace(mutant, substitutions=tuple(own))

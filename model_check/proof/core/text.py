@@ -8,6 +8,7 @@ import textwrap
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from shlex import quote
 
 import raft_ref
 from model_check.present.text.summary import count, statement_of
@@ -76,6 +77,7 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
             "code", "raft_ref.step as exported; raft_ref.figure_2.step without features"
         )
     yield from _row("clusters", f"{disks}; a fixed membership{changes}")
+    yield from _row("quorums", proof.quorums or "")
     yield from _row("settings", f"any {', '.join(free_settings())}")
     yield from _row(
         "features",
@@ -92,6 +94,10 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     assumptions = assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
     for number, each in enumerate(assumptions):
         yield from _row("" if number else "assumed", each)
+
+
+def _bounds(proof: CoreProof) -> str:
+    return "with its own quorums and fixed members, " * proof.subject.has_own_quorums + _BOUNDS
 
 
 def work_lines(proof: CoreProof) -> Iterator[str]:
@@ -114,7 +120,8 @@ def core_lines(proof: CoreProof) -> Iterator[str]:
         yield from _breach_lines(proof, proof.breach)
         yield from _row("next", feature_advice(proof, proof.breach))
     elif proof.verdict == "proved":
-        yield f"proved: every step of {proof.subject.title} obeys the rules of safety, {_BOUNDS}"
+        bounds = _bounds(proof)
+        yield f"proved: every step of {proof.subject.title} obeys the rules of safety, {bounds}"
         yield from scope_lines(proof)
         yield from work_lines(proof)
     else:
@@ -133,7 +140,7 @@ def theorem_lines(core: CoreProof, rules: ProofResult, of_rules: Iterator[str]) 
         return
     else:
         which = "of Figure 3" if {it.about for it in rules.findings} >= {*FIGURE_3} else "below"
-        yield f"proved: {core.subject.title} keeps the properties {which}, {_BOUNDS}"
+        yield f"proved: {core.subject.title} keeps the properties {which}, {_bounds(core)}"
         yield from scope_lines(core)
         yield from work_lines(core)
     if rules.findings:
@@ -179,6 +186,10 @@ def feature_advice(proof: CoreProof, breach: RuleBreach) -> str:
 
 def unknown_advice(proof: CoreProof) -> str:
     """A weaker claim that may be provable; empty if there is none."""
+    if proof.features & proof.needing_majorities:
+        code = {"--mutant": proof.subject.mutant, "--core": proof.subject.core}
+        options = " ".join(f"{option} {quote(name)}" for option, name in code.items() if name)
+        return f"raft-ref prove {options} proves the rest"
     goals = open_goals(proof)
     with_changes = {case.name for case in proof.cases if case.is_with_changes}
     if any(name in with_changes for name, _ in goals):
@@ -216,6 +227,7 @@ def _breach_lines(proof: CoreProof, breach: RuleBreach) -> Iterator[str]:
     yield f"violated: {what} after {count(len(events), 'event')}: {breach.diagnosis}"
     if breach.rule:
         yield from _row("rule", statement_of(breach.rule))
+    yield from _row("quorums", proof.quorums or "")
     yield from _row("server", as_python(breach.config))
     if breach.members is not None:
         yield from _row("members", f"at first {as_python(breach.members)}")
@@ -273,6 +285,7 @@ def _program(proof: CoreProof, breach: RuleBreach, opening: str, ending: str) ->
     given = {"mutant": proof.subject.mutant, "core": proof.subject.core, "members": breach.members}
     given["disk"] = "async" if breach.disk == "async" else None
     options = "".join(f", {name}={as_python(value)}" for name, value in given.items() if value)
+    options += ", own_quorums=True" * proof.subject.has_own_quorums
     texts = (config, options, *events)
     names = sorted(name for name in raft_ref.__all__ if any(f"{name}(" in it for it in texts))
     imports = [f"from raft_ref import {', '.join(names)}"]

@@ -1,9 +1,14 @@
 """The meaning of the formulas of `spec.proof` in an interpreted step.
 
 It is the counterpart of `spec.proof.interpretation` for symbolic values. A server is a member of
-the configuration. A majority is any set of more than half of the servers, so "all members of some
-majority" becomes a count. If the members change, the formulas are those of `spec.proof.extended`
-with a synchronous disk, and the count is over the voters that a formula names.
+the configuration. "All members of some quorum have a property" becomes "the servers with that
+property are a quorum": a majority, or one of the code's own `quorums`. If the members change, the
+formulas are those of `spec.proof.extended` with a synchronous disk, and the count is over the
+voters that a formula names.
+
+A set that the code counts is a quorum by definition, so the translation implies the formula. Only
+COMMIT-CURRENT-TERM also assumes a quorum, and COMMIT-QUORUM proves that one. Reads are confirmed by
+majorities, for which both directions hold.
 """
 
 from __future__ import annotations
@@ -56,6 +61,7 @@ SAME_ENTRIES = "are the same entries"
 """The name under which the equality of entries may be given another meaning."""
 
 _ARGUMENT = constant("argument", "Int")
+_KINDS = {vocabulary.is_electing.name: "elect", vocabulary.is_confirming.name: "confirm"}
 
 
 class StepTranslation:
@@ -74,11 +80,11 @@ class StepTranslation:
         if expr.bound:
             return self._quantified(expr, bound)
         if expr.head == "and" and (quorums := _quorums_in(expr)):
-            (only,) = quorums  # the statement on its members counts among these voters
+            (only,) = quorums  # it says how the statement on its members counts them
             others = And(*(each for each in expr.arguments if each is not only))
-            quorum, voters = only.arguments
+            quorum = only.arguments[0]
             assert _majorities_in(others, quorum) == list(subexpressions(others)).count(quorum) == 1
-            return self.of(others, {**bound, quorum.head: cache(partial(self.of, voters, bound))})
+            return self.of(others, {**bound, quorum.head: self._counter(only, bound)})
         if expr.head == "=" and expr.arguments[0].sort == "Entry":
             are_same = self.meanings.get(SAME_ENTRIES, equal)
             return are_same(*(self.of(each, bound) for each in expr.arguments))
@@ -103,6 +109,12 @@ class StepTranslation:
         second has in its place."""
         return {name: self.function(value) for name, value in _pairs(symbols, values)}
 
+    def _counter(self, kind: Expr, bound: Mapping[str, Any]) -> Callable[..., Sym]:
+        """The test for the quorums that one of `_quorums_in` means."""
+        if kind.head in _KINDS:
+            return partial(self.config.is_quorum, _KINDS[kind.head])
+        return lambda holds: is_quorum(self.of(kind.arguments[1], bound), holds)
+
     def _quantified(self, expr: Expr, bound: Mapping[str, Any]) -> Sym:
         (body,), (own, *others) = expr.arguments, expr.bound
         if others:
@@ -114,9 +126,9 @@ class StepTranslation:
             result: Sym = self.of(body, bound)
             return result
         if (holds := _of_all_members(expr)) is not None:
-            count: Callable[..., Sym] = self.config.is_majority
-            if self.config.may_change:
-                count = partial(is_quorum, bound[body.arguments[0].arguments[1].head]())
+            count: Callable[..., Sym] | None = bound.get(body.arguments[0].arguments[1].head)
+            assert count or not self.config.may_change
+            count = count or partial(self.config.is_quorum, "commit")
             return count(lambda it: self.of(holds, {**bound, own.head: it}))
         key = variable({"Node": SERVERS, "Int": INDEXES}[own.sort])
         within = self.config.is_server(key) if own.sort == "Node" else TRUE
@@ -127,9 +139,9 @@ class StepTranslation:
 
 
 def _quorums_in(expr: Expr) -> list[Expr]:
-    """The conjuncts that call a set a quorum of some voters."""
+    """The conjuncts that call a set a quorum of some kind, or of some voters."""
     conjuncts = expr.arguments if expr.head == "and" else ()
-    return [each for each in conjuncts if each.head == is_quorum_of.name]
+    return [each for each in conjuncts if each.head in (*_KINDS, is_quorum_of.name)]
 
 
 def _of_all_members(expr: Expr) -> Expr | None:

@@ -5,10 +5,10 @@ The core's own methods are being proved, so none of them is called here.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple, TypeAlias, TypeVar
 
 from model_check.proof.interpreter.binders import total
 from model_check.proof.interpreter.sequences import as_dict, at, described, for_each, length
@@ -37,6 +37,8 @@ from raft_ref.events import Send
 from raft_ref.types import Entry, Leader
 
 NO_ENTRY = lifted(Entry(0, None))
+QuorumTest: TypeAlias = Callable[["ConfigView", Callable[[Sym], Sym]], Sym]
+"""Whether the servers with some property are a quorum for the server with this configuration."""
 _V = TypeVar("_V")
 
 
@@ -134,6 +136,8 @@ class ConfigView:
     """A `Config`."""
 
     value: SymObject
+    quorums: Mapping[str, QuorumTest] | None = None
+    """The tests for the quorums that "elect" and "commit"; None if these are majorities."""
 
     @cached_property
     def id(self) -> Sym:
@@ -171,6 +175,11 @@ class ConfigView:
     def is_majority(self, holds: Callable[[Sym], Sym]) -> Sym:
         """Whether ``holds`` for more than half of the servers."""
         return self.count(holds) * 2 > self.count(self.is_server)
+
+    def is_quorum(self, kind: str, holds: Callable[[Sym], Sym]) -> Sym:
+        """Whether the servers for which ``holds`` are a quorum of this kind for this server."""
+        test = (self.quorums or {}).get(kind)
+        return self.is_majority(holds) if test is None else test(self, holds)
 
     def has(self, *features: str) -> Sym:
         """Whether one of these features is on."""

@@ -17,7 +17,7 @@ lower bound suffices. Every collection of a program is finite, so its guard ensu
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import reduce
+from functools import cache, reduce
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -67,6 +67,22 @@ def _substituted(term: Sym, values: Mapping[Sym, Sym], done: dict[Sym, Sym]) -> 
         result = rebuilt(term, [_substituted(it, values, done) for it in term.args])
     done[term] = result
     return result
+
+
+def rewritten(term: Sym, rule: Callable[[Sym], Sym]) -> Sym:
+    """``term`` with ``rule`` applied to each subterm but the binders, from the inside out. The rule
+    may bring in free variables: none is captured."""
+
+    @cache
+    def new(old: Sym) -> Sym:
+        if old.op not in BINDERS:
+            own = rebuilt(old, [*map(new, old.args)]) if old.args else old
+            return rule(own) if own.op == old.op else own  # or else it was simplified to a part
+        key = variable(domain_of(old.args[0]))
+        parts = (new(substitute(it, {old.args[0]: key})) for it in old.args[1:])
+        return _BINDING[old.op](key, *parts)
+
+    return new(term)
 
 
 def rebuilt(term: Sym, args: list[Sym]) -> Sym:

@@ -38,6 +38,7 @@ from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import (
     LEADER,
     entry_term,
+    is_confirming,
     is_member,
 )
 
@@ -61,7 +62,7 @@ def begin_read() -> ProofAction:
         read_is_confirmed=FALSE,
         required_index=PRE.highest_commit(),
         required_term=PRE.highest_commit_term(),
-        required_quorum=PRE.commit_quorum(PRE.highest_commit_term()),
+        required_quorum=PRE.election_quorum(PRE.highest_commit_term()),
     )
     return ProofAction(
         "begin-read", "is asked for a read", step_to(PRE.server(SERVER)), post, _is_new
@@ -73,13 +74,13 @@ def _is_new(step: SymbolicStep) -> dict[str, Expr]:
 
 
 def check_read(
-    is_quorum: Callable[[Expr], Expr] = lambda _: TRUE, after: Expr | None = None
+    is_quorum: Callable[[Expr], Expr] = is_confirming, after: Expr | None = None
 ) -> ProofAction:
-    """The server leads while a read is unconfirmed. The read is confirmed if a majority has
+    """The server leads while a read is unconfirmed. The read is confirmed if a quorum has
     answered a round that was first sent after it began.
 
-    ``is_quorum`` says which values of the sort `Quorum` count; with fixed members, all do. With a
-    lease, all rounds ``after`` another one count."""
+    ``is_quorum`` says which values of the sort `Quorum` count. With a lease, all rounds
+    ``after`` another one count."""
     quorum = constant("confirmers", "Quorum")
     old = PRE.read_round(SERVER, READ) if after is None else after
 

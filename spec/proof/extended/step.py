@@ -156,7 +156,7 @@ class ExtendedStep(SymbolicStep):
 
     def is_elected_by(self, quorum: Expr) -> Expr:
         """Whether these servers are a quorum, and each has voted for the server or is itself."""
-        return And(self.is_quorum(quorum), SymbolicStep.is_elected_by(self, quorum))
+        return And(self.is_quorum(quorum), self.has_votes_of(quorum))
 
     def is_replicated_on(self, quorum: Expr, index: Expr) -> Expr:
         """Whether these servers are a quorum of `ObservedStep.committing_members`, and are known

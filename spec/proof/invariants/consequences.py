@@ -10,13 +10,13 @@ from spec.proof.invariants.completeness import Q_STAR, later_leaders_have_entry
 from spec.proof.invariants.invariant import Invariant, invariant
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, expr_of
 from spec.proof.state import ClusterState
-from spec.proof.vocabulary import common_member
+from spec.proof.vocabulary import common_member, is_member
 
 
 @invariant("election")
 def one_leader_per_term(state: ClusterState) -> Expr:
     """At most one server has been leader in a term (Election Safety): a second one would need a
-    vote of a server that is in both majorities."""
+    vote of a server that is in both electing quorums."""
     return ForAll(
         ("Node", "Node", "Int"),
         lambda n, m, t: Implies(And(state.was_leader(n, t), state.was_leader(m, t)), Equal(n, m)),
@@ -25,15 +25,14 @@ def one_leader_per_term(state: ClusterState) -> Expr:
 
 @invariant("completeness")
 def majorities_reach_terms_with_leader(state: ClusterState) -> Expr:
-    """Every majority has a member that has reached each term with a leader: one that is also in the
-    majority that elected the leader."""
+    """Every quorum has a member that has reached each term with a leader: one that is also in the
+    quorum that elected the leader."""
 
-    def member(t: Expr) -> Expr:
-        return common_member(state.election_quorum(t), Q_STAR)
+    def is_reached(t: Expr) -> Expr:
+        member = common_member(state.election_quorum(t), Q_STAR)
+        return And(is_member(member, Q_STAR), t <= state.current_term(member))
 
-    return ForAll(
-        ("Int",), lambda t: Implies(state.has_leader(t), t <= state.current_term(member(t)))
-    )
+    return ForAll(("Int",), lambda t: Implies(state.has_leader(t), is_reached(t)))
 
 
 @invariant("commit")

@@ -12,6 +12,7 @@ from spec.proof.vocabulary import (
     LEADER,
     REQUEST_VOTE,
     destination,
+    is_electing,
     is_majority_alone,
     is_member,
     is_up_to_date,
@@ -77,14 +78,16 @@ def received_votes_were_given(state: ClusterState) -> Expr:
 
 @invariant("election")
 def leaders_have_majority(state: ClusterState) -> Expr:
-    """Every member of the majority that elected a leader has voted for it in its term. (A server
-    that is a majority alone needs no vote.)"""
+    """Each leader has an electing quorum, such as a majority, whose members have all voted for it
+    in its term. (A server that is a majority alone needs no vote.)"""
+
+    def is_elected(n: Expr, t: Expr, m: Expr) -> Expr:
+        quorum, has_voted = state.election_quorum(t), Or(state.voted(m, t, n), is_majority_alone(n))
+        return And(is_electing(quorum), Implies(is_member(m, quorum), has_voted))
+
     return ForAll(
         ("Node", "Int", "Node"),
-        lambda n, t, m: Implies(
-            And(state.was_leader(n, t), is_member(m, state.election_quorum(t))),
-            Or(state.voted(m, t, n), is_majority_alone(n)),
-        ),
+        lambda n, t, m: Implies(state.was_leader(n, t), is_elected(n, t, m)),
     )
 
 

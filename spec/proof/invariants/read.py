@@ -27,6 +27,7 @@ from spec.proof.vocabulary import (
     APPEND_ENTRIES,
     APPEND_ENTRIES_REPLY,
     entry_term,
+    is_electing,
     is_member,
     kind,
     message_round,
@@ -194,8 +195,8 @@ def required_index_is_committed(state: ClusterState) -> Expr:
 
 @invariant("read")
 def deposed_leaders_get_no_answers(state: ClusterState) -> Expr:
-    """Some majority has reached the term in which the index that an unconfirmed read requires was
-    committed. In an earlier term that the read's server leads, or may yet lead, no member has
+    """An electing quorum has reached the term in which the index that an unconfirmed read requires
+    was committed. In an earlier term that the read's server leads, or may yet lead, no member has
     answered a round that would confirm the read."""
 
     def has_moved_on(n: Expr, r: Expr, m: Expr) -> Expr:
@@ -207,9 +208,11 @@ def deposed_leaders_get_no_answers(state: ClusterState) -> Expr:
             ),
         )
 
-    return of_reads(
-        state, lambda n, r: ForAll(("Node",), lambda m: has_moved_on(n, r, m)), confirmed=False
-    )
+    def has_quorum(n: Expr, r: Expr) -> Expr:
+        have_moved_on = ForAll(("Node",), lambda m: has_moved_on(n, r, m))
+        return And(is_electing(state.required_quorum(n, r)), have_moved_on)
+
+    return of_reads(state, has_quorum, confirmed=False)
 
 
 @invariant("read")

@@ -1,0 +1,32 @@
+"""The variant of the guide "Change the protocol" gets the answers that the guide shows."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+
+import pytest
+
+from model_check.cli.main import run
+from tests.support.markdown import FENCED
+from tests.support.paths import ROOT
+
+GUIDE = (ROOT / "docs/how-to/change-the-protocol.md").read_text("utf-8")
+VARIANT, TEST, PROVED, VIOLATED = (each.group(3) for each in FENCED.finditer(GUIDE))
+
+
+@pytest.mark.parametrize(("electors", "code", "shown"), [(3, 0, PROVED), (2, 1, VIOLATED)])
+def test_the_proof_answers_as_shown(tmp_path, capsys, electors, code, shown):
+    (path := tmp_path / "flexible.py").write_text(VARIANT.replace("= 3, 2", f"= {electors}, 2"))
+    mutant = f"{path}:count_votes,has_majority"
+    assert run(["prove", "core", "--figure-2", "--jobs", "1", "--mutant", mutant]) == code
+    out = "".join(capsys.readouterr().out.split()).replace(f"{tmp_path}/", "")
+    assert "".join(shown.split()) in out
+
+
+def test_the_stateful_test_passes(tmp_path):
+    (tmp_path / "flexible.py").write_text(VARIANT)
+    (tmp_path / "test_flexible.py").write_text(TEST)
+    command = [sys.executable, "-m", "pytest", "test_flexible.py"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)  # noqa: S603
+    assert done.returncode == 0, done.stdout
