@@ -27,6 +27,11 @@ def unconfirmed(server: type[Server], traits: Traits) -> Iterator[str]:
             "the Raft stores its state, but restarts = False hides what a crash loses: "
             "remove that line"
         )
+    if defines(server, "client_write") and not traits.clients.acknowledges:
+        yield (
+            "client_write() never returned True, so no acknowledgement was judged: return True "
+            "when the Raft reports success, or define propose instead if it reports none"
+        )
     is_on_request = defines(server, "take_snapshot") and not traits.compacts_unasked
     if defines(server, "last_included") and not (traits.reads_threshold or is_on_request):
         yield (

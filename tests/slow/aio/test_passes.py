@@ -28,7 +28,8 @@ FOUND_BY_SCENES = {
 }
 INCONCLUSIVE = {
     "SwapsCommands HidesCommands": "nothing could have shown a lost entry",
-    "ReadsLocally NeverAcknowledges": "nothing could have shown a stale read",
+    "ReadsLocally NeverAcknowledges": "client_write() never returned True",
+    "Store NeverAcknowledges": "client_write() never returned True",
     "ForgetsVote NeverRestarts": "restarts = False hides",
     "InMemory Tiny": "set restarts = True",
     "InstallsLateSnapshot EveryTwo": "self.snapshot_threshold",
