@@ -5,14 +5,11 @@ the rules imply the properties. For the second, a *theory* (the invariants and r
 yields *obligations*, formulas for a solver to prove. The *extended* theory adds asynchronous disks
 and membership changes.
 
-If the proof fails with a rule or an invariant left out, the command looks for a *counterexample to
-induction*: a state of a small cluster that satisfies the invariants, and a step that breaks one.
+If the second part fails, `model_check.proof.failure` finds out why.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from itertools import chain
 from pathlib import Path
 
 import click
@@ -45,8 +42,9 @@ from model_check.proof.core.text import theorem_lines
 from model_check.proof.execution import EXECUTION, SERVERS
 from model_check.proof.extended_replay import ExtendedReplay, TakenAction
 from model_check.proof.extended_run import sample_run
-from model_check.proof.finite_models import find_counterexample, is_possible
-from model_check.proof.prove import ProofResult, prove
+from model_check.proof.failure import prove_or_explain
+from model_check.proof.finite_models import is_possible
+from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
 from model_check.proof.solvers import SolverName, missing
@@ -59,19 +57,16 @@ from model_check.proof.text import (
     satisfiable_headline,
 )
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
-from raft_ref.entry.installation import how_to_add
 from spec.proof.actions import ACTIONS
 from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.extended.invariants import EXTENDED_INVARIANTS
-from spec.proof.extended.obligations import PREFIX, ExtendedTheory
+from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.guards import DERIVED, GUARDS, WITHOUT_GUARD
 from spec.proof.induction import PROPERTY_LAYERS
 from spec.proof.invariants import INVARIANTS
 from spec.proof.obligations import Theory
 from spec.rules import RULES_BY_ID
 
-LONGEST_SEARCH = 60.0
-"""Seconds after which the search for a counterexample to induction ends."""
 _INVARIANT_NAMES = sorted(
     {each.name for each in INVARIANTS} | {it.name for it in EXTENDED_INVARIANTS}
 )
@@ -111,8 +106,8 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
     callback=_only_assumed,
     metavar="RULE",
     help="Do not assume that servers obey this rule; may be given several times. By default, only "
-    "the properties of several servers are then proved. If a proof fails, small worlds are "
-    "searched for a counterexample to induction.",
+    "the properties of several servers are then proved. The proof ends at the first step "
+    "that breaks an invariant, and shows it.",
 )
 @click.option(
     "--without-invariant",
@@ -120,8 +115,8 @@ def _only_assumed(context: object, option: object, names: tuple[str, ...]) -> tu
     multiple=True,
     callback=only_known("invariant", _INVARIANT_NAMES, ", ".join(_INVARIANT_NAMES)),
     metavar="NAME",
-    help="Leave out this invariant; may be given several times. If a proof fails, small worlds are "
-    "searched for a counterexample to induction.",
+    help="Leave out this invariant; may be given several times. The proof ends at the first step "
+    "that breaks another invariant, and shows it.",
 )
 @click.option(
     "--extended/--no-extended",
@@ -182,30 +177,27 @@ def prove_command(
         features = frozenset(PROVED_FEATURES if extended_theory else FIXED_FEATURES)
         scope = {"is_asynchronous": bool(extended_theory), "may_narrow": not extended}
         of_core = core_proof(subject, features, solvers, jobs, deadline, seed, **scope)
-    proof = ProofResult((), 0, 0)
+    proof, failure = ProofResult((), 0, 0), None
     if of_core is None or (of_core.verdict != "violated" and deadline.ended is None):
-        with live_status("generating the obligations") as update:
-            further = extended_theory.obligations(chosen) if extended_theory else ()
-            proof = prove(
-                chain(theory.obligations(chosen), further),
+        with live_status("examining the obligations") as update:
+            proof, failure = prove_or_explain(
+                (theory, extended_theory) if extended_theory else (theory,),
+                chosen,
                 solvers,
-                jobs=jobs,
-                deadline=deadline,
-                seed=seed,
+                jobs,
+                deadline,
+                seed,
                 on_progress=lambda done, of: update(f"{done} of {of} obligations settled"),
             )
-    report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core)
+    refuted = failure.obligation.name if failure and failure.example else None
+    report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core, refuted)
     if write_json(report, json_path):
-        lines = proof_lines(proof, chosen, solvers, theory, extended_theory)
+        lines = proof_lines(proof, chosen, solvers, theory, extended_theory, failure)
         verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
-        example = [*_counterexample_lines(proof, theory, deadline)] if rules or invariants else []
-        notes = example[:2]
-        if _EXAMPLE_FOLLOWS in example:
-            notes = ["a counterexample to induction, in a small world, is in the details"]
-        answer = proof_answer(proof, chosen, theory, extended_theory, notes)
+        answer = proof_answer(proof, chosen, theory, extended_theory, failure, deadline.ended)
         show_lines(
             lambda: answer if of_core is None else theorem_answer(verbose[0], of_core, answer),
-            [*verbose, *example],
+            verbose,
         )
     return EXIT_CODES[report.verdict]
 
@@ -269,36 +261,6 @@ def _extended_theory(
         return None
     kept = tuple(each for each in EXTENDED_INVARIANTS if each.name not in invariants)
     return ExtendedTheory(kept, frozenset(rules))
-
-
-_EXAMPLE_FOLLOWS = "a counterexample to induction, in a small world:"
-
-
-def _counterexample_lines(proof: ProofResult, theory: Theory, deadline: Deadline) -> Iterator[str]:
-    """A counterexample to one of the obligations that solvers failed to prove."""
-    unproved = {each.name for each in proof.unknown if each.attempts > 0}
-    if unproved and all(name.startswith(PREFIX) for name in unproved):
-        for rule in sorted(theory.without):
-            yield f"\nfor a run that breaks a property: raft-ref rules necessary --id {rule}"
-        return
-    left = LONGEST_SEARCH if deadline.left is None else min(LONGEST_SEARCH, deadline.left)
-    if not unproved or left == 0 or deadline.ended is not None:
-        return
-    yield ""
-    if missing(("z3",)):
-        yield f"z3 would search for a counterexample to induction: {how_to_add('proof')}"
-        return
-    try:
-        with enforced(deadline), deadline.phase("looking for a counterexample to induction"):
-            found = find_counterexample(theory, unproved, left)
-    except KeyboardInterrupt as interrupt:
-        yield f"no counterexample to induction: stopped by {deadline.interrupted(interrupt)}"
-        return
-    if found is None:
-        yield "no counterexample to induction was found in a small world"
-        return
-    yield _EXAMPLE_FOLLOWS
-    yield from found.lines
 
 
 # --- raft-ref prove satisfiable ------------------------------------------------------------------

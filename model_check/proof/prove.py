@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from importlib.resources import files
@@ -53,6 +53,12 @@ EXTENDED_UNSAT_CORES: dict[str, list[str]] = json.loads(
 """The unsat cores of `spec.proof.extended`."""
 
 
+def unsat_core(obligation: Obligation) -> Collection[str]:
+    """The hypotheses that the stored proof of an obligation needs; all, if none is stored."""
+    name = obligation.name
+    return UNSAT_CORES.get(name, EXTENDED_UNSAT_CORES.get(name, obligation.hypotheses))
+
+
 @dataclass(frozen=True, slots=True)
 class ProofQuestion:
     """An obligation as scripts for solvers."""
@@ -69,17 +75,13 @@ class ProofQuestion:
     @classmethod
     def of(cls, obligation: Obligation) -> ProofQuestion:
         """The question whether an obligation holds."""
-        hypotheses = obligation.hypotheses
-        core = UNSAT_CORES.get(
-            obligation.name, EXTENDED_UNSAT_CORES.get(obligation.name, hypotheses)
-        )
         return cls(
             obligation.name,
             obligation.kind,
             obligation.action,
             obligation.about,
-            script(obligation.only(core), obligation.goal),
-            script(hypotheses, obligation.goal),
+            script(obligation.only(unsat_core(obligation)), obligation.goal),
+            script(obligation.hypotheses, obligation.goal),
         )
 
     def result(
@@ -114,7 +116,7 @@ class ObligationResult:
     seed: int
     """The seed of the attempt that succeeded, or of the last one."""
     attempts: int
-    """0 if there was no time for it."""
+    """0 if there was no time for it, or if a counterexample to another one ended the proof."""
     seconds: float
 
 

@@ -53,6 +53,8 @@ class ProveReport(Report, frozen=True, kw_only=True):
     seconds: Duration
     obligations: Sequence[ObligationResult]
     """The obligations of the proof of the rules."""
+    refuted: str | UnsetType = UNSET
+    """The obligation for which a counterexample to induction was found."""
     core: CorePart | UnsetType = UNSET
     """The proof that the core obeys the rules, with its own features and assumptions."""
 
@@ -95,6 +97,7 @@ def prove_report(
     seed: int,
     extended: ExtendedTheory | None = None,
     core: CoreProof | None = None,
+    refuted: str | None = None,
 ) -> ProveReport:
     """The report of a proof."""
     left_out = {each.name for each in INVARIANTS if each not in theory.invariants}
@@ -110,6 +113,7 @@ def prove_report(
         seed=seed,
         seconds=round(proof.seconds + (core.seconds if core else 0), 3),
         obligations=proof.findings,
+        refuted=refuted or UNSET,
         core=UNSET if core is None else core_part(core),
     )
 

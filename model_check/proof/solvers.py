@@ -6,10 +6,11 @@ solver that finds no proof has not shown that there is none."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
 from importlib.util import find_spec
+from itertools import count, takewhile
 from typing import Any, Literal, TypeAlias
 
 SolverName: TypeAlias = Literal["cvc5", "z3"]
@@ -47,14 +48,48 @@ def is_proved(solver: SolverName, script: str, attempt: Attempt) -> bool:
     return cvc5_output(script, attempt)[-1:] == ["unsat"]
 
 
-def model(script: str, milliseconds: int) -> dict[str, str] | None:
-    """The value of each constant, as z3 writes it, in a model of a script; None if it finds no
-    model."""
+class Z3Model:
+    """A model of a script whose constants ``Sort_1``, ``Sort_2``, ... name all values of each
+    uninterpreted sort. Such a value is given by its number."""
+
+    def __init__(self, solver: Any) -> None:
+        self._solver, self._kept = solver, list[Any]()
+        self._adopt()
+
+    def _adopt(self) -> None:
+        self._model = self._solver.model()
+        self._symbols = {each.name(): each for each in self._model.decls()}
+
+    def prefer(self, names: Sequence[str]) -> None:
+        """Change the model so that these Boolean constants are true, as far as z3 finds that
+        possible. Earlier names take precedence."""
+        wanted = [self._symbols[name]() for name in names]
+        if str(self._solver.check(*self._kept, *wanted)) == "sat":
+            self._kept += wanted
+            self._adopt()
+        elif half := len(names) // 2:
+            self.prefer(names[:half])
+            self.prefer(names[half:])
+
+    def value(self, name: str, *arguments: int) -> int | None:
+        """The value of a constant or a function; None if the model leaves it open."""
+        if (symbol := self._symbols.get(name)) is None:
+            return None
+        sorts = (symbol.domain(place).name() for place in range(len(arguments)))
+        pairs = zip(sorts, arguments, strict=True)
+        given = (it if sort == "Int" else self._symbols[f"{sort}_{it}"]() for sort, it in pairs)
+        found, sort = self._model.eval(symbol(*given), model_completion=True), symbol.range().name()
+        if sort in ("Bool", "Int"):
+            return str(found) == "True" if sort == "Bool" else int(found.as_long())
+        named = takewhile(self._symbols.__contains__, (f"{sort}_{each}" for each in count(1)))
+        values = (self._model[self._symbols[each]] for each in named)
+        return next((number for number, each in enumerate(values, 1) if each.eq(found)), None)
+
+
+def model(script: str, milliseconds: int) -> Z3Model | None:
+    """A model of a script; None if z3 finds none."""
     solver = loaded_z3(script, Attempt(seed=0, milliseconds=milliseconds))
-    if str(solver.check()) != "sat":
-        return None
-    found = solver.model()
-    return {each.name(): str(found[each]) for each in found.decls() if each.arity() == 0}
+    return Z3Model(solver) if str(solver.check()) == "sat" else None
 
 
 def loaded_z3(script: str, attempt: Attempt) -> Any:

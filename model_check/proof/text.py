@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from textwrap import wrap
 
-from model_check.present.text.answer import (
-    ShortAnswer,
-)
+from model_check.present.text.advice import advice_after_stop
+from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.summary import without_guard
 from model_check.proof.execution import SERVERS
+from model_check.proof.explanation import failure_headline, failure_rows, run_cause
 from model_check.proof.extended_replay import TakenAction
+from model_check.proof.failure import ProofFailure
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult
 from model_check.proof.report import SatisfiableReport
@@ -32,17 +34,19 @@ def proof_lines(
     solvers: tuple[SolverName, ...],
     theory: Theory,
     extended: ExtendedTheory | None = None,
+    failure: ProofFailure | None = None,
 ) -> Iterator[str]:
     """The verdict, its assumptions, and the work of each solver."""
     if proof.verdict == "proved":
         bounds = "proved: for any number of servers, terms and log length"
         yield bounds if extended else f"{bounds}, on synchronous disks, with a fixed membership"
+    elif failure and (failure.example or failure.run):
+        yield f"unknown: {failure_headline(failure)}"
     else:
         count = len({each.name for each in proof.unknown})
         yield f"unknown: {count} of {proof.obligations} obligations not proved (nor refuted)"
-        unasked = len({each.name for each in proof.unknown if each.attempts == 0})
-        if unasked:
-            yield f"  no time for  {unasked} of them"
+    rows = [*(failure_rows(failure) if failure else ()), _untried(proof, failure)]
+    yield from (f"  {label:<12} {text}" for label, text in rows if text)
     yield f"  properties   {', '.join(properties)}"
     assumed = _assumed_rules(properties, theory, extended)
     yield f"  rules        {len(assumed)} of {len(SAFETY_RULES)} are assumed"
@@ -51,11 +55,23 @@ def proof_lines(
         yield from _listed("assumed, too", EXTENDED_ASSUMPTIONS.values())
     yield from _work_lines(proof, solvers)
     yield f"  time         {proof.seconds:.1f} s"
-    for each in proof.unknown[:10]:
+    failed = [each for each in proof.unknown if each.attempts]
+    for each in failed[:10]:
         yield f"  not proved   {each.name}, by {each.solver}"
-    if len(proof.unknown) > 10:
-        yield f"               and {len(proof.unknown) - 10} more"
+    if len(failed) > 10:
+        yield f"               and {len(failed) - 10} more"
     yield from without_guard(WITHOUT_GUARD)
+    if failure and failure.run:
+        yield f"\n{(cause := run_cause(*failure.run)).title}"
+        yield from (f"{it.place:>4}  {it.text}  {it.mark}".rstrip() for it in cause.steps)
+
+
+def _untried(proof: ProofResult, failure: ProofFailure | None) -> tuple[str, str]:
+    """The row on the obligations that no solver was asked for; its text is empty without any."""
+    count = len({each.name for each in proof.unknown if each.attempts == 0})
+    if failure and (failure.example or failure.run):
+        return "not tried", f"{count} obligations, which cannot save the proof" * bool(count)
+    return "no time for", f"{count} of the obligations" * bool(count)
 
 
 def _assumed_rules(
@@ -70,33 +86,37 @@ def proof_answer(
     properties: tuple[str, ...],
     theory: Theory,
     extended: ExtendedTheory | None,
-    notes: Iterable[str],
+    failure: ProofFailure | None,
+    stopped_by: str | None,
 ) -> ShortAnswer:
     """The default answer on the proof of the rules."""
     is_pass, rules = proof.verdict == "proved", len(_assumed_rules(properties, theory, extended))
     is_all = {*properties} == {*PROPERTY_LAYERS}
-    unasked = len({each.name for each in proof.unknown if each.attempts == 0})
-    return ShortAnswer(
-        headline=next(proof_lines(proof, properties, (), theory, extended)),
+    failed = {each.name for each in proof.unknown if each.attempts}
+    advice = advice_after_stop(stopped_by, "try another --seed or --solver")
+    answer = ShortAnswer(
+        headline=next(proof_lines(proof, properties, (), theory, extended, failure)),
         is_pass=is_pass,
+        explanation=[*failure_rows(failure)] if failure else (),
         checked=f"all {len(properties)} properties" if is_all else ", ".join(properties),
         caveats=[
             ("assumed", f"servers obey {rules} of the {len(SAFETY_RULES)} rules of safety"),
             *(("assumed", each) for each in EXTENDED_ASSUMPTIONS if extended),
             *(("left out", each) for each in sorted(theory.without)),
-            ("no time for", f"{unasked} of the obligations" * bool(unasked)),
-            *(
-                ("not proved", each.name, f"an obligation of {each.kind}")
-                for each in proof.unknown
-                if each.attempts
-            ),
-            *(("note", each.strip()) for each in notes),
+            _untried(proof, failure),
+            *(("not proved", each, "an obligation") for each in sorted(failed)),
         ],
         is_abridged=True,
-        advice="raft-ref prove core proves that the code obeys the rules"
-        if is_pass
-        else "give it a larger --budget, or try another --seed or --solver",
+        advice="raft-ref prove core proves that the code obeys the rules" if is_pass else advice,
     )
+    if not (failure and (failure.example or failure.run)):
+        return answer
+    causes, advice = [], "exclude this state by an invariant, or this step by a rule"
+    if failure.run:
+        causes = [run_cause(*failure.run)]
+        advice = f"keep the rule; raft-ref rules necessary --id {failure.run[0]} finds this run"
+    caveats = [_untried(proof, failure)]
+    return replace(answer, causes=causes, checked="", caveats=caveats, advice=advice)
 
 
 def _work_lines(proof: ProofResult, solvers: tuple[SolverName, ...]) -> Iterator[str]:

@@ -41,6 +41,7 @@ class FiniteDomains:
     def values(self, sort: Sort) -> list[Expr]:
         """All values of a sort."""
         counts = {"Node": 3, "Quorum": 3, "Entry": self.entries, "Message": self.messages}
+        counts["Members"] = 3  # at most: they need not be distinct
         if sort == "Int":
             return [_number(number) for number in range(self.min_number, self.max_number + 1)]
         return [constant(f"{sort}_{number}", sort) for number in range(1, counts[sort] + 1)]

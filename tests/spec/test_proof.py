@@ -12,7 +12,6 @@ from jsonschema import Draft202012Validator
 from model_check.cli import prove as command
 from model_check.cli.main import run
 from model_check.cli.prove import usual_properties
-from model_check.kernel.deadline import Deadline
 from model_check.proof.prove import (
     UNSAT_CORES,
     ProofQuestion,
@@ -212,16 +211,6 @@ def test_what_was_not_asked_is_told_and_not_explained(capsys: pytest.CaptureFixt
     out = capsys.readouterr().out
     assert "no time for" in out
     assert "counterexample" not in out
-
-
-def test_without_z3_no_counterexample_is_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        command, "missing", lambda solvers: [each for each in solvers if each == "z3"]
-    )
-    question = ProofQuestion("a", "lemma", "", "a", "", "")
-    proof = ProofResult((question.result("cvc5", "unknown", attempts=1),), 1, 0.1)
-    lines = command._counterexample_lines(proof, Theory(), Deadline())
-    assert "z3 would search for a counterexample" in "".join(lines)
 
 
 @pytest.mark.expensive

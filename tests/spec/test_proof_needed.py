@@ -10,6 +10,8 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.proof.explanation import failure_rows
+from model_check.proof.failure import ProofFailure
 from model_check.proof.finite_models import counterexample, find_counterexample
 from model_check.proof.prove import UNSAT_CORES
 from model_check.rules.necessity import NECESSITY
@@ -228,10 +230,10 @@ def test_a_counterexample_shows_why_an_obligation_is_lost_without_a_rule(rule: s
     lost = obligation_of(without_rule(rule), name)
     found = counterexample(lost, domains)
     assert found is not None
-    title, *servers = found.lines
-    assert lost.about in title
-    assert len(servers) == 3
-    assert sum("->" in line for line in servers) == 1
+    rows = dict(failure_rows(ProofFailure(without_rule(rule), lost, found, None)))
+    assert rows["invariant"].startswith(f"{lost.about}: ")
+    assert rows["left out"].startswith(f"{rule}: ")
+    assert rows["after"].startswith("S")
 
 
 @pytest.mark.expensive
@@ -292,9 +294,9 @@ def test_if_only_the_decomposition_fails_the_step_is_shown() -> None:
     lost = [name for name in lost_without(rule) if name.startswith("decomposition/propose/")]
     found = find_counterexample(replace(without_rule(rule), actions=()), lost)
     assert found is not None
-    title, step = found.lines
-    assert title.startswith("The action 'propose' breaks LEADER-")
-    assert "leader in term" in step
+    rows = dict(failure_rows(ProofFailure(without_rule(rule), found.obligation, found, None)))
+    assert rows["claim"].startswith("LEADER-")
+    assert "leader, term" in rows["before"]
 
 
 @pytest.mark.expensive

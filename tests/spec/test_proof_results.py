@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
+from model_check.proof.explanation import failure_rows
+from model_check.proof.failure import ProofFailure
 from model_check.proof.finite_models import counterexample
 from model_check.proof.prove import ProofQuestion, ProofResult, prove
 from model_check.proof.solvers import model
-from spec.proof.actions.action import SERVER
+from spec.proof.actions.action import EVENT, SERVER
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.induction import Obligation
 from spec.proof.logic.formulas import FALSE, And, Distinct, Equal, Expr, Not, Or, constant, expr_of
+from spec.proof.obligations import Theory
 from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP, SymbolicServer
 from spec.proof.vocabulary import CANDIDATE, KINDS, entry_term, kind
@@ -75,29 +80,26 @@ def has_voted_for(server: SymbolicServer, candidate: Expr) -> Expr:
     return And(server.has_voted, Equal(server.voted_for, candidate))
 
 
-def lines_of(obligation: Obligation) -> list[str]:
+def rows_of(obligation: Obligation) -> list[tuple[str, str]]:
+    """The rows between the claim and the answer on reachability."""
     found = counterexample(obligation, DOMAINS)
     assert found is not None
-    return list(found.lines)
+    rows = failure_rows(ProofFailure(Theory(), obligation, found, None))
+    return [(label, re.sub(r":v\d", ":v", text)) for label, text in rows if text][1:-1]
 
 
-WITHOUT_VOTE = "candidate in term 2, has not voted, entries of terms [1 2], commit index 1"
-WITH_VOTE = "candidate in term 2, voted for S3, entries of terms [1 2], commit index 1"
-COMPACTED = (
-    "candidate in term 2, voted for S1, snapshot up to index 1 of term 1, entries of terms [2], "
-    "commit index 1"
-)
+WITHOUT_VOTE = "candidate, term 2, no vote, log [1:v 2:v], commit 1"
+WITH_VOTE = "candidate, term 2, voted S3, log [1:v 2:v], commit 1"
+COMPACTED = "candidate, term 2, voted S1, log (snapshot to index 1 of term 1) [2:v], commit 1"
+QUIET = Not(Or(EVENT.is_timeout, EVENT.is_restart, EVENT.is_receipt))
 
 
 @pytest.mark.parametrize(
-    ("action", "title", "change"),
-    [
-        ("", "All invariants hold, but wrong does not:", ""),
-        ("vote", "S2 votes; then wrong does not hold:", f"  ->  {WITH_VOTE}"),
-    ],
+    ("action", "label", "change"),
+    [("", "state", []), ("vote", "before", [("step", "S2 votes"), ("after", f"S2: {WITH_VOTE}")])],
     ids=["state", "action"],
 )
-def test_a_counterexample_shows_each_server(action: str, title: str, change: str) -> None:
+def test_a_counterexample_shows_each_server(action: str, label: str, change: list) -> None:
     one, two, three = map(PRE.server, (S1, S2, S3))
     state = And(
         *(is_candidate(one, base=1), has_voted_for(one, S1)),
@@ -105,12 +107,12 @@ def test_a_counterexample_shows_each_server(action: str, title: str, change: str
         *(is_candidate(three), has_voted_for(three, S3)),
     )
     vote = And(constant("has_new_vote", "Bool"), Equal(constant("new_vote", "Node"), S3))
-    hypotheses = {"state": state, "vote": And(Equal(SERVER, S2), vote)}
-    assert lines_of(Obligation("lemma", "wrong", action, 0, hypotheses, FALSE)) == [
-        title,
-        f"  S1  {COMPACTED}",
-        f"  S2  {WITHOUT_VOTE}{change}",
-        f"  S3  {WITH_VOTE}",
+    hypotheses = {"state": state, "vote": And(Equal(SERVER, S2), vote, QUIET)}
+    assert rows_of(Obligation("lemma", "wrong", action, 0, hypotheses, FALSE)) == [
+        (label, f"S1: {COMPACTED}"),
+        ("", f"S2: {WITHOUT_VOTE}"),
+        ("", f"S3: {WITH_VOTE}"),
+        *change,
     ]
 
 
@@ -121,7 +123,5 @@ def test_a_counterexample_to_the_decomposition_shows_the_whole_step() -> None:
         "before": And(is_candidate(before), Not(before.has_voted)),
         "after": And(is_candidate(after), has_voted_for(after, S3)),
     }
-    assert lines_of(Obligation("decomposition", "VOTE-ONCE", "vote", 0, hypotheses, FALSE)) == [
-        "The action 'vote' breaks VOTE-ONCE, in a step that obeys all other rules:",
-        f"  S2  {WITHOUT_VOTE}  ->  {WITH_VOTE}",
-    ]
+    rows = dict(rows_of(Obligation("decomposition", "VOTE-ONCE", "vote", 0, hypotheses, FALSE)))
+    assert (rows["before"], rows["after"]) == (f"S2: {WITHOUT_VOTE}", f"S2: {WITH_VOTE}")

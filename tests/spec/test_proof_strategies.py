@@ -81,28 +81,27 @@ def test_the_options_of_an_attempt_reach_the_solvers(monkeypatch):
 # --- counterexamples -----------------------------------------------------------------------------
 
 
-class SmallTheory(SimpleNamespace):
-    def obligations(self):
+class SmallTheory:
+    def induction(self):
+        return self
+
+    def obligations(self, properties=None):
         kinds = ("property", "lemma", "decomposition", "consecution", "initiation")
-        about = "unaided" if self.without_lemmas else "aided"
         return [
-            Obligation(kind, about, action, 0, {}, P)
+            Obligation(kind, "a", action, 0, {}, P)
             for kind, action in product(kinds, ("", "vote", "send"))
         ]
 
 
 @pytest.mark.parametrize("action", ["", "vote"])
 def test_counterexamples_are_sought_in_small_domains_and_for_invariants_first(action, monkeypatch):
-    theory, tried = SmallTheory(without_lemmas=frozenset()), []
-    monkeypatch.setattr(finite_models, "replace", lambda _, **fields: SmallTheory(**fields))
+    theory, tried = SmallTheory(), []
     monkeypatch.setattr(finite_models, "counterexample", lambda *given: tried.append(given))
     unknown = [each.name for each in theory.obligations() if each.action == action]
     assert finite_models.find_counterexample(theory, unknown) is None
-    aided = [(kind, "aided") for kind in ("consecution", "initiation")]
-    rest = [(kind, "aided") for kind in ("property", "lemma", "decomposition")]
-    order = aided + [("consecution", "unaided")] * bool(action) + rest
-    assert [(domains, (it.kind, it.about), it.action, limit) for it, domains, limit in tried] == [
-        (*each, action, 2000) for each in product(finite_models.DOMAINS, order)
+    order = ("initiation", "consecution", "property", "lemma", "decomposition")
+    assert [(domains, it.kind, it.action, limit) for it, domains, limit in tried] == [
+        (*each, action, 6000) for each in product(finite_models.DOMAINS, order)
     ]
 
 
@@ -110,10 +109,11 @@ def test_counterexamples_are_sought_in_small_domains_and_for_invariants_first(ac
 def test_a_counterexample_gets_only_the_time_that_is_left(elapsed, limits, monkeypatch):
     clock, tried = iter([3, 3 + elapsed]), []
     monkeypatch.setattr(finite_models, "monotonic", lambda: next(clock))
-    monkeypatch.setattr(finite_models, "counterexample", lambda *it: tried.append(it[2]) or "found")
-    theory = SmallTheory(without_lemmas=frozenset())
+    model = SimpleNamespace(obligation=SmallTheory().obligations()[0])
+    monkeypatch.setattr(finite_models, "counterexample", lambda *it: tried.append(it[2]) or model)
+    theory = SmallTheory()
     found = finite_models.find_counterexample(theory, [theory.obligations()[0].name], 1)
-    assert (found, tried) == ("found" if limits else None, limits)
+    assert (found, tried) == (model if limits else None, limits)
 
 
 def test_invariants_on_choosable_entries_are_evaluated_for_every_choice(monkeypatch):

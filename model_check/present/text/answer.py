@@ -73,6 +73,8 @@ class ShortAnswer:
     headline: str
     """The first line, which begins with the verdict and a colon."""
     is_pass: bool
+    explanation: Sequence[AnswerRow] = ()
+    """Rows that follow the headline, each by itself, and are never shortened."""
     causes: Sequence[AnswerCause] = ()
     """The defects that were found, the worst first."""
     checked: str = ""

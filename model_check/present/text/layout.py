@@ -90,6 +90,7 @@ class _Page:
 
     def __init__(self, answer: ShortAnswer, replay: Sequence[str], details: Sequence[str]) -> None:
         self._headline = Paragraph("", [[answer.headline]], indent=2)
+        self._explanation = [Paragraph(_label(at), [[it]]) for at, it in answer.explanation if it]
         self._worst, self._steps = list[Paragraph](), list[KeyStep]()
         for worst in answer.causes[:1]:
             settings = "run", settings_phrase(worst.settings)
@@ -115,7 +116,8 @@ class _Page:
     def parts(self) -> list[Paragraph]:
         """All paragraphs, from top to bottom."""
         steps = (part for step in self._steps for part in self._step_paragraphs[step])
-        parts = [self._headline, *self._worst, *self._gaps, *steps, *self._replay]
+        parts = [self._headline, *self._explanation, *self._worst, *self._gaps, *steps]
+        parts += self._replay
         if self._further:
             parts += [Paragraph(""), *self._further]
         if omitted := Counter(cause.severity for cause in self._others[len(self._further) :]):

@@ -16,6 +16,7 @@ from model_check.proof.core.scope import brief_assumptions_for
 from model_check.proof.core.text import (
     core_lines,
     feature_advice,
+    goal_rows,
     open_goals,
     open_row,
     script_text,
@@ -48,13 +49,13 @@ def core_answer(proof: CoreProof) -> ShortAnswer:
             answer, caveats=[*_scope(proof)], advice="raft-ref check tests what is not proved"
         )
     unproved = [("not proved", each.name) for each in proof.received if each.verdict != "proved"]
-    caveats = [
-        (*open_row(case, it), f"a goal of the kind {it.kind}") for case, it in open_goals(proof)
-    ]
+    found = open_goals(proof)
+    rows = [*goal_rows(*found[0])] if found else []
+    caveats = [(*open_row(case, it), f"a goal of the kind {it.kind}") for case, it in found[1:]]
     advice = unknown_advice(proof) or "the details show each open goal with its source line"
-    if not any(goal.kind == "subset" for _, goal in open_goals(proof)):  # else time would not help
+    if not any(goal.kind == "subset" for _, goal in found):  # else time would not help
         advice = advice_after_stop(proof.stopped_by, advice)
-    return replace(answer, caveats=[*caveats, *unproved], advice=advice)
+    return replace(answer, explanation=rows, caveats=[*caveats, *unproved], advice=advice)
 
 
 def theorem_answer(headline: str, core: CoreProof, rules: ShortAnswer) -> ShortAnswer:

@@ -25,11 +25,14 @@ from model_check.proof.core.scope import (
 )
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
+from model_check.proof.explanation import state_text
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.prove import ProofResult
+from model_check.stepped.describe import describe_event
 from raft_ref.features import FEATURES, features_of
 from spec.monitor.profiles import ON_APPLY
 from spec.properties import FIGURE_3
+from spec.rules import RULES_BY_ID
 
 MOST_ELEMENTS, MOST_EVENTS, MOST_OPEN_GOALS = 4, 12, 5
 """The most that are shown of each. The report has all."""
@@ -213,12 +216,24 @@ def open_row(case: str, goal: OpenGoal) -> tuple[str, str]:
     return label, f"{where}{texts[goal.kind]} ({case})"
 
 
-def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
-    yield from _row(*open_row(case, goal))
-    if goal.line:
-        yield from _row("", _source(goal.line))
+def goal_rows(case: str, goal: OpenGoal) -> Iterator[tuple[str, str]]:
+    """A goal that was not proved in words, with the step for which the solver says it fails."""
+    yield open_row(case, goal)
+    yield "", _source(goal.line) if goal.line else ""
+    yield "rule", statement_of(goal.name) if goal.name in RULES_BY_ID else ""
     if goal.example and goal.kind != "subset":
-        for label, each in zip(("  perhaps if", "", ""), goal.example, strict=True):
+        config, state, event = goal.example
+        yield "perhaps if", f"S{config.id}: {state_text(state)}"
+        yield "", f"{as_python(state.role, MOST_ELEMENTS)}, with {as_python(config)}"
+        yield "and then", describe_event(config.id, event)
+        yield "reachable", "not known: the code is wrong, or the local invariant allows too much"
+
+
+def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:
+    for label, text in goal_rows(case, goal):
+        yield from _row(label, text)
+    if goal.example and goal.kind != "subset":
+        for label, each in zip(("as Python", "", ""), goal.example, strict=True):
             yield from _row(label, as_python(each, MOST_ELEMENTS))
 
 

@@ -44,11 +44,10 @@ def test_without_a_redundant_rule_all_is_proved_but_for_changes_on_apply(rule, c
     # This lemma says nothing unless changes take effect on apply.
     needing = {"extended/lemma/leaders-may-count"} if rule == "COMMIT-MONOTONIC" else set()
     assert run(["prove", "--without", rule, "--extended", "--json", "-"]) == (4 if needing else 0)
-    assert {
-        result["name"].rpartition("/")[0]
-        for result in json.loads(capsys.readouterr().out)["obligations"]
-        if result["verdict"] != "proved"
-    } == needing
+    report = json.loads(capsys.readouterr().out)
+    # A counterexample ends the proof, so only the obligations that were tried count.
+    failed = [it for it in report["obligations"] if it["verdict"] != "proved" and it["attempts"]]
+    assert {each["name"].rpartition("/")[0] for each in failed} == needing
 
 
 @pytest.mark.parametrize("name", BY_INVARIANT)
@@ -57,3 +56,11 @@ def test_without_an_invariant_an_obligation_is_lost(name: str) -> None:
     lost = obligation_of(without_invariant(name), about)
     assert counterexample(lost, domains) is not None
     assert is_lost(lost)
+
+
+@pytest.mark.parametrize("name", [*BY_RULE, *BY_INVARIANT])
+def test_the_command_explains_each_failure(name: str, capsys) -> None:
+    assert run(["prove", "--without" if name in BY_RULE else "--without-invariant", name]) == 4
+    out = capsys.readouterr().out
+    assert out.startswith(f"unknown: the proof fails without {name}")
+    assert ("a run breaks" in out) is (name in BY_RULE)

@@ -1,0 +1,271 @@
+"""A failed proof of the rules in words: the claim, a step that breaks it, and a real run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import partial
+from inspect import getdoc
+from itertools import product
+from typing import Any, get_args
+
+from model_check.findings.severity import severity_of
+from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
+from model_check.present.text.summary import statement_of
+from model_check.proof.failure import ProofFailure
+from model_check.proof.finite_models import CounterexampleToInduction, is_of_step
+from model_check.proof.solvers import missing
+from model_check.raft.most_general import MostGeneralRun, most_general_steps
+from model_check.rules.necessity import NECESSITY
+from model_check.stepped.describe import describe_action, describe_log, describe_output
+from raft_ref import HeartbeatTimeout, Leader, NodeState, RoleName, role_name
+from raft_ref.schema import fields_of
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import rule_violations
+from spec.most_general.reads import is_chosen
+from spec.proof import vocabulary
+from spec.proof.extended import vocabulary as extended
+from spec.proof.extended.state import ExtendedClusterState
+from spec.proof.invariants.consequences import CONSEQUENCES
+from spec.proof.logic.evaluation import compiled
+from spec.proof.logic.formulas import Expr, Sort, constant, expr_of, subexpressions, subgoals
+from spec.proof.state import ClusterState, parts_of
+from spec.proof.step import ANY_STEP, SymbolicServer, SymbolicStep
+
+_FACTS = {
+    "sent": "{0} was{no} sent",
+    "released": "{0} has{no} left its sender",
+    "voted": "{0} has{no} voted for {2} in term {1}",
+    "votes_granted": "{0} has{no} received the vote of {1}",
+    "was_leader": "{0} has{no} led term {1}",
+    "has_leader": "term {0} has{no} had a leader",
+    "leader": "the leader of term {0} is {value}",
+    "election_quorum": "{value} elected the leader of term {0}",
+    "leader_entry": "the leader of term {0} has {value} at index {1}",
+    "leader_length": "the log of the leader of term {0} ends at index {value}",
+    "start_entry": "{0} entered term {1} with {value} at index {2}",
+    "start_length": "{0} entered term {1} with a log of length {value}",
+    "matched": "{0} has{no} matched the leader of term {1} up to index {2}",
+    "acknowledged_index": "{0} has an acknowledgement from {1} up to index {value}",
+    "committed_index": "term {0} has committed up to index {value}",
+    "commit_quorum": "term {0} counted the replicas of {value}",
+    "known_index": "{0} has known index {value} to be committed",
+    "commit_term": "{0} relies on commits of term {value}",
+    "leader_commit_index": "the leader of term {0} has known index {value} to be committed",
+    "applied": "{1} was{no} applied at index {0}",
+    "required_index": "index {value} was committed when read {1} of {0} began",
+}
+"""By part of the state: a sentence on its arguments and value. Others are shown as equations."""
+_SHOWN = re.compile("current_term|has_voted|voted_for|role|commit_index|log_|written_|answered$")
+"""The parts of the state that the rows of servers and of the step show."""
+
+
+def state_text(state: NodeState) -> str:
+    """The role, term, vote, log and commit index of a server."""
+    stored = _stored_text(state.current_term, state.voted_for, describe_log(state.log))
+    return f"{role_name(state.role)}, {stored}, commit {state.commit_index}"
+
+
+def _stored_text(term: int, vote: int | None, log: str) -> str:
+    return f"term {term}, {'no vote' if vote is None else f'voted S{vote}'}, log {log}"
+
+
+def failure_headline(failure: ProofFailure) -> str:
+    """The reason why a proof fails, if a counterexample or a run shows it."""
+    kind, lacks = failure.obligation.kind, ", ".join(sorted(failure.theory.induction().without))
+    reason = "a step breaks an invariant" if kind == "consecution" else "a claim does not follow"
+    reason = reason if failure.example else "a run breaks a property"
+    return f"the proof fails{lacks and f' without {lacks}'}: {reason}"
+
+
+def failure_rows(failure: ProofFailure) -> Iterator[AnswerRow]:
+    """The claim that is not proved, its counterexample, and whether a run can reach that."""
+    own, whole = failure.obligation, type(failure.theory)()
+    proof, without = whole.induction(), failure.theory.induction().without
+    lemmas = [*proof.consequences, *(each for it in proof.actions for each in it.lemmas)]
+    texts = {it.name: getdoc(it.proof) for it in (*proof.step_lemmas, *(it.lemma for it in lemmas))}
+    texts |= {it.name: it.statement for it in (*CONSEQUENCES, *proof.invariants)}
+
+    def stated(name: str) -> str:
+        text = statement_of(name) if name[0].isupper() else texts.get(name.partition(":")[0])
+        return f"{name}: {' '.join(text.split())}" if text else name.replace("-", " ")
+
+    does = next((each.does for each in whole.actions if each.name == own.action), "")
+    yield "invariant" if own.kind == "consecution" else "claim", stated(own.about)
+    if failure.example is None:
+        reason = "z3 is not installed" if missing(("z3",)) else "a short search found none"
+        yield "not proved", f"{does and f'when a server {does}. '}No counterexample: {reason}"
+        return
+    example = _Example(failure, failure.example)
+    yield from example.rows(does)
+    lost = next((it for it in proof.obligations() if it.name == own.name), own).only(without)
+    ignored = [name for name, formula in lost.items() if not example.value(formula)]
+    yield from (("left out", stated(name)) for name in ignored[:2])
+    unknown = "not known: the solver chose this state, and no run to it was searched for"
+    if own.kind == "initiation":
+        yield "reachable", "yes: every run begins in this state"
+    elif ignored and not failure.theory.without:
+        yield "reachable", "no: it breaks what is left out, which raft-ref prove shows of all runs"
+    else:
+        yield "reachable", unknown + "; but the run below is real" * bool(failure.run)
+
+
+class _Example:
+    """A counterexample to induction as servers, logs and messages."""
+
+    def __init__(self, failure: ProofFailure, found: CounterexampleToInduction) -> None:
+        self._found, self._proof = found, failure.theory.induction()
+        self._nodes, self._read = found.domains.values("Node"), list[str]()
+        self._ranges: dict[Sort, list[int]] = {
+            sort: sorted({found.model.value(it.head) or 1 for it in found.domains.values(sort)})
+            for sort in ("Node", "Quorum", "Entry", "Message", "Members")
+        }
+        self._ranges["Int"] = [*range(found.domains.min_number, found.domains.max_number + 1)]
+
+    def value(
+        self, expr: Expr, bound: Mapping[str, int] | None = None, state: ClusterState | None = None
+    ) -> Any:
+        """The value of an expression with some constants ``bound``, in ``state`` if it is given."""
+        parts = {it.head: partial(self._applied, it, state) for it in subexpressions(expr)}
+        constants = {it.head: parts[it.head]() for it in subexpressions(expr) if not it.arguments}
+        return compiled(expr, self._ranges)({**parts, **constants, **(bound or {})})
+
+    def _applied(self, symbol: Expr, state: ClusterState | None, *values: int) -> int:
+        """The value of a symbol. A part of ``state`` that is read is also noted, in words."""
+        if state is None or symbol.head not in parts_of(state):
+            found = self._found.model.value(symbol.head, *values)
+            return {"Bool": False, "Int": 0}.get(symbol.sort, 1) if found is None else found
+        names = [constant(f"argument{at}", it.sort) for at, it in enumerate(symbol.arguments)]
+        given = {name.head: each for name, each in zip(names, values, strict=True)}
+        value: int = self.value(getattr(state, symbol.head)(*names), given)
+        if not _SHOWN.match(symbol.head):
+            texts = [self._named(name.sort, given[name.head]) for name in names]
+            result, equation = self._named(symbol.sort, value), f"{symbol.head}({', '.join(texts)})"
+            fact = _FACTS.get(symbol.head, "").format(*texts, value=result, no=" not" * (not value))
+            self._read.append(fact or f"{equation.removesuffix('()')} = {result}")
+        return value
+
+    def _history(self, claim: Expr, state: ClusterState) -> str:
+        """The last facts that a false instance of a claim reads, beyond the servers' states."""
+        for part in subgoals(claim):
+            leaves = {it for it in subexpressions(part) if re.fullmatch(r"[a-z]_\d+", it.head)}
+            bound = (each for it in subexpressions(part) for each in it.bound)
+            free = {it.head: self._ranges[it.sort] for it in sorted(leaves - {*bound}, key=str)}
+            for values in product(*free.values()):
+                self._read = []
+                if not self.value(part, dict(zip(free, values, strict=True)), state):
+                    return "; ".join([*dict.fromkeys(self._read)][-5:])
+        return ""
+
+    def rows(self, does: str) -> Iterator[AnswerRow]:
+        """The servers, the step, the servers that it changes, and the history that matters."""
+        own, proof = self._found.obligation, self._proof
+        if is_of_step(own):
+            yield "before", self._server(ANY_STEP.server, ANY_STEP.before)
+            yield "step", self._step(ANY_STEP, does or "takes a step")
+            yield "after", self._server(ANY_STEP.server, ANY_STEP.after)
+            return
+        action = next((each for each in proof.actions if each.name == own.action), None)
+        before = [*self._servers(pre := proof.initial if own.kind == "initiation" else proof.pre)]
+        yield from zip(["before" if action else "state", *[""] * 5], before, strict=False)
+        if action:
+            yield "step", self._step(action.step, does)
+            changed = [each for each in self._servers(action.post) if each not in before]
+            yield "after", "; ".join(changed) or "the servers are as before"
+        if action and own.kind == "consecution":
+            yield "and now", self._history(proof.known[own.about], action.post)
+        else:
+            yield "history", self._history(own.goal, pre)
+
+    def _servers(self, state: ClusterState) -> Iterator[str]:
+        for node in self._nodes:
+            yield self._server(node, server := state.server(node))
+            if isinstance(state, ExtendedClusterState) and self.value(
+                extended.HAS_ASYNCHRONOUS_DISKS
+            ):
+                disk = self._stored(state.durable(node))
+                yield from [f"{self._text(node)} on disk: {disk}"] * (disk != self._stored(server))
+
+    def _server(self, node: Expr, server: SymbolicServer) -> str:
+        role = dict(enumerate(get_args(RoleName))).get(self.value(server.role), "no role")
+        stored, commit = self._stored(server), self.value(server.commit_index)
+        return f"{self._text(node)}: {role}, {stored}, commit {commit}"
+
+    def _stored(self, server: vocabulary.SymbolicPersistent) -> str:
+        value, log = self.value, server.log
+        base = max(value(log.base), 0)
+        snapshot = f"(snapshot to index {base} of term {value(log.base_term)}) " * bool(base)
+        entries = (self._text(log.at(expr_of(at + 1))) for at in range(base, value(log.length)))
+        vote = value(server.voted_for) if value(server.has_voted) else None
+        return _stored_text(value(server.current_term), vote, f"{snapshot}[{' '.join(entries)}]")
+
+    def _step(self, step: SymbolicStep, does: str) -> str:
+        event, output, text = step.event, step.output, self._text
+        causes = {event.is_timeout: "times out", event.is_restart: "restarts"}
+        causes[event.is_receipt] = f"receives {text(event.message)}"
+        place = f"index {text(output.index)}"
+        made = {output.is_send: text(output.message), output.is_restore: place}
+        made |= {output.is_answer: place, output.is_apply: f"{text(output.entry)} at {place}"}
+        cause = "".join(f"{it}, and " for holds, it in causes.items() if self.value(holds))
+        result = "".join(f": {it}" for holds, it in made.items() if self.value(holds))
+        return f"{text(step.server)} {cause}{does}{result}"
+
+    def _text(self, expr: Expr) -> str:
+        return self._named(expr.sort, self.value(expr))
+
+    def _named(self, sort: Sort, number: int) -> str:
+        own, value = constant(f"{sort}_{number}", sort), self.value
+        if sort == "Quorum":
+            inside = (self._text(it) for it in self._nodes if value(vocabulary.is_member(it, own)))
+            return f"{{{', '.join(inside)}}}"
+        if sort == "Entry":
+            is_change = value(extended.CHANGES_MEMBERS) and value(extended.is_configuration(own))
+            content = self._text(extended.entry_members(own)) if is_change else f"v{number}"
+            return f"{value(vocabulary.entry_term(own))}:{content}"
+        prefix = {"Node": "S", "Members": "config"}.get(sort, "")
+        return self._message(own) if sort == "Message" else f"{prefix}{number}"
+
+    def _message(self, message: Expr) -> str:
+        kind = vocabulary.KINDS[self.value(vocabulary.kind(message))]
+        symbols = vars(vocabulary) | {"term": vocabulary.message_term}
+        values = {
+            it.name: self.value(symbols[it.name](message))
+            for it in fields_of(kind)
+            if it.name in symbols
+        }
+        way = f"from S{values.pop('source')} to S{values.pop('destination')}"
+        if "prev_log_index" in values:
+            indexes = range(
+                values["prev_log_index"], self.value(vocabulary.last_new_index(message))
+            )
+            entries = (self._text(vocabulary.sent_entry(message, at + 1)) for at in indexes)
+            values["entries"] = f"[{' '.join(entries)}]"
+        return f"{kind.__name__}({', '.join(f'{at}={it}' for at, it in values.items())}) {way}"
+
+
+def run_cause(rule: str, run: MostGeneralRun) -> AnswerCause:
+    """A run without a rule: the property that it breaks, and each step with its server's state."""
+    checker = RuleChecker(features=NECESSITY[rule].searches[0].features)
+    breaches = rule_violations(run.initial, most_general_steps(run.moments), checker)
+    first, steps = next((it.action for it in breaches if it.rule.id == rule), None), []
+    for at, moment in enumerate(run.moments, start=1):
+        assert moment.before is not None
+        assert moment.outcome is not None
+        old, new = moment.before, moment.outcome.state
+        made = [*map(describe_output, filter(is_chosen, moment.outcome.outputs))]
+        wins = isinstance(new.role, Leader) and not isinstance(old.role, Leader)
+        commits = old.commit_index < new.commit_index
+        does = re.sub(r"(?<=\w)\(.*\)", "", describe_action(moment.action))
+        if isinstance(
+            getattr(moment.action, "event", None), HeartbeatTimeout
+        ):  # any moment will do
+            does = f"S{moment.node} {'is elected' if wins else 'commits' if commits else 'acts'}"
+        weight = (
+            2 * (wins or commits or old.log != new.log) + bool(made) + 3 * (at == len(run.moments))
+        )
+        text = "; ".join([f"{does}: {state_text(new)}", *made])
+        steps.append(KeyStep(str(at), text, f"breaks {rule}" * (at == first), weight))
+    assert run.violation is not None
+    title = f"without {rule}, a run breaks {run.violation.property}: {run.violation.explanation}"
+    severity = severity_of([run.violation.property])
+    return AnswerCause(severity=severity, title=title, steps=steps, run_length=len(steps))
