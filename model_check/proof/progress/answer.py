@@ -12,7 +12,7 @@ from model_check.present.text.summary import count
 from model_check.proof.core.text import core_lines
 from model_check.proof.progress.prove import LEMMAS, OpenLemma, ProgressProof
 from model_check.proof.progress.runs import MOST_ELECTIONS, StuckRun
-from model_check.stepped.describe import describe_event, listed
+from model_check.stepped.describe import describe_event, describe_log, listed
 from raft_ref import Leader, NodeState
 
 ASSUMPTIONS = (
@@ -57,7 +57,7 @@ def progress_answer(proof: ProgressProof, stopped_by: str | None = None) -> Shor
     if proof.open_lemmas:
         advice = "the details state each lemma that fails"
     elif proof.safety and not is_proved and not proof.obstacle:
-        advice = "raft-ref prove core --figure-2 says why safety is not proved"
+        advice = "the same options for raft-ref prove core --figure-2 say why safety is not proved"
     return ShortAnswer(
         headline=progress_headline(proof),
         is_pass=is_proved,
@@ -92,6 +92,8 @@ def _rows(proof: ProgressProof, lemmas: int) -> Iterator[AnswerRow]:
         yield from _example_rows(proof, lemma)
     if others := proof.open_lemmas[lemmas:]:
         yield "nor", ", ".join(each.name for each in others)
+    if proof.goals and not (proof.open_lemmas or proof.safety):
+        yield "safety", "not tried; the lemmas hold, but assume it"
     if proof.safety and proof.safety.verdict != "proved" and not proof.obstacle:
         yield "safety", next(core_lines(proof.safety))
 
@@ -99,7 +101,9 @@ def _rows(proof: ProgressProof, lemmas: int) -> Iterator[AnswerRow]:
 def _example_rows(proof: ProgressProof, lemma: OpenLemma) -> Iterator[AnswerRow]:
     if lemma.example is not None and proof.stuck is None:
         config, state, event = lemma.example
-        yield "perhaps if", f"S{config.id} of {len(config.servers)} is a {describe_server(state)}"
+        peers = ", ".join(f"S{each}" for each in config.peers) or "none"
+        yield "perhaps if", f"S{config.id} (peers: {peers}) is a {describe_server(state)}"
+        yield "entries", describe_log(state.log) * bool(state.log.entries)
         yield "and", describe_event(config.id, event)
         yield "reachable", "not known: no concrete run has got stuck"
 
@@ -122,7 +126,7 @@ def _cause(stuck: StuckRun) -> AnswerCause:
     rows = [("config", ", ".join(f"{name}={value}" for name, value in stuck.settings.items()))]
     for server, state in stuck.states.items():
         is_timed = server in stuck.timed or isinstance(state.role, Leader)
-        text = describe_server(state) + ("" if is_timed else "; its election timer does not run")
+        text = describe_server(state) + ("" if is_timed else "; its election timer is not running")
         rows.append((f"S{server}", text if server in stuck.majority else "is down"))
     then = "these steps repeat for ever" if stuck.following else "no timer runs, so nothing happens"
     if not stuck.is_cycle:

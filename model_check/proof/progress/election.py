@@ -6,13 +6,17 @@ The rank of an election is the number of the majority's servers whose vote the c
 from __future__ import annotations
 
 from model_check.proof.core.views import ServerView, if_a, is_a, members, term
-from model_check.proof.interpreter.terms import FALSE, Sym, term_of
+from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, term_of
 from model_check.proof.interpreter.values import SymObject
 from model_check.proof.progress.steps import Lemma, ProgressStep, leads, unknown
 from raft_ref import (
     AppendEntries,
     Candidate,
+    ClientRequest,
+    ElectionTimeout,
     Follower,
+    HeartbeatTimeout,
+    Receive,
     RequestVote,
     RequestVoteReply,
 )
@@ -44,7 +48,11 @@ def _keeps_last_entry(step: ProgressStep) -> Sym:
 
 
 def accepts_events(step: ProgressStep) -> Sym:
-    """A server refuses no event of Figure 2 as malformed."""
+    """A server refuses no message, timeout or command as malformed."""
+    if not issubclass(
+        step.event.kind, Receive | ElectionTimeout | HeartbeatTimeout | ClientRequest
+    ):
+        return TRUE
     # The rules allow a refusal in term 0, on which no other lemma depends.
     return step.returns | step.receives(object, lambda it: term(it, "term") <= 0)
 

@@ -26,12 +26,9 @@ from model_check.proof.progress.runs import RunScale, StuckRun, outcomes
 from model_check.proof.progress.steps import Lemma, ProgressStep
 from model_check.proof.prove import ProofQuestion, discharge
 from model_check.proof.solvers import SolverName, missing
-from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout, Restart
-from raft_ref.messages import BasicMessage
 from spec.proof.progress import progress_obligations
 
 LEMMAS = (*ELECTION_LEMMAS, *REPLICATION_LEMMAS)
-_EVENTS = BasicMessage | ElectionTimeout | HeartbeatTimeout | ClientRequest | Restart
 FEW_RUNS, MANY_RUNS = 20, 100
 """The concrete runs of each scale that are made beside a proof, and after a failed proof."""
 LARGEST_SCALE = 20_000
@@ -121,7 +118,7 @@ def _with_lemmas(proof: ProgressProof, deadline: Deadline, seed: int) -> Progres
         subjects[FIGURE_2] = frozenset()
     goals, found = 0, dict[Lemma, OpenLemma]()
     for own, features in subjects.items():
-        for case in (each for each in cases_of(features) if issubclass(each.event, _EVENTS)):
+        for case in cases_of(features):  # an event of an extension may have spoilt the past
             deadline.check()
             goals += len(LEMMAS)
             found |= open_lemmas(case, own, solvers, seed, [it for it in LEMMAS if it not in found])

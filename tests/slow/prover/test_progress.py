@@ -12,6 +12,16 @@ from model_check.cli.main import run
 from model_check.proof.progress.prove import LEMMAS
 
 BUGS = tomllib.loads(Path(__file__).with_name("progress_bugs.toml").read_text())
+RESIGNS = """
+from dataclasses import replace
+from raft_ref import Follower, Transition, TransferRequest
+from raft_ref.node import step as original
+
+def step(config, state, event):
+    if isinstance(event, TransferRequest):
+        return Transition(replace(state, role=Follower()))
+    return original(config, state, event)
+"""
 
 
 @pytest.fixture
@@ -90,3 +100,10 @@ def test_an_unsafe_core_is_not_proved_although_it_meets_the_lemmas(prove):
     report = prove("--mutant", "vote-not-persisted")
     assert (report["verdict"], report["core"]["verdict"]) == ("unknown", "violated")
     assert not report["progress"]["open"]
+
+
+def test_an_event_of_an_extension_that_is_off_must_obey_the_lemmas(prove, tmp_path):
+    """One such event in the past can leave the best server without a timer."""
+    (tmp_path / "mine.py").write_text(RESIGNS)
+    found = prove("--mutant", f"{tmp_path}/mine.py:step")["progress"]
+    assert "timers-keep-running" in [each["name"] for each in found["open"]]
