@@ -13,6 +13,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import click
+from msgspec.structs import replace
 
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
@@ -44,6 +45,9 @@ from model_check.proof.extended_replay import ExtendedReplay, TakenAction
 from model_check.proof.extended_run import sample_run
 from model_check.proof.failure import prove_or_explain
 from model_check.proof.finite_models import is_possible
+from model_check.proof.progress.answer import progress_headline, with_progress
+from model_check.proof.progress.prove import prove_progress
+from model_check.proof.progress.report import progress_part
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
@@ -156,7 +160,8 @@ def prove_command(
     For any number of servers and terms, and any log length. First, every step of the core obeys the
     rules (raft-ref prove core). Second, invariants hold initially, every step that obeys the rules
     preserves them, and they imply the properties. Both parts hold for asynchronous disks, too,
-    and for changes of members that take effect on append or on apply. Needs raft-ref[proof].
+    and for changes of members that take effect on append or on apply. A row gives the result of
+    raft-ref prove progress, which does not affect the exit code. Needs raft-ref[proof].
 
     Exit codes: 0 proved: every obligation is; 1 violated: a run of the core breaks a rule; 2 usage;
     4 unknown: some obligation was not proved, which does not mean that it is wrong.
@@ -191,14 +196,19 @@ def prove_command(
             )
     refuted = failure.obligation.name if failure and failure.example else None
     report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core, refuted)
+    answer = proof_answer(proof, chosen, theory, extended_theory, failure, deadline.ended)
+    verbose = [*proof_lines(proof, chosen, solvers, theory, extended_theory, failure)]
+    if (safety := of_core) is not None:
+        verbose = [*theorem_lines(safety, proof, iter(verbose))]
+        answer = theorem_answer(verbose[0], safety, answer)
+        # It comes last, so that it takes nothing of the budget for safety.
+        if safety.verdict != "violated" and deadline.ended is None:
+            progress = prove_progress(subject, solvers, lambda _: safety, deadline, seed)
+            report = replace(report, progress=progress_part(progress))
+            answer = with_progress(answer, progress)
+            verbose += ["", f"progress: {progress_headline(progress)}"]
     if write_json(report, json_path):
-        lines = proof_lines(proof, chosen, solvers, theory, extended_theory, failure)
-        verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
-        answer = proof_answer(proof, chosen, theory, extended_theory, failure, deadline.ended)
-        show_lines(
-            lambda: answer if of_core is None else theorem_answer(verbose[0], of_core, answer),
-            verbose,
-        )
+        show_lines(lambda: answer, verbose)
     return EXIT_CODES[report.verdict]
 
 

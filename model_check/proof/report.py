@@ -12,6 +12,7 @@ from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.report import CorePart, core_part
 from model_check.proof.execution import SERVERS
 from model_check.proof.extended_replay import TakenAction
+from model_check.proof.progress.report import ProgressPart
 from model_check.proof.prove import ObligationResult, ProofResult
 from model_check.proof.replay import StepResult
 from model_check.proof.solvers import SolverName
@@ -57,6 +58,8 @@ class ProveReport(Report, frozen=True, kw_only=True):
     """The obligation for which a counterexample to induction was found."""
     core: CorePart | UnsetType = UNSET
     """The proof that the core obeys the rules, with its own features and assumptions."""
+    progress: ProgressPart | UnsetType = UNSET
+    """The proof that the core makes progress. It does not affect the verdict."""
 
 
 class StepPart(ReportPart, frozen=True, kw_only=True):

@@ -92,7 +92,7 @@ def scope_lines(proof: CoreProof) -> Iterator[str]:
     yield from _row("clients", _OF_CLIENTS + reads)
     off = ", ".join(name for name in FEATURES if name not in proved)
     yield from _row("not proved", off and f"with {off}")
-    liveness = "liveness, and the rules that only serve it: raft-ref check explores those"
+    liveness = "liveness, and the rules that only serve it: see raft-ref prove progress, and check"
     yield from _row("" if off else "not proved", liveness)
     assumptions = assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
     for number, each in enumerate(assumptions):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import groupby
 
 from model_check.present.text.advice import advice_after_stop
@@ -41,12 +42,13 @@ def _reason(proof: ProgressProof) -> str:
     return proof.obstacle or "it rests on the proof of safety, which fails"
 
 
-def progress_row(proof: ProgressProof) -> AnswerRow:
-    """The result in a row of ``raft-ref prove``."""
+def with_progress(safety: ShortAnswer, proof: ProgressProof) -> ShortAnswer:
+    """The answer of ``raft-ref prove``, with a row on progress."""
+    text = f"{proof.verdict}: {proof.stuck.lack if proof.stuck else _reason(proof)}"
     if proof.verdict == "proved":
-        return "progress", "proved for Figure 2, if timers stop competing; see prove progress"
-    why = proof.stuck.lack if proof.stuck else _reason(proof)
-    return "progress", f"{proof.verdict}: {why}; see prove progress"
+        text = "proved for Figure 2, once timers stop competing"
+    others = [each for each in safety.caveats if each != ("not proved", "liveness")]
+    return replace(safety, caveats=[("progress", f"{text}; see prove progress"), *others])
 
 
 def progress_answer(proof: ProgressProof, stopped_by: str | None = None) -> ShortAnswer:

@@ -49,9 +49,7 @@ def _keeps_last_entry(step: ProgressStep) -> Sym:
 
 def accepts_events(step: ProgressStep) -> Sym:
     """A server refuses no message, timeout or command as malformed."""
-    if not issubclass(
-        step.event.kind, Receive | ElectionTimeout | HeartbeatTimeout | ClientRequest
-    ):
+    if step.event.kind not in (Receive, ElectionTimeout, HeartbeatTimeout, ClientRequest):
         return TRUE
     # The rules allow a refusal in term 0, on which no other lemma depends.
     return step.returns | step.receives(object, lambda it: term(it, "term") <= 0)

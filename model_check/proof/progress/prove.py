@@ -69,7 +69,9 @@ class ProgressProof:
         """`violated` only for a concrete run."""
         if self.stuck is not None:
             return "violated"
-        is_whole = self.safety and self.safety.verdict == "proved" and self.obstacle is None
+        safety = self.safety
+        is_safe = safety and safety.verdict == "proved" and self.features <= safety.features
+        is_whole = is_safe and self.obstacle is None
         return "proved" if is_whole and not self.open_lemmas else "unknown"
 
     @property
