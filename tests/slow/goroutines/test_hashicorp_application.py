@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded.examples.saved import read_saved
 from model_check.recorded.threaded.replay import replay_saved
@@ -39,8 +40,9 @@ def quick(harness, tmp_path):
 
 def test_a_restore_that_replaces_the_state_and_then_fails_is_found_and_replayed(quick, monkeypatch):
     search = replace(quick, options=SHORT_LOG | {"bug": "restore"}, stop_at_first=True)
+    # With a short log, a stall of the library itself may come first.
+    search = replace(search, wanted=(Signature("StateMachineOrder"),))
     (cause,) = search_runs(search, Deadline(None)).causes
-    assert cause.worst.finding.rule == "StateMachineOrder"
     assert "after a snapshot" in cause.worst.finding.summary
     for name, value in OTHER_ENVIRONMENT.items():
         monkeypatch.setenv(name, value)
