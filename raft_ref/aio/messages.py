@@ -192,6 +192,12 @@ class MessageReader:
         index = self._index(content, "prev_log_index", "last_log_index")
         if index:
             content.require(APPEND, "prev_log_term")
+        if entries and index + 1 == self._states.read().snapshot_index == self._states.kept_base:
+            refuse(
+                f"the Raft sends entry {index + 1}, the first that it has kept, but the kit cannot "
+                f"see the term of entry {index}: return the index and term of the entry just "
+                "before the log from last_included()"
+            )
         return {
             "term": fields["term"],
             "prev_log_index": index,

@@ -115,7 +115,8 @@ class Server(ABC):
     change nothing."""
     last_included: Callable[..., Any]
     """``()``: the index and the term of the last entry in the snapshot, or None. The log in
-    `state` has the later entries. It may have earlier ones, too, if each has its index."""
+    `state` has the later entries. It may have earlier ones, too, if each has its index. But if
+    the Raft sends the first of those, return the entry just before it instead."""
     take_snapshot: Callable[..., Any]
     """``()``: compact the log now. Needed unless the Raft uses `snapshot_threshold`."""
     damage_record: Callable[..., Any]

@@ -94,6 +94,9 @@ class StateReader:
         self._deletes = defines(server, "client_delete")
         self._raw: tuple[Any, ...] = ()
         self._last = INITIAL
+        self.kept_base: int | None = None
+        """The index of the log's first entry, if it serves as the base: the term before it is
+        unknown."""
         self.cast_vote: tuple[int, int] | None = None
         """If the Raft `Traits.lacks_vote`: the term and the candidate of its last vote."""
         self._known: dict[Hashable, Json] = {}
@@ -187,6 +190,7 @@ class StateReader:
             first_index += traits.offsets.get("entry_index", self.snapshot_offset())
             if first_index == 1 and not traits.has_sentinel:
                 return entries, (0, 0)
+            self.kept_base = first_index if first_index <= index else None
             if first_index < index:  # it keeps entries that the snapshot covers
                 return entries[1:], (first_index, entries[0]["term"])
             return entries[first_index == index :], (index, term)

@@ -118,6 +118,13 @@ class Compacting(Store):  # the entries up to `base` stay in the list, but are n
         return {"term": self.term}
 
 
+class KeepsLastEntry(Compacting):
+    """It can still send the last entry of its snapshot."""
+
+    async def replicate(self, peer):
+        await (Store if self.next[peer] == self.base else Compacting).replicate(self, peer)
+
+
 class WithNoOp(Compacting):
     """A new leader can read before any client writes."""
 
@@ -439,6 +446,12 @@ class Drawn(EveryTwo):
         self.node = self.node_class(self.id, list(self.peers), self.call, self.disk)
         self.node.every = max(self.least, self.snapshot_threshold)
         await self.node.run()
+
+
+class ShowsKeptEntry(Drawn):
+    def state(self):
+        log = [dict(entry, index=index) for index, entry in enumerate(self.node.log, 1)]
+        return super().state()._replace(log=log[max(self.node.base - 1, 0) :])
 
 
 class OnlyReads(Drawn):

@@ -43,6 +43,7 @@ INCONCLUSIVE = {
 }
 REFUSED = {
     "WithNoOp NoLog": "gives None for the log",
+    "KeepsLastEntry ShowsKeptEntry": "the entry just before the log",
     "Store ClientsWithoutLog": "gives None for the log",
     "Store ClientsWithoutCommit": "gives None for the commit index",
 }
