@@ -246,12 +246,12 @@ class _ProofRun:
             self._begin()
 
     def show_harm_of_quorums(self) -> None:
-        """Say how the quorums lose safety, and prefer that run to another that breaks its rule."""
+        """Say how the quorums lose safety, and prefer that run to another with no majority."""
         breach = next((it.breach for it in self.results.values() if it.breach), self.proof.breach)
         with enforced(self._deadline):
             found = intersection.harm_of_quorums(self.proof.subject)
         harm, known = found or (None, "not proved to meet")
-        is_better = harm and (breach is None or breach.rule == harm.rule)
+        is_better = harm and (breach is None or breach.rule in ("ELECT-QUORUM", "COMMIT-QUORUM"))
         self.proof = replace(self.proof, random_breach=harm if is_better else breach, quorums=known)
 
     def _settle(self, *, only_if_mutated: bool) -> bool:
