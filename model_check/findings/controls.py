@@ -22,7 +22,7 @@ class Control(Enum):
 
     @property
     def damage(self) -> str:
-        """What the check must notice in this control run, such as "a stale read"."""
+        """The damage that the check must notice in this control run, such as "a stale read"."""
         return _DAMAGE[self]
 
 

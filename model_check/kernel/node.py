@@ -46,7 +46,7 @@ class Equivalence(NamedTuple):
     kind: Hashable
     """None for the messages that are equivalent to no message at all."""
     rank: tuple[int, ...] = ()
-    """Of the equivalent messages in flight, those of the least rank are kept."""
+    """The equivalent messages of the least rank stay in flight."""
 
 
 class Node(ABC, Generic[S, E, O, M]):

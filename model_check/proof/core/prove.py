@@ -76,7 +76,7 @@ class CoreProof:
     random_breach: RuleBreach | None = None
     """A breach from `random_runs`, `backlogs` or `intersection`."""
     quorums: str | None = None
-    """What is known of the subject's quorums, if they are no majorities."""
+    """The result on the subject's quorums, if they are no majorities."""
     needing_majorities: frozenset[str] = frozenset()
 
     @property

@@ -94,7 +94,7 @@ class CorePart(ReportPart, frozen=True, kw_only=True):
     clusters: Sequence[ProvedCluster] = BASIC_CLUSTERS
     """The kinds of clusters of which the verdict speaks."""
     quorums: str | None = None
-    """What is known of the code's quorums, if they are no majorities."""
+    """The result on the code's quorums, if they are no majorities."""
 
 
 class ProveCoreReport(Report, frozen=True, kw_only=True):

@@ -1,4 +1,4 @@
-"""Who could win an election now, and which entries no continuation of a run can lose.
+"""The servers that could win an election now, and the entries that a run can no longer lose.
 
 Both answers follow from the core's voting rule, so other servers get none. They ignore the bounds
 of the address: terms and logs may grow, and any timer may run out.
