@@ -197,9 +197,9 @@ def prove_command(
     refuted = failure.obligation.name if failure and failure.example else None
     report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core, refuted)
     answer = proof_answer(proof, chosen, theory, extended_theory, failure, deadline.ended)
-    verbose = [*proof_lines(proof, chosen, solvers, theory, extended_theory, failure)]
+    lines = proof_lines(proof, chosen, solvers, theory, extended_theory, failure)
+    verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
     if (safety := of_core) is not None:
-        verbose = [*theorem_lines(safety, proof, iter(verbose))]
         answer = theorem_answer(verbose[0], safety, answer)
         # It comes last, so that it takes nothing of the budget for safety.
         if safety.verdict != "violated" and deadline.ended is None:

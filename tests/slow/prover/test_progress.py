@@ -107,3 +107,10 @@ def test_an_event_of_an_extension_that_is_off_must_obey_the_lemmas(prove, tmp_pa
     (tmp_path / "mine.py").write_text(RESIGNS)
     found = prove("--mutant", f"{tmp_path}/mine.py:step")["progress"]
     assert "timers-keep-running" in [each["name"] for each in found["open"]]
+
+
+def test_plain_prove_has_progress_in_a_row_and_the_exit_code_of_safety(capsys, tmp_path):
+    mutant = planted(BUGS["followers-answer"], tmp_path)
+    options = "--no-extended", "--property", "ElectionSafety", "--mutant", mutant
+    assert run(["prove", *options]) == 0
+    assert "never applies a committed command" in " ".join(capsys.readouterr().out.split())
