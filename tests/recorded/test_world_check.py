@@ -127,7 +127,7 @@ def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
 
 
 def test_a_pass_says_if_no_run_has_shown_a_snapshot(world, answer):
-    assert "snapshots (give the Raft s.SnapshotThreshold()" in flat(answer(0, CONFORM))
+    assert "snapshots (call Restore" in flat(answer(0, CONFORM))
     world(healthy().apply(2, "restore").given())
     assert "snapshots" not in flat(answer(0, CONFORM))
 

@@ -18,8 +18,9 @@ from spec.proof.logic.formulas import FALSE, Expr
 from spec.proof.logic.smtlib import script
 from spec.proof.obligations import Theory
 
-ATTEMPTS = list(product((100_000, 1_000_000), range(4), (False, True)))
-"""The limit, the seed, and whether quantifiers are also instantiated by models."""
+ATTEMPTS = list(product((100_000, 1_000_000, 10_000_000), range(4), (False, True)))
+"""The limit, the seed, and whether quantifiers are also instantiated by models. The hardest
+obligation takes about a million, and more or less with what its context has seen before."""
 
 
 @cache
