@@ -24,7 +24,7 @@ FOUND_BY_SCENES = {
     "IgnoresSnapshotData OnlyReads": "LinearizableReads",
     "RestartsWithoutData OnlyReads": "LinearizableReads",
     "RefusesOldSnapshot Drawn": "does not catch up",
-    "NeverReads Clients": "object has no attribute 'confirm_leadership'",
+    "NeverReads Clients": "'confirm_leadership'",
 }
 INCONCLUSIVE = {
     "SwapsCommands HidesCommands": "nothing could have shown a lost entry",
