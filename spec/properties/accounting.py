@@ -1,0 +1,33 @@
+"""Accounts for writes with unique values: each acknowledged write takes effect, and only once.
+
+A linearizable register hides most lost or repeated writes, since the next write replaces them. A
+log or a set of all values hides none. Raft alone gives "at least once", since a client may retry;
+"exactly once" needs sessions (§8 of the paper).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterable
+from typing import TypeVar
+
+_ValueT = TypeVar("_ValueT", bound=Hashable)
+
+
+def lost_values(effects: Iterable[_ValueT], acknowledged: Iterable[_ValueT]) -> list[_ValueT]:
+    """Return the acknowledged values that are not among the values which have taken effect.
+
+    >>> lost_values(["v1", "v3"], acknowledged=["v1", "v2"])
+    ['v2']
+    """
+    present = {*effects}
+    return [value for value in acknowledged if value not in present]
+
+
+def repeated_values(effects: Iterable[_ValueT]) -> list[_ValueT]:
+    """Return the values that have taken effect more than once, in the order of their first effects.
+
+    >>> repeated_values(["v1", "v2", "v1"])
+    ['v1']
+    """
+    return [value for value, count in Counter(effects).items() if count > 1]
