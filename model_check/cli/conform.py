@@ -8,9 +8,14 @@ Some options, such as ``--walks``, make it act as ``conform play``, a single sea
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import os
+import shutil
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from secrets import token_hex
+from tempfile import gettempdir
 
 import click
 
@@ -38,10 +43,14 @@ from model_check.cli.plan import (
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.check import check
+from model_check.conform.first_sight import FirstSightings
 from model_check.conform.options import CheckOptions
 from model_check.conform.output.junit import junit_of
+from model_check.kernel.user_cache import user_cache
 from model_check.plan.junit import error_as_junit
+from model_check.present.text.commands import replay_command
 from model_check.targets.target import Target
+from raft_ref.entry import FINDINGS_DIRECTORY
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,6 +130,7 @@ def _conform(target: Target, options: _ConformOptions) -> int:
     with options.base.chosen() as against:
         how = _check_options(target, options, against)
         options.prepare_outputs()
+        how = replace(how, sightings=(sightings := _first_sightings(options.recordings)))
         require_writable(plan.junit_path)
         try:
             outcome = check(target, how, build_session(), ShownProgress())
@@ -133,7 +143,21 @@ def _conform(target: Target, options: _ConformOptions) -> int:
         explain_slowness()
     if plan.junit_path is not None:  # the JUnit text takes a second to compute
         plan.write_junit(junit_of(outcome))
-    return options.write(outcome)
+    exit_code = options.write(outcome)
+    shutil.rmtree(sightings.directory, ignore_errors=True)
+    return exit_code
+
+
+def _first_sightings(saved_runs: Path | None) -> FirstSightings:
+    """Return sightings whose files are in or beside ``saved_runs``, or else in the cache. A test
+    shows this command's output only after its end, and has its own directory for findings."""
+    place, of_test = Path(gettempdir()), os.environ.get(FINDINGS_DIRECTORY)
+    with suppress(OSError):
+        place = user_cache() / "findings"
+    if saved_runs:
+        place = saved_runs if saved_runs.is_dir() else saved_runs.parent
+    directory = Path(of_test or place, f"first-seen-{token_hex(4)}")
+    return FirstSightings(directory, replay_command, is_quiet=of_test is not None)
 
 
 def _check_options(target: Target, options: _ConformOptions, against: str | None) -> CheckOptions:

@@ -30,6 +30,7 @@ from model_check.recorded.threaded.examples.saved import REMEDY, read_saved
 from model_check.recorded.threaded.runs import BadSchedule
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.self_test.checks import SelfTestVerdict
+from model_check.targets.errors import UnknownBase
 from model_check.targets.target import Target
 from raft_ref.files.errors import InputError
 
@@ -87,6 +88,10 @@ def replay_threads(target: Target, name: str, options: CheckOptions, sinks: Sink
                 outcome = check.replay_file(saved)
             except BadSchedule as error:
                 raise InputError(str(error), REMEDY, file=name) from None
+            except UnknownBase:
+                cause = f"the run is an upgrade from {saved.base}, which is not here"
+                remedy = 'fetch that commit, or set "base" to a revision or directory with its code'
+                raise InputError(cause, remedy, file=name) from None
         return sinks.write(outcome)
     if is_seed:
         refuse(given("baseline_path"), "does not apply to the replay of a seed")

@@ -8,11 +8,13 @@ reached, and the location of each cause in the source.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
+from model_check.conform.first_sight import FirstSightings
 from model_check.conform.known_bugs import bugs_to_pass_over, with_names
 from model_check.conform.locations import CauseLocator
 from model_check.conform.measurement import Measurement
@@ -22,12 +24,15 @@ from model_check.conform.outcome import BaselineUse, BaseResult
 from model_check.conform.stepped import PlanRun, SteppedOutcome, outcome_of_failure, outcome_of_plan
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
-from model_check.plan.adapter.subject import adapter_subject
+from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.plan.baseline import entries_of_plan
-from model_check.plan.checking import check_by_plan
+from model_check.plan.checking import PlanProgress, check_by_plan
+from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.self_test.fixed_size import declared_size
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
@@ -147,6 +152,9 @@ def _run_plan(
                 return place and f"{name}, perhaps at {place}"
 
             progress = observer.searching()
+            if options.sightings:
+                show = partial(_show_finding, options.sightings, locator.adapter)
+                progress = _showing_findings(progress, show, subject)
             result = check_by_plan(
                 subject, options.plan, deadline, progress, limit=limit, locate=place_of_first
             )
@@ -160,3 +168,31 @@ def _run_plan(
         most_updates=MOST_UPDATES,
     )
     return PlanRun(with_names(result, subject, session, deadline), subject)
+
+
+@contextmanager
+def _showing_findings(
+    phase: AbstractContextManager[PlanProgress],
+    show: Callable[[AdapterSetup, SearchFinding[Finding]], None],
+    subject: AdapterSubject,
+) -> Iterator[PlanProgress]:
+    """Provide the progress of ``phase``, which also shows the findings of each search."""
+
+    def on_search(so_far: PlanResult[Finding]) -> None:
+        for finding in so_far.results[-1].findings:
+            show(subject.setup, finding)
+        progress.on_search(so_far)
+
+    with phase as progress:
+        yield progress._replace(on_search=on_search)
+
+
+def _show_finding(
+    sightings: FirstSightings, adapter: Adapter, setup: AdapterSetup, found: SearchFinding[Finding]
+) -> None:
+    """Add a finding to the ``sightings``. Its replay names the user's ``adapter``."""
+    setup, name = replace(setup, adapter=adapter), f"{found.names[0]}.txt"
+    run = schedule_text(setup, found.counterexample.run).encode()
+    sightings.add(
+        f"a violation of {found.names[0]}", name, run, [*sightings.replay_command(setup, name)]
+    )

@@ -34,8 +34,8 @@ from model_check.targets.target import target_of
 
 _OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any])
 
-LEAST_SECONDS = 5.0
-"""The time for locating if the search has left less of the budget."""
+LEAST_SECONDS = 2.5
+"""The least time for the passing runs with which a finding's run is compared."""
 SLOW_SECONDS = 10.0
 """The duration of the searches above which a check without a budget locates a finding early.
 It is also the time for the passing runs of a very slow adapter."""
@@ -47,14 +47,13 @@ _ERRORS = TargetError, AdapterFailed, OSError
 
 
 def with_locations(
-    outcome: _OutcomeT, locations: Iterator[CauseLocation], seconds_left: float | None = None
+    outcome: _OutcomeT, locations: Iterator[CauseLocation], deadline: Deadline | None = None
 ) -> _OutcomeT:
     """Return ``outcome`` with the ``locations`` that can be found within the rest of the budget.
     An error or an interrupt only ends locating: the verdict stands, and the outcome says why."""
-    deadline = None if seconds_left is None else Deadline(max(seconds_left, LEAST_SECONDS))
     found, reason = dict[int, CauseLocation](), ""
     try:
-        with enforced(deadline):
+        with enforced(deadline and deadline.with_overtime()):
             for location in locations:
                 found[location.cause] = location
     except OutOfTime:
@@ -87,7 +86,7 @@ class CauseLocator:
         observer: CheckObserver,
         base: BuiltBase | None,
     ) -> None:
-        self._adapter, self._target = setup.adapter, target_of(setup.adapter)
+        self.adapter, self._target = setup.adapter, target_of(setup.adapter)
         self._session, self._observer, self._base = session, observer, base
         self._locator: SourceLocator | None = None
         self._first: tuple[Finding, CauseLocation] | None = None
@@ -101,7 +100,7 @@ class CauseLocator:
 
     def locate_first(self, finding: Finding, setup: AdapterSetup, deadline: Deadline) -> str:
         """Locate ``finding``, and return its likeliest line; an empty string if there is none."""
-        setup = replace(setup, adapter=self._adapter)
+        setup = replace(setup, adapter=self.adapter)
         runs = {1: (finding.run, finding.breach)} if finding.run.moments else {}
         try:
             with enforced(deadline), suppress(*_ERRORS):  # `located` reports an error
@@ -117,7 +116,7 @@ class CauseLocator:
         """Return ``outcome`` with the location of each cause, as far as ``deadline`` allows."""
         if not (outcome.causes and self._target.has_sources):
             return outcome
-        return with_locations(outcome, self._locations(outcome, deadline), deadline.left)
+        return with_locations(outcome, self._locations(outcome, deadline), deadline)
 
     def _locations(self, outcome: SteppedOutcome, deadline: Deadline) -> Iterator[CauseLocation]:
         """Yield the early location for its cause, and then those of the worst runs."""
@@ -138,8 +137,7 @@ class CauseLocator:
         if limit_of(deadline.ended) == "interrupt":
             raise KeyboardInterrupt("interrupted; a replay locates its cause")
         needed = SPEED.mean_start * (1 if self._locator else STARTS)
-        if deadline.left is not None and needed > max(deadline.left, LEAST_SECONDS):
-            raise OutOfTime
+        deadline.with_overtime().check(needed)
         if self._target.builds_to_probe or SPEED.is_very_slow:
             self._observer.before_slow_locating(outcome)
         locator = self._locator_for(outcome.setup, deadline)
@@ -149,9 +147,9 @@ class CauseLocator:
     def _locator_for(self, setup: AdapterSetup, deadline: Deadline) -> SourceLocator:
         """Return the locator. A second call reuses the passing runs, which cost the most."""
         if self._locator is None or not (deadline.seconds or self._locator.fits(setup)):
-            build = self._target.probed_for_locating(self._adapter, self._session)
+            build = self._target.probed_for_locating(self.adapter, self._session)
             left = deadline.left
-            seconds = None if left is None else max(left * COMPARISON_SHARE, LEAST_SECONDS / 2)
+            seconds = None if left is None else max(left * COMPARISON_SHARE, LEAST_SECONDS)
             if seconds is None and SPEED.is_very_slow:
                 seconds = SLOW_SECONDS
             self._locator = SourceLocator(build, setup, self._base, comparison_seconds=seconds)

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from model_check.conform.baseline import GivenBaseline
+from model_check.conform.first_sight import FirstSightings
 from model_check.kernel.deadline import Deadline
 from model_check.plan.checking import PlanSettings
 from model_check.raft.bounds import Bounds
@@ -40,5 +41,7 @@ class CheckOptions:
     recordings: Path | None = None
     """For a Raft with threads: the directory for the files of each cause's run. By default, that
     is a new temporary directory."""
+    sightings: FirstSightings | None = None
+    """Shows and saves each finding when it is first seen."""
     deadline: Callable[[], Deadline] = Deadline
     """Returns the deadline of the check. It is called after builds, whose time may not count."""

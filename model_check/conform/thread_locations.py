@@ -6,9 +6,9 @@ notes the blocks of code that each step executes; see `model_check.conform.threa
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from itertools import islice
+from itertools import count, islice
 from pathlib import Path
 
 import msgspec
@@ -45,6 +45,7 @@ def thread_locations(
     build: ProbedBuild,
     base: BuiltBase | None,
     scratch: Path,
+    on_progress: Callable[[str], None],
 ) -> Iterator[CauseLocation]:
     """Yield the location of each cause. ``scratch`` is an empty directory."""
     if not (harness.is_world and build.table.probes):
@@ -53,11 +54,12 @@ def thread_locations(
         return
     hits = scratch / "hits"
     command = recording_hits(build.command, build.table, hits)
-    probed = replace(harness, command=command, writable=(hits,))
+    probed, numbers = replace(harness, command=command, writable=(hits,)), count(1)
 
     def steps_of(
         seed: int, run: HarnessRun, schedule: RunSchedule | None, until: float
     ) -> list[ProbedStep]:
+        on_progress(f"locating the findings: run {next(numbers)} of {OTHER_RUNS + len(causes)}")
         # The fault-free phase may be long, and only a finding in it needs it.
         is_needed = schedule is not None and until * 1e6 >= schedule.end
         settings = {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": int(not is_needed)}

@@ -16,7 +16,7 @@ import shlex
 import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import chain
 from math import ceil
 
@@ -45,11 +45,12 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
 from model_check.findings.signature import Signature
+from model_check.kernel.deadline import Deadline, enforced
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.calm import CALM_RUNS, Calibration, calibrated
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.controls import control_results
-from model_check.recorded.threaded.examples.saved import Replay, SavedRun
+from model_check.recorded.threaded.examples.saved import Replay, SavedRun, saved_text
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.replay import replay_saved
@@ -62,12 +63,14 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
+from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
 from model_check.targets.known_bugs import KnownBug, signatures_of
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
 
+_CALM, _CONTROLS = "making runs without faults", "making control runs"
 _WORLD_UNUSUAL = frozenset({"lost write"})
 """Many Rafts sync nothing. All that follows the loss of unsynced data is then one cause."""
 
@@ -155,6 +158,10 @@ class ThreadedCheck:
             old = replace(harness, command=tuple(base.command))
             unshared = unshared_functions(self.target.package, harness.program, old.program)
             search = replace(search, base=ThreadedBase(base.name, old, base.known, unshared))
+            if self.target.has_rolling_upgrades:
+                search = replace(search, harness=search.harness.upgrading_from(base))
+        search = replace(search, without_upgrades=self._without_upgrades(base))
+        search = replace(search, on_finding=partial(self._show_finding, search))
         result = self._with_baseline_updated(self._named_result(search))
         outcome = self._outcome(self._with_controls(result, harness, doubt))
         reached_code = measurement.finish(fails=bool(outcome.causes))
@@ -169,16 +176,23 @@ class ThreadedCheck:
         return replace(outcome, is_one_seed=True, wire_doubt=doubt)
 
     def replay_file(self, saved: SavedRun) -> ThreadedOutcome:
-        """Return the outcome of a saved run. Options of the user's replace those in the file."""
-        search = self._search(1)
+        """Return the outcome of a saved run. Options of the user's replace those in the file.
+
+        Raises:
+            UnknownBase: if it is an upgrade from a base that is not there.
+        """
+        search, base = self._search(1), None
         harness = saved.harness_from(search.harness)
+        if saved.base:
+            base = self.target.base(saved.base, self.options.settings, self.session)
+            harness = harness.upgrading_from(base)
         search = replace(search, harness=harness, options={**saved.options, **search.options})
         with self.observer.status("repeating the run"):
             result, replay = replay_saved(saved, search)
         outcome = replace(self._outcome(result), replay=replay)
         if outcome.search_verdict == "conforms":
             outcome = replace(outcome, search_verdict="not reproduced")
-        return self._located(outcome)
+        return self._located(outcome, base)
 
     def self_test(self) -> ThreadedOutcome:
         """Return the outcome of a few runs of the world without faults, each of which is made
@@ -220,7 +234,8 @@ class ThreadedCheck:
         harness, options = self._harness, dict(self.options.settings.options)
         if not harness.is_world:
             return Calibration(harness)
-        with self.observer.status("making runs without faults") as update:
+        deadline = self.options.deadline()
+        with self.observer.status(_CALM) as update, enforced(deadline), deadline.phase(_CALM):
             tested, doubt, scenes = calibrated(harness, options, update)
             if doubt and base:
                 old = calibrated(replace(harness, command=tuple(base.command)), options, update)
@@ -234,10 +249,14 @@ class ThreadedCheck:
         the messages costs the pass, too."""
         if not result.scope or any(it.fails for it in result.causes):
             return result
-        controls = []
-        if not result.inconclusive_reasons:
-            with self.observer.status("making control runs"):
-                controls = control_results(harness, result.search.options, result.scope)
+        controls, deadline = [], self.options.deadline()
+        try:
+            if not result.inconclusive_reasons:
+                with self.observer.status(_CONTROLS), enforced(deadline), deadline.phase(_CONTROLS):
+                    controls = control_results(harness, result.search.options, result.scope)
+        except KeyboardInterrupt as interrupt:
+            stopped = f"stopped by {deadline.interrupted(interrupt)}"
+            return replace(result, inconclusive_reasons=[stopped])
         remedy = "fix that, or set Config.IgnoreMessages if their fields mean something else"
         doubts = [f"the messages were not judged in full, since {doubt}; {remedy}"] * bool(doubt)
         reasons = [*doubts, *result.inconclusive_reasons, *why_inconclusive(controls)]
@@ -248,6 +267,28 @@ class ThreadedCheck:
                 "s.SnapshotThreshold(), or add Snapshots to Config.Without if it takes none"
             )
         return replace(result, controls=controls, inconclusive_reasons=reasons)
+
+    def _without_upgrades(self, base: BuiltBase | None) -> LeftOut | None:
+        """Return why a check may lack upgrades; None if the user can expect none."""
+        if not self.target.has_rolling_upgrades:
+            how = "if versions may mix, set rolling_upgrades = true in raft-ref.toml"
+            return LeftOut(what="upgrades", how=how) if base else None
+        if base:
+            return LeftOut(what="upgrades", why="each such run has ended before its first")
+        return LeftOut(what="upgrades", how="add --against REVISION")
+
+    def _show_finding(self, search: ThreadedSearch, group: FindingGroup, number: int) -> None:
+        """Show and save the first run of ``group``, the search's run of this ``number``."""
+        if not (sightings := self.options.sightings):
+            return
+        run, finding = group.run, group.finding
+        compared = f", not yet compared with {search.base.name}" if search.base else ""
+        words = f"a violation of {finding.rule} in run {number}{compared}: {finding.summary}"
+        name = f"{number}-{finding.rule}.{'json' if run.world else 'ndjson'}"
+        given = [name] if run.world else [str(run.seed), *_option_words(run)]
+        text = saved_text(group, search.harness) if run.world else run.files["wire"].read_text()
+        replay = "raft-ref", "conform", "replay", *given, *self.target.arguments
+        sightings.add(words, name, text.encode(), replay)
 
     def _search(self, runs: int) -> ThreadedSearch:
         unusual = _WORLD_UNUSUAL if self._harness.is_world else self.target.unusual_conditions
@@ -269,7 +310,7 @@ class ThreadedCheck:
             return result
         names = BugNames(self.target, self.options.settings, self.session, deadline)
         seen = frozenset(chain.from_iterable(result.run_counts))
-        causes = [_named(cause, names, seen, search.harness) for cause in result.causes]
+        causes = [_named(cause, names, seen, search.harness, deadline) for cause in result.causes]
         causes.sort(key=lambda cause: (unknown_first(cause.known), bool(cause.candidates)))
         return replace(result, causes=numbered(causes))
 
@@ -297,12 +338,16 @@ class ThreadedCheck:
         return replace(result, causes=(), search=search)
 
     def _outcome(self, result: ThreadedResult) -> ThreadedOutcome:
-        """Return the outcome for ``result``. A cause outweighs an incomplete search."""
+        """Return the outcome for ``result``. A cause outweighs an incomplete search, unless it
+        may be old."""
         search, before = result.search, self.options.baseline.entries
         verdict: CheckVerdict = "inconclusive" if result.inconclusive_reasons else "conforms"
         is_complete = result.runs == search.runs
+        failing = [cause for cause in result.causes if cause.fails] or result.causes
+        if failing:
+            verdict = "inconclusive" if all(it.worst.is_undecided for it in failing) else "violates"
         return ThreadedOutcome(
-            search_verdict="violates" if result.causes else verdict,
+            search_verdict=verdict,
             causes=result.causes,
             baseline=BaselineUse.of(before, search.baseline, result.seen, is_complete=is_complete),
             against=BaseResult(search.base.name, result.old) if search.base else None,
@@ -323,19 +368,23 @@ class ThreadedCheck:
         def locations() -> Iterator[CauseLocation]:
             if causes := [cause for cause in outcome.causes if can_locate(cause.worst)]:
                 build = self.target.probed(self.options.settings, self.session)
-                with self.observer.status("locating the findings in the source"):
+                with self.observer.status("locating the findings in the source") as update:
                     harness, scratch = outcome.result.search.harness, self.session.scratch()
-                    yield from thread_locations(causes, harness, build, base, scratch)
+                    yield from thread_locations(causes, harness, build, base, scratch, update)
 
         if not self.target.has_sources:
             return outcome
         # A library's crash is located from its stack, but the world must make further runs.
-        left = self.options.deadline().left if outcome.result.search.harness.is_world else None
-        return with_locations(outcome, locations(), left)
+        deadline = self.options.deadline() if outcome.result.search.harness.is_world else None
+        return with_locations(outcome, locations(), deadline)
 
 
 def _named(
-    cause: Cause[FindingGroup], names: BugNames, seen: frozenset[Signature], harness: Harness
+    cause: Cause[FindingGroup],
+    names: BugNames,
+    seen: frozenset[Signature],
+    harness: Harness,
+    deadline: Deadline,
 ) -> Cause[FindingGroup]:
     """Return ``cause`` with the known bugs that it matches, given the findings ``seen`` in all
     runs. Only the conditions that all its runs have count."""
@@ -346,7 +395,8 @@ def _named(
 
     def is_shown_by(command: tuple[str, ...]) -> bool:
         other = replace(harness, command=command)
-        shown = findings_of_seed(other, run.seed, None, run.unusual, run.options)
+        with enforced(deadline):
+            shown = findings_of_seed(other, run.seed, None, run.unusual, run.options)
         return kind_of(found) in map(kind_of, shown or ())
 
     known, candidates = names.of_threaded_cause(found, run.settings, seen, is_shown_by)

@@ -36,6 +36,8 @@ RECHECK = 0.25
 
 REPLAY_GRACE = 1.0
 """Seconds after a deadline in which a finding may still be replayed, since only then it counts."""
+OVERTIME = 0.05
+"""The share of a budget by which saving and locating the findings may exceed it."""
 
 _INTERRUPTS = [each for each in signal.Signals if each.name in ("SIGINT", "SIGTERM", "SIGALRM")]
 """The signals that `interrupts_deferred` delays, as far as this platform has them."""
@@ -73,7 +75,8 @@ class Deadline:
         self._phases: list[str] = []
         self._extra: list[float] = []
         """The seconds after the deadline that each enclosing `finishing` allows."""
-        self._spare = 0.0
+        self.spared = 0.0
+        """The seconds by which `sparing` has brought the deadline forward."""
         self.finished_count = 0
         """The number of `finishing` contexts that have ended."""
         self.ended: str | None = None
@@ -85,6 +88,11 @@ class Deadline:
         if self.seconds is None:
             return None
         return max(0.0, self._started + self.seconds - self._clock())
+
+    def with_overtime(self) -> Deadline:
+        """Return a deadline that is later by `OVERTIME`, and that no earlier interrupt ends."""
+        seconds = self.seconds and self.seconds * (1 + OVERTIME)
+        return Deadline(seconds, started=self._started, clock=self._clock)
 
     def check(self, spare: float = 0.0) -> None:
         """Return if more than ``spare`` seconds are left and there was no interrupt.
@@ -98,7 +106,7 @@ class Deadline:
         if self.seconds is None:
             return
         over = self._clock() - self._started - self.seconds
-        if over >= (-max(spare, self._spare) if extra is None else extra):
+        if over >= (-max(spare, self.spared) if extra is None else extra):
             phase = f", while {': '.join(self._phases)}" if self._phases else ""
             raise OutOfTime(StopReason("time", f"the budget of {self.seconds:g} seconds{phase}"))
 
@@ -130,11 +138,11 @@ class Deadline:
     def sparing(self, seconds: float) -> Iterator[None]:
         """A context in which the deadline is ``seconds`` earlier, to reserve time for later
         work."""
-        before, self._spare = self._spare, max(self._spare, seconds)
+        before, self.spared = self.spared, max(self.spared, seconds)
         try:
             yield
         finally:
-            self._spare = before
+            self.spared = before
 
     @contextmanager
     def finishing(self, extra: float = inf) -> Iterator[None]:
@@ -190,7 +198,7 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
 
     print_unraisable, sys.unraisablehook = sys.unraisablehook, on_unraisable
     handler = signal.signal(signal.SIGALRM, on_alarm)
-    signal.setitimer(signal.ITIMER_REAL, left + GRACE)
+    signal.setitimer(signal.ITIMER_REAL, max(left - deadline.spared, 0) + GRACE)
     try:
         yield
     finally:

@@ -38,6 +38,8 @@ class BuiltBase:
     """The signatures of the known bugs that it may have."""
     sources: Callable[[str], Mapping[str, str] | None]
     """Returns the text of its files in a language, or None if it was built without sources."""
+    revision: str = ""
+    """For a project, its commit or its absolute directory, which name it later, too."""
     is_unchanged: bool = False
     """Whether it has the same sources as the target."""
     options: tuple[tuple[str, str | None], ...] = ()

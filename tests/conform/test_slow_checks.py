@@ -1,5 +1,7 @@
 """A check that runs out of time, or is interrupted, still says where to look and what was slow."""
 
+import re
+import shlex
 import sys
 from itertools import count
 from types import SimpleNamespace
@@ -88,3 +90,30 @@ def test_a_self_test_that_is_too_slow_for_the_budget_is_cut_short_and_allows_no_
     assert (ample.verdict, tight.verdict) == ("passed", "inconclusive")
     assert (tight.shortfalls, tight.can_be_played) == ((CUT_SHORT,), True)
     assert len(tight.steps) < len(ample.steps)
+
+
+@pytest.mark.expensive
+@pytest.mark.usefixtures("repository")
+def test_a_kill_after_a_search_leaves_the_run_of_its_finding(raft_ref, monkeypatch, capsys):
+    def killed(*_):
+        raise SystemExit
+
+    use_only(monkeypatch, lambda plan: [search for search in plan if search.name == "known-runs"])
+    monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
+    monkeypatch.setattr(_ConsequenceAnalysis, "search_all", killed)
+    projects.write({"adapter.py": projects.VOTES_TWICE})
+    flags = "--depth=quick", "--stop-at-first", "--workers=1", "--save-schedule=found/"
+    with pytest.raises(SystemExit):
+        raft_ref("conform", *flags, "--", sys.executable, "adapter.py")
+    command = re.search("saved for now: raft-ref (.*)", capsys.readouterr().err)[1]
+    monkeypatch.setattr("model_check.targets.locating.recording.PASSING_STEPS", 100)
+    assert raft_ref(*shlex.split(command))[0] == 1
+
+
+def test_locating_may_exceed_the_budget_by_less_than_a_tenth():
+    late = Deadline(100, started=0, clock=lambda: now).with_overtime()
+    now = 101
+    late.check()
+    now = 109
+    with pytest.raises(OutOfTime):
+        late.check()

@@ -1,5 +1,6 @@
 """The comparison of two builds of a library with threads, on simulated rates of findings."""
 
+import re
 from dataclasses import replace
 from itertools import product
 from math import prod
@@ -10,6 +11,7 @@ import pytest
 from model_check.findings.signature import Signature
 from model_check.recorded.threaded.against import (
     MARGIN,
+    MOST_PAIRS,
     FrequencyComparison,
     PairedTest,
     ThreadedBase,
@@ -209,3 +211,45 @@ def test_a_finding_is_compared_by_a_function_of_both_builds(
     comparison.add(0, map(comparison.shared_signature, found[changed]))
     comparison.judge_all()
     assert bool(comparison.why_new(found[changed][0].signature)) == is_new
+
+
+@pytest.mark.parametrize(("tolerates_some", "runs"), [(False, 2 * 2), (True, 2 * MOST_PAIRS)])
+def test_a_rare_kind_gets_few_pairs_once_the_verdict_is_plain(tolerates_some, runs):
+    rare, made, shown = Signature("TERM-ADOPT"), [], []
+
+    def make_runs(runs):
+        made.extend(runs)
+        return [frozenset([PLAIN] * (build == "changed")) for build, _ in runs]
+
+    base = ThreadedBase("main", "base")
+    comparison = FrequencyComparison(
+        "changed", base, RACE.needs, make_runs, shown.append, tolerates_some=tolerates_some
+    )
+    for seed, found in enumerate([rare, PLAIN, PLAIN]):
+        comparison.add(seed, [found])
+    assert comparison.has_new_kind()
+    assert "too rare for a test" in comparison.why_new(rare)
+    assert len(made) == 3 + 2 * 12 + runs
+    assert "comparing VOTE-ONCE with main: 10 of at most 300 pairs of runs" in shown
+
+
+@pytest.mark.parametrize(
+    ("known", "base_from", "words", "old"),
+    [
+        ((), None, "not yet compared with main, so it may be old; so far, .* 0 of 2 with main", {}),
+        ((PLAIN,), None, "", {(PLAIN, "presumed"): 8}),
+        ((), 1, "", {(PLAIN, "same run"): 1, (PLAIN, "similar run"): 7}),
+    ],
+)
+def test_an_interrupt_leaves_no_kind_unnamed(known, base_from, words, old):
+    def shows(build, seed):
+        if seed == varied(2, 3):
+            raise KeyboardInterrupt
+        return build == "base" and seed == base_from
+
+    comparison, _ = scripted(shows, hits=8, known=known)
+    with pytest.raises(KeyboardInterrupt):
+        comparison.judge_all()
+    comparison.end()
+    assert re.fullmatch(words, comparison.why_undecided(PLAIN))
+    assert (comparison.why_new(PLAIN), comparison.old, comparison.undecided) == ("", old, [])

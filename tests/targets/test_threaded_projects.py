@@ -82,6 +82,8 @@ def test_the_world_starts_the_adapter_by_its_absolute_path(checkout):
         ('build = "make"\nadapter = "cd a && ./a"\nthreads = true', "line 3: .* by a shell"),
         (f'{KEYS}language = "python"', "line 4: threads is for a Raft in Go"),
         ('adapter = "./a"\nmain_files = ["*.go"]', "line 3: main_files needs threads = true"),
+        ('adapter = "./a"\nrolling_upgrades = true', "line 3: rolling_upgrades needs threads = "),
+        (f'{KEYS}rolling_upgrades = "yes"', "rolling_upgrades cannot be 'yes'.* such as true"),
         ('adapter = "./a"\nthreads = "yes"', "line 3: threads cannot be 'yes'"),
     ],
 )

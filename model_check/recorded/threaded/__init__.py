@@ -23,6 +23,7 @@ rare, and identify races; see `model_check.findings.races`.
 - `sources`: turns each record into findings.
 - `causes`: groups the findings of all runs, and compares them with the baseline.
 - `against`: compares the findings with those of the base, with the help of `functions`.
+- `upgrades`: plans runs that start on the base, and tells whether a finding needs both versions.
 - `reduce`: finds a run with fewer non-default settings for each group.
 - `examples`: shortens and saves runs of the world. `replay` repeats one, and says if it still fits.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.

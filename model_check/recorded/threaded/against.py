@@ -17,6 +17,9 @@ kind, a pair in which only the changed build does multiplies it by 1.9, so 11 su
 a pair then multiplies by 1.3, and one in which only the base shows it by 0.1. Within the allowed
 rate, the mean factor is at most 1. So by Ville's inequality, a false alarm has a probability of at
 most 1 / `SIGNIFICANT`, whenever the test stops.
+
+The most frequent kinds are tested first. Once a test is significant, the verdict is plain, and the
+other kinds get only a few pairs. A kind whose test was cut short is neither old nor new.
 """
 
 from __future__ import annotations
@@ -107,6 +110,8 @@ class _KindRecord:
     is_limit: bool = False
     """Whether the kind is a limit of availability, which counts only if it is new."""
     is_judged: bool = False
+    counts: str = ""
+    """The results of its pairs so far, in words."""
     why_new: str = ""
     is_absent: bool = False
     """Whether the kind was called new because the base had never shown it."""
@@ -116,11 +121,22 @@ class _KindRecord:
 
 class FrequencyComparison:
     """Compares the runs of the ``changed`` harness with those of its ``base``. ``unusual`` names
-    the rare conditions, such as a torn write, that the target's known races need."""
+    the rare conditions, such as a torn write, that the target's known races need. With
+    ``tolerates_some``, a new kind need not fail the check."""
 
     def __init__(
-        self, changed: Harness, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
+        self,
+        changed: Harness,
+        base: ThreadedBase,
+        unusual: frozenset[str],
+        make_runs: MakeRuns,
+        on_progress: Callable[[str], None] = lambda _: None,
+        *,
+        tolerates_some: bool = False,
     ) -> None:
+        self._on_progress, self._tolerates_some = on_progress, tolerates_some
+        self._has_failed = False
+        """Whether a significant test has decided the verdict."""
         self._changed, self._base = changed, base
         self._unusual, self._make_runs = unusual, make_runs
         self._seeds: list[int] = []
@@ -155,9 +171,28 @@ class FrequencyComparison:
 
     def why_new(self, found: Signature) -> str:
         """Return the evidence that a finding is new; empty if it is old, or was not judged."""
-        kind = self._kind_of(found)
-        records = map(self._kinds.get, self._aliases.get(kind, [kind]))
-        return next((record.why_new for record in records if record and record.why_new), "")
+        return next((record.why_new for _, record in self._records(found) if record.why_new), "")
+
+    def why_undecided(self, found: Signature) -> str:
+        """Return the words for a finding that may be old or new; empty for any other."""
+        for kind, record in () if self.why_new(found) else self._records(found):
+            if self._is_undecided(kind, record):
+                return f"not compared: its run with {self._base.name} cannot be judged"
+            if not (record.is_judged or record.is_limit):
+                so_far = record.counts and f"; so far, {record.counts}"
+                return f"not yet compared with {self._base.name}, so it may be old{so_far}"
+        return ""
+
+    def _records(self, found: Signature) -> list[tuple[_Kind, _KindRecord]]:
+        kinds = self._aliases.get(own := self._kind_of(found), [own])
+        return [(kind, self._kinds[kind]) for kind in kinds if kind in self._kinds]
+
+    def end(self) -> None:
+        """Make no further run. An unjudged kind is old if the base has shown it, unless its pairs
+        have shown it far more often with the change. A known bug is presumed old."""
+        for kind, record in self._kinds.items():
+            is_old = record.is_known or self._base_hits(kind, self._of_base)
+            record.is_judged |= bool(is_old) and not record.lead
 
     @property
     def old(self) -> OldViolations:
@@ -186,54 +221,57 @@ class FrequencyComparison:
 
     def _is_undecided(self, kind: _Kind, record: _KindRecord) -> bool:
         is_settled = record.why_new or self._base_hits(kind, self._of_base)
-        return record.is_judged and not is_settled and not self._has_judged_base_run(record)
+        was_run = record.is_judged and record.seeds[0] in self._of_base
+        return was_run and not is_settled and not self._has_judged_base_run(record)
 
     def _has_judged_base_run(self, record: _KindRecord) -> bool:
         return any(self._of_base.get(seed) is not None for seed in record.seeds)
 
     def has_new_kind(self) -> bool:
         """Judge the kinds that are no known bugs now, and return whether one is new."""
-        for kind, record in self._kinds.items():
-            if not (record.is_known or record.is_judged):
-                self._judge(kind, record, ())
-                if record.why_new:
-                    return True
-        return False
+        unjudged = [it for it in self._by_frequency() if not (it[1].is_known or it[1].is_judged)]
+        for kind, record in unjudged:
+            self._judge(kind, record, ())
+        return any(record.why_new for _, record in unjudged)
 
     def judge_all(self) -> None:
         """Judge all kinds, after the last run of the search."""
         sample = self._seeds[::SAMPLED] if self._kinds else []
         self._run_base(sample)
-        for kind, record in self._kinds.items():
-            self._judge(kind, record, sample)
+        for kind, record in self._by_frequency():
+            if not record.why_new:
+                self._judge(kind, record, sample)
         for kind, record in self._kinds.items():
             # The base may have shown this kind after all, in the runs that tested another kind.
             if record.is_absent and self._base_hits(kind, self._of_base):
                 self._judge(kind, record, sample)
 
+    def _by_frequency(self) -> list[tuple[_Kind, _KindRecord]]:
+        return sorted(self._kinds.items(), key=lambda item: -len(item[1].seeds))
+
     def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
         """Decide whether ``kind`` is new, and note that in ``record``. It is tested if the base has
         never shown it, or shows it far less often in that test or on the seeds in ``sample``."""
-        record.why_new, record.is_absent = "", False
+        record.why_new, record.is_absent, record.is_judged = "", False, False
         for seed in record.seeds[:OWN_SEEDS]:
             if not self._base_hits(kind, self._of_base):
                 self._run_base([seed])
         pairs = PAIRS_AT_ONCE * len(record.seeds)
         if not self._base_hits(kind, self._of_base):
-            test = self._run_test(
-                kind, record, PairedTest(1), pairs if record.is_known else MOST_PAIRS
-            )
+            is_brief = record.is_known or self._has_failed
+            test = self._run_test(kind, record, PairedTest(1), pairs if is_brief else MOST_PAIRS)
             record.lead = max(0, test.changed - MARGIN * max(1, test.base))
             needs_no_test = not record.is_known and self._has_judged_base_run(record)
             if not test.base and (test.evidence >= SIGNIFICANT or needs_no_test):
-                record.why_new, record.is_absent = self._describe(kind, test), True
+                record.why_new, record.is_absent = self._describe(kind, record, test), True
         # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
         expected = SAMPLED * (self._base_hits(kind, sample) or 0.5)
         is_suspect = record.lead > 0 or len(record.seeds) > MARGIN * expected
         if is_suspect and self._base_hits(kind, self._of_base):
             pairs += PAIRS_PER_HIT * record.lead
             test = self._run_test(kind, record, PairedTest(MARGIN), pairs)
-            record.why_new = self._describe(kind, test) if test.evidence >= SIGNIFICANT else ""
+            if test.evidence >= SIGNIFICANT:
+                record.why_new = self._describe(kind, record, test)
         record.is_judged = True
 
     def _run_test(
@@ -241,7 +279,9 @@ class FrequencyComparison:
     ) -> PairedTest:
         """Add ``pairs`` pairs of runs to ``test``, more while the kind recurs, and return it."""
         settings = cycle(record.seeds)
-        while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.lead):
+        while test.pairs < (most := min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.lead)):
+            what = f"{kind.violation.violates} with {self._base.name}"
+            self._on_progress(f"comparing {what}: {test.pairs} of at most {most} pairs of runs")
             seeds = [
                 varied(seed, next(self._variations)) for seed in islice(settings, PAIRS_AT_ONCE)
             ]
@@ -251,16 +291,18 @@ class FrequencyComparison:
                 in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
                 in_changed &= self._of_base[seed] is not None  # or else the pair is no evidence
                 test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
+            record.counts = (
+                f"its settings show it in {test.changed:,} of {test.pairs:,} further runs, and in "
+                f"{test.base:,} of {test.pairs:,} with {self._base.name}"
+            )
             # A test of "just as often" (margin 1) also ends once the base shows the kind.
             if not FUTILE < test.evidence < SIGNIFICANT or (test.base and test.margin == 1):
                 break
+        self._has_failed |= test.evidence >= SIGNIFICANT and not self._tolerates_some
         return test
 
-    def _describe(self, kind: _Kind, test: PairedTest) -> str:
-        counts = (
-            f"its settings show it in {test.changed:,} of {test.pairs:,} further runs, and in "
-            f"{test.base:,} of {test.pairs:,} with {self._base.name}"
-        )
+    def _describe(self, kind: _Kind, record: _KindRecord, test: PairedTest) -> str:
+        counts = record.counts
         if test.evidence < SIGNIFICANT:
             return f"{counts}. That is too rare for a test, but the base has passed the same seed"
         if self._base_hits(kind, self._of_base):
@@ -270,8 +312,10 @@ class FrequencyComparison:
 
     def _run_base(self, seeds: Iterable[int]) -> None:
         missing = [seed for seed in seeds if seed not in self._of_base]
-        found = self._make_runs([(self._base.harness, seed) for seed in missing])
-        self._of_base.update(zip(missing, found, strict=True))
+        found = iter(self._make_runs([(self._base.harness, seed) for seed in missing]))
+        for done, seed in enumerate(missing):
+            self._on_progress(f"comparing with {self._base.name}: {done} of {len(missing)} runs")
+            self._of_base[seed] = next(found)
 
     def _kind_of(self, found: Signature) -> _Kind:
         return _Kind(kind_of(found), bool(found.needs & self._unusual))

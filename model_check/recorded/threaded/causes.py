@@ -35,6 +35,7 @@ from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
 from model_check.findings.signature import MIN_SAMPLES, Baseline, Signature
+from model_check.recorded.threaded.harness import UPGRADE
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
 
@@ -66,6 +67,11 @@ class FindingGroup:
     """The file that repeats the example, if the world has made its run."""
     foreign_harms: frozenset[tuple[str, str]] = frozenset()
     """The rules and keys of the violations that are bugs of their own, and so no consequence."""
+    is_undecided: bool = False
+    """Whether its comparison with the base has no result, so that it may be old or new."""
+    versions: str = ""
+    """If only upgrades have shown it, the result of trying each version alone, in words."""
+    needs_both_versions: bool = False
 
     @property
     def runs(self) -> int:
@@ -155,11 +161,12 @@ def consequence_of(findings: Iterable[RunFinding], fail_on: FailOn) -> Consequen
 
 
 def _example_order(group: FindingGroup) -> tuple[float, ...]:
-    """Return the sort key for examples of one kind: the worst, nearest to the default settings,
-    proved by a file, and earliest."""
+    """Return the sort key for examples of one kind: the worst, without an upgrade, nearest to the
+    default settings, proved by a file, and earliest."""
     finding = group.finding
     options, needs_harness = len(group.run.changed_options), finding.judge == "harness"
-    return group.severity, options, needs_harness, (finding.harm or finding).time, finding.line
+    is_upgrade, time = UPGRADE in finding.signature.needs, (finding.harm or finding).time
+    return group.severity, is_upgrade, options, needs_harness, time, finding.line
 
 
 def _merge_into(groups: dict[_KeyT, FindingGroup], key: _KeyT, group: FindingGroup) -> None:

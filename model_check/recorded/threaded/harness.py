@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Literal
 
 from model_check.recorded.wire.checks import REASONS, RECOGNISED_DEVIATIONS
+from model_check.targets.base import BuiltBase
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
@@ -16,6 +17,10 @@ FIRST_DATE = datetime(2026, 1, 1, tzinfo=UTC)
 _DATE_STEP = timedelta(microseconds=6 * (2**31 - 1))
 """About 3.6 hours. Go's ``math/rand`` takes its seed modulo 2^31 - 1, so a Raft that seeds it with
 ``time.Now().UnixNano()`` makes the same runs on every day."""
+UPGRADE_SEED = 1 << 54
+"""The bit of a seed with which the world makes a rolling upgrade."""
+UPGRADE = "upgrade"
+"""The kind of item that restarts a server on the new code, and the condition that it meets."""
 
 
 def coming_date() -> datetime:
@@ -49,6 +54,10 @@ class Harness:
     """The servers' date at the start of each run."""
     disk_model: Literal[1, 2] = 2
     """1 for the disk of 0.7.0, on which its saved runs are repeated."""
+    base_adapter: tuple[str, ...] = ()
+    """The command on which the servers of an upgrade start; by default, the same adapter."""
+    base_revision: str = ""
+    """The commit or the directory from which that adapter is built."""
 
     @classmethod
     def of(cls, program: Path) -> Harness:
@@ -66,6 +75,15 @@ class Harness:
             allowed=RECOGNISED_DEVIATIONS & allowed,
             weakened=frozenset(weakened & REASONS.keys()),
         )
+
+    def upgrading_from(self, base: BuiltBase) -> Harness:
+        """Return the harness whose upgrades start on ``base``."""
+        adapter = base.command[base.command.index("--") + 1 :]
+        return replace(self, base_adapter=adapter, base_revision=base.revision)
+
+    def upgrades(self, seed: int) -> bool:
+        """Return whether the run of ``seed`` has two versions."""
+        return bool(self.base_adapter and seed & UPGRADE_SEED)
 
     @property
     def program(self) -> Path:

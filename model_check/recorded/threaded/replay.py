@@ -14,6 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from model_check.findings.cause import numbered
+from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded.causes import FindingTally
 from model_check.recorded.threaded.examples.keeping import findings_directory, with_saved_runs
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun
@@ -52,7 +53,9 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
         output = shutil.copyfile(shown.files["harness"], keep / "output.txt")
         tally = FindingTally((), search.unusual)
         tally.add(shown)
-        groups, unrepeated = with_saved_runs(tally.groups(), search.harness, Path(name), keep)
+        groups, unrepeated = with_saved_runs(
+            tally.groups(), search.harness, Path(name), keep, Deadline()
+        )
     scope.add(shown.world)
     reasons = [*filter(None, [shown.inconclusive_reason])]
     if same_until is not None and not groups:

@@ -16,6 +16,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from math import inf
 from pathlib import Path
 from threading import Event
 from typing import Any, NamedTuple
@@ -29,7 +30,7 @@ from model_check.findings.stall import PROGRESS
 from model_check.linearizability.judging import JudgedHistory, verdict_of, without_collection
 from model_check.recorded.runner.process import ClusterProgram, EndedRun, RunSpec, run_once
 from model_check.recorded.runner.series import event_counts
-from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.harness import UPGRADE, Harness
 from model_check.recorded.threaded.sources import (
     STALE_READ,
     FindingSource,
@@ -155,6 +156,7 @@ def start_run(
             "CONTROL": variables.get("CONTROL", ""),
             "DATE": round(harness.date.timestamp() * 1e6),
             "DISK_MODEL": harness.disk_model,
+            "BASE": msgspec.json.encode(harness.base_adapter).decode() * bool(harness.base_adapter),
         }
     file = work_directory / f"{spec.name}.schedule"
     if schedule:
@@ -207,6 +209,11 @@ def run_and_check(
     found = [_with_conditions(finding, conditions, unusual) for finding in found]
     findings = list(_independent_findings(found, unusual))
     inconclusive_reason = "" if any(map(_corrupts, findings)) else next(filter(None, reasons), "")
+    if harness.upgrades(seed) and world and world.schedule:
+        # Until the first upgrade, only the base has run.
+        times = (item["at"] / 1e6 for item in world.schedule.items if item["kind"] == UPGRADE)
+        upgraded = min(times, default=inf)
+        findings = [finding for finding in findings if finding.time >= upgraded]
     return HarnessRun(
         seed=seed,
         findings=findings,

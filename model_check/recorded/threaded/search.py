@@ -28,7 +28,7 @@ from model_check.findings.consequence import FailOn
 from model_check.findings.controls import ControlResult
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
-from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.deadline import Deadline, enforced, interrupts_deferred
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.recorded.runner.series import RunProgress, results_in_order
 from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
@@ -44,10 +44,12 @@ from model_check.recorded.threaded.examples.keeping import (
     with_saved_runs,
 )
 from model_check.recorded.threaded.examples.merging import merged, without_foreign_harm
-from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.harness import UPGRADE, Harness
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.scenes import patient_seed, scene_seeds
+from model_check.recorded.threaded.upgrades import with_upgrades, with_versions
+from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.scope import CheckScope
 
 _ResultT = TypeVar("_ResultT")
@@ -109,6 +111,10 @@ class ThreadedSearch:
     """The number of the first ``runs`` that are the world's scenes."""
     is_calm: bool = False
     """Whether the world makes its runs without faults, and each twice."""
+    without_upgrades: LeftOut | None = None
+    """The words for a check in which no run has had an upgrade."""
+    on_finding: Callable[[FindingGroup, int], None] = lambda *_: None
+    """Is called at the first sight of each group, with the number of its run."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -174,7 +180,7 @@ def search_runs(
 ) -> ThreadedResult:
     """Make and check the runs. After an interrupt, return the result of the runs so far.
 
-    The deadline is enforced only in the phases that can be cut short without losing a finding.
+    The deadline cuts short any run. Only the last replay of each example may take its overtime.
 
     Raises:
         TargetError: if the harness cannot work.
@@ -192,7 +198,8 @@ def search_runs(
         )
         if search.shortens and not (batch.stopped_by or is_replay):
             # This only simplifies the examples, so an interrupt here loses no finding.
-            with suppress(KeyboardInterrupt), enforced(deadline):
+            spare = _SHARE_TO_LOCATE * (deadline.seconds or 0) * search.harness.is_world
+            with suppress(KeyboardInterrupt), deadline.sparing(spare), enforced(deadline):
                 _simplify(groups, search, Path(name), deadline, on_progress)
         with deadline.finishing():
             return batch.result(groups, why_new)
@@ -215,6 +222,7 @@ class _Batch:
         self._comparison: FrequencyComparison | None = None
         self._limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
         self._unjudged: list[str] = []
+        self._shown: set[Signature] = set()
         self.stopped_by = ""
         """The interrupt or the limit that has ended the runs early."""
 
@@ -224,59 +232,106 @@ class _Batch:
 
     def make_runs(self) -> None:
         search, deadline = self._search, self._deadline
+        untaken: dict[int, Future[HarnessRun]] = {}
         try:
             with enforced(deadline), ExitStack() as stack:
                 pool = stack.enter_context(workers(search.workers)) if search.workers > 1 else None
                 runner = _Runner(search, self._directory, pool, deadline)
                 if search.base:
                     self._comparison = FrequencyComparison(
-                        search.harness, search.base, search.unusual, runner.findings
+                        search.harness,
+                        search.base,
+                        search.unusual,
+                        runner.findings,
+                        self._on_progress,
+                        tolerates_some=search.fail_on != "any",
                     )
-                for run in self._progress.track(runner.planned(), deadline, self._on_progress):
-                    if self._take(run):
+                runs = runner.planned(untaken)
+                for run in self._progress.track(runs, deadline, self._on_progress):
+                    with interrupts_deferred():
+                        run = self._take(run)
+                    if self._may_stop_after(run):
                         return
                 if self._comparison:
-                    self._on_progress("comparing the findings with the base")
                     self._comparison.judge_all()
         except KeyboardInterrupt as interrupt:
             self.stopped_by = deadline.interrupted(interrupt)
+            for future in untaken.values():  # these have waited behind a long run
+                if future.done() and not (future.cancelled() or future.exception()):
+                    self._progress.done += 1
+                    self._take(future.result())
 
-    def _take(self, run: HarnessRun) -> bool:
-        """Count a run, and return whether to make no further one."""
+    def _take(self, run: HarnessRun) -> HarnessRun:
+        """Count a run, and show its findings of new kinds. Return it with the wanted findings."""
         search = self._search
         self._reached.update(run.reached)
         _note_limits(run, self._limits)
-        self._scope.add(run.world)
+        world = run.world
+        if world and search.without_upgrades and not run.reached.get(f"runs with {UPGRADE}"):
+            world = replace(world, left_out=[*world.left_out, search.without_upgrades])
+        self._scope.add(world)
         if run.inconclusive_reason:
             self._unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
+        run = _add_run(run, search, self._tally, self._comparison)
+        for group in self._tally.groups() if run.findings else ():
+            is_first = (group.runs == 1 or group.exceeded) and not group.finding.limit
+            if is_first and (found := group.exceeded or group.finding.signature) not in self._shown:
+                self._shown.add(found)
+                search.on_finding(group, self.runs)
+        return run
+
+    def _may_stop_after(self, run: HarnessRun) -> bool:
+        """Return whether to make no further run, as a slow search does once it has failed."""
+        search, comparison = self._search, self._comparison
         is_slow = search.may_end_early and 2 * self._scope.excess_cost > search.runs
-        has_failed = _add_run(run, search, self._tally, self._comparison, is_slow=is_slow)
-        return has_failed or (is_slow and bool(run.inconclusive_reason)) or self._must_explain()
+        must_stop = is_slow and bool(run.inconclusive_reason)
+        fails = consequence_of(run.findings, search.fail_on).fails
+        if must_stop or (fails and (search.stop_at_first or is_slow)):
+            must_stop |= comparison.has_new_kind() if comparison else self._tally.has_new_finding
+        return must_stop or self._must_explain()
 
     def _must_explain(self) -> bool:
         """Return whether the search has failed, and the rest of the budget is for its examples."""
         search, seconds, left = self._search, self._deadline.seconds, self._deadline.left
-        if not (search.harness.is_world and search.may_end_early and seconds) or search.base:
+        if not ((search.harness.is_world or search.base) and search.may_end_early and seconds):
             return False
         if (left or 0) > _SHARE_TO_EXPLAIN * seconds:
             return False
         found = [group.finding for group in self._tally.groups()]
+        if comparison := self._comparison:
+            comparison.has_new_kind()
+            found = [it for it in found if comparison.why_new(it.signature)]
         return bool(found) and consequence_of(found, search.fail_on).fails
 
     def new_groups(self) -> tuple[list[FindingGroup], list[str]]:
-        """Return the groups that the base lacks, and for each the reason why it counts as new."""
+        """Return the groups that are not old, those that are new first, and for each the result of
+        its comparison."""
         if comparison := self._comparison:
-            self._tally.keep_only(comparison.why_new)
+            comparison.end()
+            self._tally.keep_only(self._compared)
         groups = self._tally.groups()
         if self._search.harness.is_world:
             groups = without_foreign_harm(groups)
-        signatures = (group.finding.signature for group in groups)
-        return groups, [comparison.why_new(it) if comparison else "" for it in signatures]
+        groups = [replace(it, is_undecided=self._is_undecided(it)) for it in groups]
+        groups.sort(key=lambda group: group.is_undecided)
+        return groups, [self._compared(group.finding.signature) for group in groups]
+
+    def _compared(self, found: Signature) -> str:
+        comparison = self._comparison
+        return comparison.why_new(found) or comparison.why_undecided(found) if comparison else ""
+
+    def _is_undecided(self, group: FindingGroup) -> bool:
+        return bool(self._comparison and self._comparison.why_undecided(group.finding.signature))
 
     def result(self, groups: list[FindingGroup], why_new: Sequence[str]) -> ThreadedResult:
         """Keep the files of the examples, and return the result with them."""
         search = self._search
-        groups, unrepeated = _kept_and_repeated(groups, search, self._directory)
+        late = self._deadline.with_overtime()
+        if search.base:
+            others = search.harness, search.base, self._directory, late, self._on_progress
+            groups = [with_versions(group, *others) for group in groups]
+        self._on_progress(f"saving the runs of {len(groups)} findings")
+        groups, unrepeated = _kept_and_repeated(groups, search, self._directory, late)
         new = {group.finding.limit.name for group in groups if group.finding.limit}
         return ThreadedResult(
             search=search,
@@ -308,11 +363,12 @@ def causes_of(
     """Yield the causes of the ``groups``, for each of which ``why_new`` has a text."""
     texts = dict(zip(map(id, groups), why_new, strict=True))
     is_world = search.harness.is_world
-    for own in merged(groups) if is_world else ([group] for group in groups):
+    parts = ([it for it in groups if it.is_undecided == flag] for flag in (False, True))
+    for own in chain(*map(merged, parts)) if is_world else ([group] for group in groups):
         consequence = consequence_of([it.finding for it in own], search.fail_on)
         yield Cause(
             findings=tuple(own),
-            why_new=texts[id(own[0])],
+            why_new="; ".join(filter(None, (own[0].versions, texts[id(own[0])]))),
             consequence=consequence if is_world else None,
         )
 
@@ -326,23 +382,20 @@ def _simplify(
 ) -> None:
     """Give the ``groups`` simpler examples, as far as the harness allows."""
     if not search.harness.is_world:
-        on_progress("reducing the settings of the findings")
-        _reduce_settings(groups, search, directory, deadline)
+        _reduce_settings(groups, search, directory, deadline, on_progress)
         return
-    on_progress("shortening the runs of the findings")
-    with deadline.sparing(_SHARE_TO_LOCATE * (deadline.seconds or 0)):
-        for place, shorter in shortened_examples(groups, search.harness, directory, deadline):
-            groups[place] = shorter
+    for place, it in shortened_examples(groups, search.harness, directory, deadline, on_progress):
+        groups[place] = it
 
 
 def _kept_and_repeated(
-    groups: list[FindingGroup], search: ThreadedSearch, directory: Path
+    groups: list[FindingGroup], search: ThreadedSearch, directory: Path, deadline: Deadline
 ) -> tuple[list[FindingGroup], set[int]]:
     """Return the groups with files that last, and the seeds of the examples that do not repeat."""
     if search.harness.is_world:
-        return with_saved_runs(groups, search.harness, directory, search.keep)
+        return with_saved_runs(groups, search.harness, directory, search.keep, deadline)
     groups = _with_kept_files(groups, search.keep)
-    return groups, {group.run.seed for group in groups if not _repeats(group, search, directory)}
+    return groups, {it.run.seed for it in groups if not _repeats(it, search, directory, deadline)}
 
 
 def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, HarnessRun]]) -> None:
@@ -358,11 +411,8 @@ def _add_run(
     search: ThreadedSearch,
     tally: FindingTally,
     comparison: FrequencyComparison | None,
-    *,
-    is_slow: bool,
-) -> bool:
-    """Add the findings of ``run`` to the tally and the comparison. Return whether to stop, as a
-    search that ``is_slow`` does once it has failed."""
+) -> HarnessRun:
+    """Add the wanted findings of ``run`` to the tally and the comparison; return it with them."""
 
     def is_among(entries: Baseline, found: Signature) -> bool:
         return any(accepts(entry, found, search.unusual) for entry in entries)
@@ -375,11 +425,9 @@ def _add_run(
     if search.wanted:
         wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
         run = replace(run, findings=wanted)
-    fails = consequence_of(run.findings, search.fail_on).fails
-    may_stop = (search.stop_at_first or is_slow) and fails
     if comparison is None:
         tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
-        return may_stop and tally.has_new_finding
+        return run
     tally.add(run)
     counted = (found for found in run.findings if not is_among(search.baseline, found.signature))
     comparison.add(
@@ -387,18 +435,24 @@ def _add_run(
         map(comparison.shared_signature, counted),
         limits={finding.signature for finding in run.findings if finding.limit},
     )
-    return may_stop and comparison.has_new_kind()
+    return run
 
 
 def _reduce_settings(
-    groups: list[FindingGroup], search: ThreadedSearch, directory: Path, deadline: Deadline
+    groups: list[FindingGroup],
+    search: ThreadedSearch,
+    directory: Path,
+    deadline: Deadline,
+    on_progress: Callable[[str], None],
 ) -> None:
     """Give the ``groups`` examples with fewer non-default settings, the unknown ones first."""
     numbers = count(1)
 
     def make_run(seed: int, options: Mapping[str, str]) -> HarnessRun:
         deadline.check()
-        prefix = f"reduced-{next(numbers)}"  # the example of another group may have the same seed
+        number = next(numbers)
+        on_progress(f"reducing the settings of finding {rank + 1} of {len(groups)}: run {number}")
+        prefix = f"reduced-{number}"  # the example of another group may have the same seed
         (directory / prefix).mkdir()
         run = run_and_check(search.harness, seed, directory / prefix, search.unusual, options)
         files = {
@@ -429,42 +483,52 @@ class _Runner:
     pool: Executor | None
     deadline: Deadline
 
-    def planned(self) -> Iterator[HarnessRun]:
-        """Yield the checked runs of the search, in the order of their seeds."""
+    def planned(self, untaken: dict[int, Future[HarnessRun]]) -> Iterator[HarnessRun]:
+        """Yield the checked runs of the search, in the order of their seeds. ``untaken`` has those
+        that were begun, but not yet yielded."""
         harness, twice = self.search.harness, frozenset[int]()
         chain_of_seeds = seeds_from(self.search.seed)
         if harness.is_world:
             scenes = scene_seeds(self.search.scenes, seeds_from(self.search.seed))
             chain_of_seeds = chain(scenes, chain_of_seeds)
+            if harness.base_adapter:
+                others = islice(seeds_from(self.search.seed + 1), 1, None)
+                chain_of_seeds = with_upgrades(chain_of_seeds, others)
             step = 1 if self.search.is_calm else _REPEATED_ONE_IN
             twice = frozenset(islice(seeds_from(self.search.seed), 0, self.search.runs, step))
         else:
             chain_of_seeds = with_disk_faults(chain_of_seeds)
         seeds = islice(chain_of_seeds, self.search.runs)
         make = partial(_planned_run, twice=twice, is_calm=self.search.is_calm)
-        return self._results(make, ((harness, seed) for seed in seeds))
+        runs = self._results(make, ((harness, seed) for seed in seeds), untaken)
+        for number, run in enumerate(runs):
+            untaken.pop(number, None)
+            yield run
 
     def findings(
         self, runs: Iterable[tuple[Harness, int]]
     ) -> Iterator[frozenset[Signature] | None]:
         """Yield the findings of a run for each harness and seed."""
         unshared = self.search.base.unshared if self.search.base else frozenset()
-        for found in self._results(partial(findings_of_seed, unshared=unshared), runs):
+        for found in self._results(partial(findings_of_seed, unshared=unshared), runs, {}):
             self.deadline.check()
             yield found
 
     def _results(
-        self, make: Callable[..., _ResultT], runs: Iterable[tuple[Harness, int]]
+        self,
+        make: Callable[..., _ResultT],
+        runs: Iterable[tuple[Harness, int]],
+        begun: dict[int, Future[_ResultT]],
     ) -> Iterator[_ResultT]:
         pool, others = self.pool, (self.directory, self.search.unusual, self.search.options)
         if pool is None:
             return (make(*run, *others) for run in runs)
 
-        def start(run: tuple[Harness, int]) -> Future[_ResultT]:
+        def start(run: tuple[int, tuple[Harness, int]]) -> Future[_ResultT]:
             with leaving_interrupts_to_the_parent():
-                return pool.submit(make, *run, *others)
+                return begun.setdefault(run[0], pool.submit(make, *run[1], *others))
 
-        return results_in_order(start, runs, _QUEUED_PER_WORKER * self.search.workers)
+        return results_in_order(start, enumerate(runs), _QUEUED_PER_WORKER * self.search.workers)
 
 
 def _planned_run(
@@ -483,8 +547,7 @@ def _planned_run(
     if patient := patient_seed(seed, run.findings):
         run.discard()
         run = run_and_check(harness, patient, directory, unusual, options, manner)
-    # The records are large, and only the run that is saved needs them.
-    return replace(run, world=replace(run.world, records=())) if run.world else run
+    return run
 
 
 def findings_of_seed(
@@ -522,18 +585,22 @@ def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> 
     return kept
 
 
-def _repeats(group: FindingGroup, search: ThreadedSearch, directory: Path) -> bool:
+def _repeats(
+    group: FindingGroup, search: ThreadedSearch, directory: Path, deadline: Deadline
+) -> bool:
     """Return whether the user can see the group's example again.
 
     A finding in the messages or the clients' history can be checked again from the saved file. A
-    finding of the harness itself needs its seed to repeat the run, which is tried here.
+    finding of the harness itself needs its seed to repeat the run, which is tried if time allows.
     """
     if group.finding.judge != "harness":
         return True
     try:
-        again = run_and_check(
-            search.harness, group.run.seed, directory, search.unusual, group.run.options
-        )
-    except KeyboardInterrupt:  # the finding must not be lost
-        return False
+        with enforced(deadline), deadline.phase("repeating a run"):
+            again = run_and_check(
+                search.harness, group.run.seed, directory, search.unusual, group.run.options
+            )
+    except KeyboardInterrupt as interrupt:  # the finding must not be lost
+        deadline.interrupted(interrupt)
+        return True
     return any(finding.signature == group.finding.signature for finding in again.findings)

@@ -41,6 +41,7 @@ def load_project(project: Project, file_options: Collection[str] = ()) -> Target
         implied_profile=None if project.table.profile else PAPER.name,
         has_threads=bool(project.table.threads),
         runs_in_world=bool(project.table.threads),
+        has_rolling_upgrades=bool(project.table.rolling_upgrades),
         package=own_module(project) if project.table.threads else "",
         quick_share=project.table.quick_share,
         has_sources=True,
@@ -104,6 +105,7 @@ class _ProjectTarget(Target):
                 command=copy.command,
                 known=signatures_of(self.known_bugs),
                 sources=partial(sources_in, base.tree),
+                revision=base.revision,
                 is_unchanged=base.is_unchanged,
                 options=tuple(option for option in own.items() if option[0] not in flagged),
             )

@@ -54,6 +54,8 @@ class ProjectBase(NamedTuple):
     """Whether it has the same sources as the work tree."""
     omitted: str = ""
     """The `Omissions.note` on `tree`."""
+    revision: str = ""
+    """Its commit, or its absolute directory."""
 
 
 def choose_project_base(text: str, project: Project) -> ProjectBase:
@@ -78,8 +80,9 @@ def choose_project_base(text: str, project: Project) -> ProjectBase:
     changed = {*tree.items()} ^ {*today.items()}
     # A binary file that only today has is taken for an output of the build.
     is_unchanged = all(file.is_binary and name not in tree for name, file in changed)
+    revision = found.commit or os.path.abspath(text)
     return ProjectBase(
-        found.name, own or project, tree, frozenset(lent), is_unchanged, omissions.note
+        found.name, own or project, tree, frozenset(lent), is_unchanged, omissions.note, revision
     )
 
 

@@ -52,6 +52,7 @@ _EXAMPLES = {
     "main_files": '["cmd/server/*.go"]',
     "quick_share": "0.25",
     "threads": "true",
+    "rolling_upgrades": "true",
     "depth": '"quick"',
     "loss": "false",
     "options": '{NAME = "VALUE"}',
@@ -67,6 +68,7 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     build: _Text | None = None
     adapter: _Text | None = None
     threads: bool | None = None
+    rolling_upgrades: bool | None = None
     main_files: tuple[_Text, ...] | None = None
     adapter_files: tuple[_Text, ...] | None = None
     exclude: tuple[_Text, ...] | None = None
@@ -250,10 +252,9 @@ def _validated(table: dict[str, Any], path: Path) -> ConformTable:
         raise _error(path, "adapter", f"adapter is no command ({error})", "correct it") from None
     if table.get("threads"):
         _require_fit_for_threads(table, path)
-    elif "main_files" in table:
-        raise _error(
-            path, "main_files", "main_files needs threads = true", "set that, or delete it"
-        )
+    elif key := next(filter(table.get, ("main_files", "rolling_upgrades")), ""):
+        remedy = "set that for a Go Raft with goroutines, or delete it"
+        raise _error(path, key, f"{key} needs threads = true", remedy)
     return msgspec.convert(table, ConformTable)
 
 

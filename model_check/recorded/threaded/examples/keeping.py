@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -12,7 +12,7 @@ from itertools import chain, count, repeat
 from pathlib import Path
 from tempfile import mkdtemp
 
-from model_check.kernel.deadline import Deadline
+from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.user_cache import new_result_directory
 from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingGroup
@@ -39,16 +39,23 @@ def played(run: HarnessRun, harness: Harness, directory: Path, manner: RunManner
 
 
 def shortened_examples(
-    groups: Sequence[FindingGroup], harness: Harness, directory: Path, deadline: Deadline
+    groups: Sequence[FindingGroup],
+    harness: Harness,
+    directory: Path,
+    deadline: Deadline,
+    on_progress: Callable[[str], None],
 ) -> Iterator[tuple[int, FindingGroup]]:
     """Yield the position of a group with a shorter example for it, as often as one is found."""
 
     def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
         deadline.check()
+        attempt = f"run {next(attempts)} of at most {limit}"
+        on_progress(f"shortening finding {place + 1} of {len(groups)}: {attempt}")
         return played(run, harness, directory, RunManner(schedule))
 
     limits = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1]))
     for place, (group, limit) in enumerate(zip([*groups], limits, strict=False)):
+        attempts = count(1)
         for shorter in shorter_examples(group, partial(play, group.run), limit):
             yield place, shorter
 
@@ -75,10 +82,14 @@ def _free_stem(folder: Path, number: int, rule: str, text: str) -> str:
 
 
 def with_saved_runs(
-    groups: Sequence[FindingGroup], harness: Harness, directory: Path, keep: Path | None
+    groups: Sequence[FindingGroup],
+    harness: Harness,
+    directory: Path,
+    keep: Path | None,
+    deadline: Deadline,
 ) -> tuple[list[FindingGroup], set[int]]:
     """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
-    has not shown again. That replay adds the servers' output."""
+    has not shown again. That replay adds the servers' output, if the ``deadline`` allows."""
     kept, unrepeated = list[FindingGroup](), set[int]()
     file = keep if keep and names_file(keep) else None
     folder = findings_directory(None if file else keep) if groups else directory
@@ -86,10 +97,12 @@ def with_saved_runs(
         assert group.run.world is not None
         manner = RunManner(group.run.world.schedule, is_detailed=True)
         try:
-            again = shown_by(played(group.run, harness, directory, manner), group)
+            with enforced(deadline), deadline.phase("repeating a run"):
+                again = shown_by(played(group.run, harness, directory, manner), group)
             if again is None:
                 unrepeated.add(group.run.seed)
-        except KeyboardInterrupt:  # the finding must not be lost
+        except KeyboardInterrupt as interrupt:  # the finding must not be lost
+            deadline.interrupted(interrupt)
             again = None
         example = again or group
         text = saved_text(example, harness)

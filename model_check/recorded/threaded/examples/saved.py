@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple
 
 import msgspec
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import FIRST_DATE, Harness
@@ -48,6 +48,8 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     unchecked: Sequence[str] = ()
     date: Annotated[datetime, Meta(tz=True)] = FIRST_DATE
     disk_model: Literal[1, 2] = 1
+    base: str | UnsetType = UNSET
+    """For a rolling upgrade, the commit or the directory on which the servers start."""
     end: Annotated[int, Meta(ge=0, le=_LONGEST)]
     items: Sequence[dict[str, Any]]
     checkpoints: Sequence[Checkpoint] = ()
@@ -118,6 +120,7 @@ def saved_text(group: FindingGroup, harness: Harness) -> str:
         unchecked=sorted(harness.doubted),
         date=harness.date,
         disk_model=harness.disk_model,
+        base=harness.base_revision if harness.upgrades(run.seed) else UNSET,
         end=run.world.schedule.end,
         items=run.world.schedule.items,
         checkpoints=checkpoints(run.world.records, [*times, finding.time]),
