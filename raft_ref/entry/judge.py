@@ -16,7 +16,8 @@ from raft_ref.entry import HOME, find_ours_first
 INTERNAL_ERROR = "internal-error"
 SESSION_OPTIONS: dict[str, object] = {}
 """The options of pytest, without ``--raft-``, that are defaults for `raft_ref.testing`."""
-_PROGRESS = re.compile(r"\[\d[^]]*\] ")
+_PROGRESS = re.compile(r"\[\d[^]]*\] |(?:violates|failed|passed|inconclusive): |.*\bCtrl-C\b")
+"""Matches the lines that the answer outdates: a status, an early verdict, or a key to press."""
 
 
 class Session:

@@ -21,6 +21,13 @@ __tracebackhide__ = True  # for pytest: a failure is about the Raft, not about t
 
 _ERRORS = {1: AssertionError, EXIT_UNKNOWN: AssertionError, EXIT_USAGE: ValueError}
 """By exit code. The others say nothing about the Raft, so a test must not take them for a bug."""
+_OF_COMMAND_LINE = {
+    "--verbose has": "the details have",
+    "; raft-ref adapter test checks your adapter": "",
+    r"--depth (\w+)(?=,| searches| would| are|$)": r'depth="\1"',
+    r"(another|larger|raise) --(seed|budget)": r"\1 \2",
+}
+"""The words of the answer that mean nothing in a test, each with its replacement."""
 _ERROR_REPLY = re.compile(r"(?m)^adapter-failed: .*?\berror \d+\b[^:\n]*: ")
 
 
@@ -83,7 +90,7 @@ def assert_conforms(
         failure = _traceback_in(schedule)
     # pytest puts an "E" before each line, so only a command of one line can be copied.
     answer = re.sub(r" \\\n +", " ", done.stdout)
-    text = "\n\n".join(filter(None, map(str.rstrip, (answer, failure, done.stderr))))
+    text = "\n\n".join(filter(None, map(str.strip, (answer, failure, done.stderr))))
     text = _in_terms_of(server, text)
     if done.returncode:
         error = _ERRORS.get(done.returncode, RuntimeError)
@@ -92,7 +99,9 @@ def assert_conforms(
 
 
 def _in_terms_of(server: type, text: str) -> str:
-    """Return the text of a failed adapter without the protocol, which the user has never seen."""
+    """Return ``text`` without the command line and the protocol, which the user has never seen."""
+    for words, replacement in _OF_COMMAND_LINE.items():
+        text = re.sub(words.replace(" ", r"\s+"), replacement, text)
     text, count = _ERROR_REPLY.subn(f"{server.__name__} cannot be checked: ", text)
     return re.sub(r"(?m)^  (?:request|reply|adapter) .*\n?", "", text).rstrip() if count else text
 

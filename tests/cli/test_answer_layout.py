@@ -31,36 +31,44 @@ LABELS = "limits", "allowed", "not judged", "warning", "note"
 
 @pytest.mark.expensive
 @pytest.mark.parametrize(
-    "text",
-    [
-        "short",
-        "word " * sized(200, full=900),
-        "x" * sized(1000, full=9000),
-        "語" * 300,
-        "a\n\x1b[2J" * 50,
-    ],
-    ids=len,
+    "sentence", ["short", "word " * 9 + "end", "x" * 50, "語" * 20, "a\n\x1b[2J" * 5], ids=len
 )
 @pytest.mark.parametrize("is_pass", [True, False])
-def test_any_answer_fits_and_keeps_each_kind_of_caveat(text, is_pass):
+def test_any_answer_fits_and_keeps_each_kind_of_caveat(sentence, is_pass):
+    text = ". ".join([sentence] * sized(20, full=90))
     steps = [KeyStep(str(at), text, f"here {text}" * (at in (3, 99))) for at in range(100)]
     cause = AnswerCause(severity="CRASH", title=text, rows=[("rule", text)], steps=steps)
     answer = ShortAnswer(
-        headline=f"verdict: {text}",
+        headline=f"verdict: {sentence}",
         is_pass=is_pass,
         causes=[] if is_pass else [cause] * 50,
-        checked=text,
-        caveats=[(label, f"{at} {text}") for label in LABELS for at in range(300)],
-        advice=text,
+        checked=sentence,
+        caveats=[(label, f"{at} {sentence}") for label in LABELS for at in range(300)],
+        advice=sentence,
     )
     lines, is_cut = fitted_answer(answer, [] if is_pass else ["a", "b", "c"], ["file"])
     shown = " ".join(" ".join(lines).split())
     assert is_cut
     assert len(lines) <= (10 if is_pass else 40)
     assert all(cell_len(line) <= 100 and line.isprintable() for line in lines)
-    assert all(f"{label} 0" in shown for label in LABELS)
-    assert len(re.findall("cut from 300 items", shown)) == len(LABELS)
+    assert "..." not in shown
+    for label in LABELS:
+        row, more = re.search(rf"{label} (0 .*?) \(--verbose has (\d+) more\)", shown).groups()
+        assert len(row.split("; ")) + int(more) == 300
     assert is_pass or (shown.count("^ here") == 2 and "47 more: CRASH" in shown)
+
+
+def test_a_sentence_is_whole_or_left_out_and_counted():
+    files = ", ".join(f"9 unsynced bytes of snap.{at}.tmp" for at in range(15))
+    rows = [("dump", "word " * 700), ("rule", f"First (a; b). {'Second ' * 70}. Third.")]
+    steps = [KeyStep("1 s", f"server 1 loses {files}")]
+    cause = AnswerCause(severity="CRASH", title="crash", rows=rows, steps=steps)
+    lines, is_cut = fitted_answer(ShortAnswer(headline="failed", is_pass=False, causes=[cause]))
+    assert is_cut
+    assert flat(" ".join(lines)) == (
+        "failed [1] CRASH: crash rule First (a; b) (--verbose has 2 more) "
+        f"1 s server 1 loses {files} omitted --verbose has 1 more row: dump"
+    )
 
 
 def fitted_pass(*caveats):
@@ -71,8 +79,18 @@ def fitted_pass(*caveats):
     return flat(" ".join(lines))
 
 
-def test_more_kinds_of_caveats_than_lines_share_lines():
-    assert fitted_pass(*((f"kind {at}", "text") for at in range(30))).count("text") == 30
+def test_the_caveats_that_find_no_line_are_counted():
+    shown = fitted_pass(*((f"kind {at}", "text") for at in range(30)))
+    assert shown.count("text") == 6
+    assert "omitted --verbose has 24 more rows" in shown
+
+
+def test_a_crowded_pass_first_omits_what_does_not_weaken_it():
+    labels = "repeats", "controls", "judges", "allowed", "not judged", "left out", "note", "limits"
+    shown = fitted_pass(*((label, "text") for label in labels))
+    assert shown.endswith(
+        "limits text omitted --verbose has 2 more rows: repeats, controls details file"
+    )
 
 
 def test_a_crowded_pass_keeps_its_rows():
@@ -198,6 +216,7 @@ def test_unreached_changes_keep_their_row_in_a_crowded_pass():
     ("places", "length", "row"),
     [
         (["1", "2-9", "2-9", "10"], 10, ""),
+        (["0.1 s"] * 20, 0, "steps 14 of 20 are shown"),
         (["1", "3-9", "10"], 10, "steps 9 of 10 are shown"),
         ([*map(str, range(1, 21))], 20, "steps 14 of 20 are shown"),
     ],

@@ -73,7 +73,7 @@ def test_diagrams_and_pages_say_that_a_server_crashes(tmp_path, capsys):
     shown = "--show=mermaid", f"--html={tmp_path / 'page'}"
     assert run(["conform", "replay", str(tmp_path / "run"), *shown, "--", *TOY]) == 1
     for text in (capsys.readouterr().out, (tmp_path / "page").read_text("utf-8")):
-        assert "The run crashes a server" in text
+        assert "crashes a server" in text
         assert "violates Totality" not in text
         assert ">server</text>" not in text  # the timeline cuts other labels to their last word
 

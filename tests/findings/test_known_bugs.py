@@ -75,9 +75,9 @@ def test_a_bug_that_corrupts_state_explains_only_what_follows(corrupts, breaches
     assert bool(matching_bugs([bug], [(it, ()) for it in left])) == is_named
 
 
-def test_a_summary_that_is_cut_keeps_the_name_of_its_bug():
-    mark = "(known bug campaigns-during-a-snapshot)"
-    text = f"with {'a=true, ' * 8}b=true: {mark} {'crashes ' * 30}at last"
-    lines = Paragraph("[2] CRASH: ", [[text]], indent=4, kept=mark).cut(2).lines
-    assert (len(lines), lines[-1].endswith("at last")) == (2, True)
-    assert mark in " ".join(map(str.strip, lines))
+def test_a_summary_that_is_too_long_keeps_the_name_of_its_bug():
+    mark = "(known bug campaigns-during-a-snapshot; fixed upstream)"
+    text = f"with {'a=true, ' * 8}b=true: {mark} crashes; {'it does so ' * 30}at last"
+    lines = Paragraph("[2] CRASH: ", [[text]], indent=4).shrunk(2).lines
+    assert len(lines) == 2
+    assert f"{mark} crashes (--verbose has 1 more)" in " ".join(map(str.strip, lines))

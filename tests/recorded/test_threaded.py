@@ -16,8 +16,8 @@ from model_check.cli.main import run
 from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
+from model_check.conform.output.text import text_of
 from model_check.conform.output.threads.report import threaded_report
-from model_check.conform.output.threads.text import threaded_answer
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline
@@ -119,9 +119,9 @@ def test_the_target_need_not_be_a_shipped_library(tmp_path):
     options = CheckOptions(plan=PlanSettings(workers=1), recordings=tmp_path)
     with BuildSession() as session:
         outcome = check(target, options, session, CheckObserver())
-    assert threaded_answer(outcome).checked.startswith(f"{program}: 6 of 6 runs")
+    assert text_of(outcome).scope.startswith(f"{program}: 6 of 6 runs")
     report = threaded_report(outcome)
-    assert (report.library, report.reason) == (None, "COMMIT-STABLE at line 5 of a recording")
+    assert (report.library, report.reason) == (None, "a run breaks COMMIT-STABLE")
 
 
 def test_a_sole_member_without_messages_conforms(checked):
@@ -158,7 +158,7 @@ def test_a_worker_can_send_the_evidence_of_a_finding(found, tmp_path):
 def test_a_finding_needs_no_message(checked):
     found = given(finding("COMMIT-STABLE", line=0), script=lambda: Script(0))
     report = checked(1, found)
-    assert report["reason"] == "COMMIT-STABLE"
+    assert report["reason"] == "a run breaks COMMIT-STABLE"
     assert Path(report["causes"][0]["recording"]).read_text() == ""
 
 
@@ -256,6 +256,13 @@ def test_a_corrupted_run_has_one_cause_and_its_harm(checked):
     report = checked(1, given(*notes))
     found = [(each["name"], each["consequence"]) for each in report["causes"]]
     assert found == [("COMMIT-STABLE", "Progress"), ("READ-CONFIRMED", None)]
+
+
+def test_the_headline_has_the_harm_of_a_broken_rule(harness, answer):
+    harness(given(finding("COMMIT-STABLE"), finding("Progress", line=9)))
+    assert flat(answer(1, CONFORM)).startswith(
+        "violates: a run does not recover from its faults (Progress), after it breaks COMMIT-STABLE"
+    )
 
 
 def test_what_follows_a_further_unusual_condition_is_not_its_harm(checked):
@@ -420,7 +427,9 @@ def test_the_annotation_of_a_pass_says_so(harness, capsys):
 def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):
     checked(0, given(finding("Progress")), options="--baseline known.toml --update-baseline")
     harness()
-    assert "not seen Progress" in flat(answer(0, f"{CONFORM} --baseline known.toml"))
+    assert "not seen baseline entry 1 (Progress)" in flat(
+        answer(0, f"{CONFORM} --baseline known.toml")
+    )
 
 
 @pytest.mark.expensive

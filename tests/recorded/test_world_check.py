@@ -26,6 +26,7 @@ from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.target import CommandTarget
 from spec import formats
 from tests.support.answers import flat, replay_in
+from tests.support.page import Page
 from tests.support.recorded_programs import GivenRun, recorded_program
 from tests.support.wire_scripts import Script, led
 from tests.support.world_runs import WorldNotes, healthy
@@ -85,7 +86,7 @@ def test_a_pass_names_its_judges_and_what_was_left_out(world, answer, report):
     world(other=healthy().given(left_out=[fault]))
     text = flat(answer(0, CONFORM))
     assert "clients (reads, acknowledged writes); states (Figure 3, applied entries)" in text
-    assert "not judged messages" in text
+    assert "not judged messages (only those of net/rpc" in text
     assert "restarts (no file is written; set Restarts)" in text
     scope = report(0)["scope"]
     assert "only those of net/rpc" in scope["checks_left_out"][0]["why"]
@@ -127,7 +128,7 @@ def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
 
 
 def test_a_pass_says_if_no_run_has_shown_a_snapshot(world, answer):
-    assert "snapshots (call Restore" in flat(answer(0, CONFORM))
+    assert "snapshots (no run shows one; call Restore" in flat(answer(0, CONFORM))
     world(healthy().apply(2, "restore").given())
     assert "snapshots" not in flat(answer(0, CONFORM))
 
@@ -180,6 +181,34 @@ def test_a_finding_is_a_story_in_every_output(world, answer, report):
     (cause,) = report(1)["causes"]
     assert cause["replay"][1:] == replay_in(text) == ["conform", "replay", cause["saved_run"]]
     assert Path(cause["output"]).read_text() == "a line of the server\n"
+
+
+def test_the_headline_of_a_lost_write_is_the_first_clause_of_its_finding(world, answer, report):
+    world(WorldNotes().write(1, "v0001").write(1, "v0002").apply(2, "v0002").given())
+    (cause,) = report(1)["causes"]
+    assert cause["key"] == "lost-write"
+    harm = cause["summary"].partition(":")[0]
+    assert answer(1, CONFORM).startswith(f"violates: {harm} (ClientAnswers)\n")
+
+
+def test_a_story_has_the_rare_warnings_of_the_servers_and_its_page_all_lines(world, answer):
+    lines = [
+        *((time, f"[WRN] slow write {time}") for time in range(1, 5)),
+        (5, "[INF] applied entry 1"),
+        (6, "[ERR] dial tcp: connection refused"),
+        (7, "2027/01/04 12:00:00.007000 [WRN] Snapshot corrupt"),
+        (15, "level=error msg=orphaned"),
+        (16, "[WRN] no <b>peers</b>"),
+        (900, "[ERR] too late to matter"),
+    ]
+    world(forgetting().given("".join(f"[{at}.000 ms server 2] {it}\n" for at, it in lines)))
+    text = answer(1, f"{CONFORM} --html page.html")
+    story = "2 prints: [WRN] Snapshot", "1 crashes", "orphaned", "no <b>peers", "^ violates"
+    assert sorted(story, key=text.index) == [*story]
+    assert text.count("prints:") == 3
+    page = Page(Path("page.html"))
+    assert [page.text.count(it[-12:]) for _, it in lines] == [1] * 9 + [0]
+    assert page.text.count("server 1 crashes") == 1
 
 
 def test_a_replay_says_whether_it_still_fits(world, answer, capsys):

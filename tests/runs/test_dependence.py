@@ -9,7 +9,7 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.conform import stepped
-from model_check.conform.output.text import details_of
+from model_check.conform.output.views.stepped import details_of
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
 from model_check.kernel.counterexample import Moment, Replay

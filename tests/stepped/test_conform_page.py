@@ -140,41 +140,35 @@ def test_a_finding_is_shown_with_its_run_and_diagnosis(
     assert judgement.code == 1
     assert "toy: violates" in page.words
     assert "bug=ignores-logs" in page.words
-    assert f"LeaderCompleteness is violated: {finding['explanation']}." in page.words
-    assert "will be present in the logs of the leaders for all higher-numbered terms" in page.words
+    assert f"SAFETY BUG: {finding['explanation']}" in page.words
+    assert "loses a committed entry" in page.words
     rule = RULES_BY_ID["VOTE-UP-TO-DATE"]
     assert (breach["rule"], breach["conjunct"]) == (rule.id, "the candidate's last entry")
     assert f"{rule.statement} ({rule.citation})" in page.words
     broken = f"was {rule.id}, by S{breach['node']} in action {breach['action']}."
     seen = f"expected {breach['expected']} observed {breach['seen']}"
     assert all(text in page.words for text in (broken, seen))
-    deliveries = [each for each in actions if each["action"] == "deliver"]
-    assert page.having("path", "arrow") == len(deliveries) > 3
-    assert len([tag for tag, _ in page.tags if tag == "rect"]) == len(actions)
+    assert page.having("td", "number") == page.having("g", "dot") == len(actions) > 6
 
 
-def test_the_step_and_the_message_that_break_the_rule_are_marked(explored: Judgement) -> None:
+def test_a_run_is_one_picture_and_one_table_with_its_decisive_steps_marked(
+    explored: Judgement,
+) -> None:
     page = explored.page
-    assert page.having("rect", "alarming") == page.having("tr", "alarming") == 2
-    assert page.having("path", "alarming") == 2
-    # In the list of causes, the decisive steps, both diagrams, and the table.
-    assert page.text.count("breaks VOTE-UP-TO-DATE") == 5
-    assert page.text.count("violates LeaderCompleteness") == 4
+    assert [tag for tag, _ in page.tags if tag in ("svg", "table")] == ["svg", "table"]
+    assert page.having("tr", "alarming") == 2
+    assert page.having("g", "faulty") == 2 + 2  # those steps, and the messages that they receive
+    assert page.text.count("S1 becomes leader of term 1") == 1
 
 
 def test_the_actions_and_the_last_states_are_shown(explored: Judgement) -> None:
     words = explored.page.words
     assert "a client asks S" in words
-    assert "leader, term 1, voted for S" in words
-    end = words[: words.index("LeaderCompleteness is violated")]
-    assert re.findall(r"(S\d) \w+ term \d vote \w+ commit \d", end)[:3] == [
-        "S1",
-        "S2",
-        "S3",
-    ]
+    assert "role: candidate → leader" in words
+    assert re.findall(r"(S\d) \w+ term \d vote \w+ commit \d", words) == ["S1", "S2", "S3"]
 
 
-def test_several_findings_are_listed_and_linked(played: Judgement) -> None:
+def test_each_finding_has_its_run(played: Judgement) -> None:
     findings = played.report["findings"]
     assert isinstance(findings, list)
     assert [each["property"] for each in findings] == [
@@ -182,7 +176,7 @@ def test_several_findings_are_listed_and_linked(played: Judgement) -> None:
         "VOTE-UP-TO-DATE",
     ]
     page = played.page
-    assert {"#finding-1", "#finding-2"} <= set(page.values("href"))
+    assert {"finding-1", "finding-2"} <= set(page.values("id"))
     assert page.values("download") == ["schedule-1.txt", "schedule-2.txt"]
     assert "VOTE-UP-TO-DATE is violated" not in page.words, "it is the diagnosis"
 
@@ -197,7 +191,6 @@ def test_the_command_on_the_page_replays_the_finding(
     link = next(each for each in page.values("href") if each.startswith("data:"))
     schedule = base64.b64decode(link.partition("base64,")[2])
     assert schedule == played.schedule.read_bytes()
-    assert schedule.decode() in page.text
     command = re.findall("^raft-ref conform replay .*$", page.text, re.MULTILINE)[0]
     monkeypatch.chdir(tmp_path)
     (tmp_path / page.values("download")[0]).write_bytes(schedule)
@@ -248,7 +241,7 @@ def test_text_from_an_adapter_is_escaped(tmp_path: Path) -> None:
     assert f"{name}: violates" in page.words
     assert f"{kind}(term=1, vote_granted=true)" in page.words
     assert shlex.quote(argument) in page.text
-    assert page.having("path", "arrow") == 4, "messages of unknown kinds are shown, too"
+    assert page.having("g", "message") >= 4, "messages of unknown kinds are shown, too"
 
 
 def test_hidden_fields_are_marked_as_not_shown(tmp_path: Path) -> None:
@@ -264,8 +257,8 @@ def test_hidden_fields_are_marked_as_not_shown(tmp_path: Path) -> None:
     assert "Not judged" in page.text
     assert "VoteOncePerTerm, VOTE-ONCE" in page.words
     assert "voted_for cannot be observed" in page.words
-    assert page.text.count("not shown") == 1 + 2 * 3
-    assert "Roles are not shown." in page.words
+    assert page.text.count("not shown") == 2 * 3
+    assert "role not shown" in page.words
     assert "voted for" not in page.text
     of_servers = page.text.partition("The core obeys it in")[0]
     assert "follower" not in of_servers.replace("follower_commit", "")  # a milestone

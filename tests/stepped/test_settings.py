@@ -217,7 +217,7 @@ def test_a_replay_with_fixed_settings_names_only_those_that_remain(tmp_path, mon
 
 def test_many_causes_with_many_settings_fit_one_screen():
     settings = [SettingValue("", f"LongSetting{number}", "0", ("1", "2")) for number in range(30)]
-    cause = AnswerCause(severity="minor", title="words " * 40, settings=settings)
+    cause = AnswerCause(severity="minor", title="some words; " * 20, settings=settings)
     lines = fitted_answer(ShortAnswer(headline="", is_pass=False, causes=[cause] * 7)).lines
     assert len(lines) <= FAILURE_LINES
     assert sum("with LongSetting0=1 at S1 and 2 at S2" in line for line in lines) == 7

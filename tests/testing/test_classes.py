@@ -74,6 +74,30 @@ def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(
 
 
 @pytest.mark.expensive
+def test_a_failure_has_no_stale_progress_and_no_words_of_the_command_line(project, monkeypatch):
+    progress = [
+        "[10 s] 1 of 9 done",
+        "violates: LogMatching",
+        "locating; Ctrl-C skips to the answer",
+    ]
+    answer = (
+        "inconclusive: no leader\n  limits  a (--verbose\n    has 2 more)\n"
+        "  next  use a larger --budget; raft-ref adapter test checks your adapter"
+    )
+    remarks = "\n".join([*progress, "warning: it matters"])
+    script = f"import sys; print({answer!r}); print({remarks!r}, file=sys.stderr); sys.exit(4)"
+    monkeypatch.setattr("raft_ref.entry.judge.command", lambda _: (sys.executable, "-c", script))
+    monkeypatch.setattr(Session, "show_progress", (shown := []).append)
+    with pytest.raises(AssertionError) as caught:
+        assert_conforms(project().MyRaft)
+    assert shown == progress
+    assert flat(str(caught.value)) == (
+        "inconclusive: no leader limits a (the details have 2 more) next use a larger budget "
+        "warning: it matters"
+    )
+
+
+@pytest.mark.expensive
 @pytest.mark.usefixtures("conform_in_process")
 def test_hypothesis_reports_the_tutorials_bug_without_shrinking(project):
     failures = []

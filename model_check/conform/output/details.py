@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import click
 
-from model_check.conform.output.text import all_rows, describe_finding, headline
+from model_check.conform.check import AnyOutcome
+from model_check.conform.output.text import headline
+from model_check.conform.output.views import view_of
+from model_check.conform.output.views.stepped import details_of
 from model_check.conform.stepped import SteppedOutcome
 from model_check.present.pytest_file import Redoing, as_adapter_pytest
 from model_check.present.text.availability import availability_lines
@@ -14,11 +19,12 @@ from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import VerdictText
+from model_check.recorded.runner.process import printed_text
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.targets.target import target_of
+from raft_ref.files.text import printable
 from spec.describe import describe_undecidable
 
 MOST_ACTIONS = 100
@@ -26,7 +32,7 @@ MOST_ACTIONS = 100
 
 
 def show_details(
-    outcome: SteppedOutcome, text: VerdictText, rendering: Rendering, *, wants_run: bool = False
+    outcome: AnyOutcome, text: VerdictText, rendering: Rendering, *, wants_run: bool = False
 ) -> None:
     """Print the verdict, its grounds and the runs. With ``wants_run``, even a schedule that was
     played to its end is shown.
@@ -34,21 +40,33 @@ def show_details(
     If the runs are rendered as a diagram or a test file, the text goes to standard error, so that
     standard output can be saved as that file.
     """
+    click.echo("\n".join(detail_lines(outcome, text)), err=rendering != "table")
+    if not isinstance(outcome, SteppedOutcome):
+        return
     searched = outcome.searched
-    if isinstance(searched, ReplayResult):  # its schedule has the setup
-        lines = [*as_rows([("library", target_of(outcome.setup.adapter).title)])]
-    else:
-        unjudged = [
-            f"not judged: {name}, since {describe_undecidable(lacking, outcome.hidden)}"
-            for name, lacking in outcome.unjudged.items()
-        ]
-        lines = [*as_rows(all_rows(outcome, text)), *map(as_line, (*unjudged, *text.notes))]
-    lines = [headline(outcome, text), *lines, *availability_lines(outcome.availability_limits)]
-    click.echo("\n".join(lines), err=rendering != "table")
     if outcome.findings:
         _show_findings(outcome, rendering)
     elif isinstance(searched, PlayedSchedule) and (wants_run or searched.verdict != "played"):
         _show_run(searched.replay.run, rendering)
+
+
+def detail_lines(outcome: AnyOutcome, text: VerdictText) -> Iterator[str]:
+    """Yield the verdict and its grounds, and the causes whose runs need no table."""
+    view, rows, notes = view_of(outcome), text.rows, text.notes
+    if isinstance(outcome, SteppedOutcome):
+        unjudged = (
+            f"not judged: {name}, since {describe_undecidable(lacking, outcome.hidden)}"
+            for name, lacking in outcome.unjudged.items()
+        )
+        notes = *unjudged, *notes
+        if isinstance(outcome.searched, ReplayResult):  # its schedule has the setup
+            rows, notes = (("library", view.target.title),), ()
+    yield from (headline(outcome, text), *as_rows(rows), *map(as_line, notes))
+    yield from availability_lines(outcome.availability_limits)
+    if not isinstance(outcome, SteppedOutcome):
+        yield from (f"\n[{cause.number}] {view.details(cause)}" for cause in outcome.causes)
+        if outcome.replay and (output := printed_text(outcome.replay.output)):
+            yield from ("", "The servers have printed:", *map(printable, output.splitlines()))
 
 
 def _show_findings(outcome: SteppedOutcome, rendering: Rendering) -> None:
@@ -57,7 +75,7 @@ def _show_findings(outcome: SteppedOutcome, rendering: Rendering) -> None:
     for number, finding in enumerate(outcome.findings):
         is_first, cause = number == 0, outcome.cause_of(finding)
         if not is_first:
-            click.echo(f"\n{describe_finding(outcome, finding)}", err=err)
+            click.echo(f"\n{details_of(outcome, finding)}", err=err)
         for line in as_rows(location_rows(cause.location if finding is cause.worst else None)):
             click.echo(line, err=err)
         if is_first and rendering == "table":

@@ -3,26 +3,24 @@
 from __future__ import annotations
 
 from model_check.conform.check import AnyOutcome
-from model_check.conform.output.text import compared_base, describe_finding
+from model_check.conform.output.text import compared_base, headline, text_of
+from model_check.conform.output.views import view_of
+from model_check.conform.output.views.stepped import details_of
 from model_check.conform.stepped import PlanRun, SteppedOutcome
 from model_check.plan.junit import as_junit, causes_as_junit
 from model_check.present.text.verdict_text import describe_failure, text_of_failure
 
 
 def junit_of(outcome: AnyOutcome) -> str:
-    """Return the XML, which has a test case for each search of the plan. A Raft with threads has
-    no plan, and gets a test case for each cause."""
-    if not isinstance(outcome, SteppedOutcome):
-        from model_check.conform.output.threads.ci import threaded_junit  # slow to load
-
-        return threaded_junit(outcome)
-    failure, searched = outcome.failure, outcome.searched
-    error = None if failure is None else describe_failure(text_of_failure(outcome.setup, failure))
-    if not isinstance(searched, PlanRun):
-        return causes_as_junit((), error)
-    return as_junit(
-        searched.result,
-        lambda finding, _: describe_finding(outcome, finding),
-        error,
-        compared_base(outcome),
-    )
+    """Return the XML, which has a test case for each search of the plan, or without a plan for
+    each cause."""
+    error, base = None, compared_base(outcome)
+    if isinstance(outcome, SteppedOutcome):
+        if outcome.failure:
+            error = describe_failure(text_of_failure(outcome.setup, outcome.failure))
+        if isinstance(searched := outcome.searched, PlanRun):
+            return as_junit(searched.result, lambda it, _: details_of(outcome, it), error, base)
+    if outcome.status == "inconclusive":
+        error = headline(outcome, text_of(outcome))
+    view = view_of(outcome)
+    return causes_as_junit([view.details(it) for it in outcome.causes if it.fails], error, base)

@@ -6,6 +6,7 @@ from typing import Any
 
 from msgspec import structs
 
+from model_check.conform.check import AnyOutcome
 from model_check.conform.output.text import compared_base, text_of
 from model_check.conform.stepped import PlanRun, RepeatedRun, SteppedOutcome
 from model_check.plan.report import adapter_plan_report
@@ -26,9 +27,13 @@ from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.targets.target import target_of
 
 
-def report_of(outcome: SteppedOutcome, command: str) -> Report:
+def report_of(outcome: AnyOutcome, command: str) -> Report:
     """Return the report, whose type depends on the kind of search. Only the report on a failed
     adapter needs the name of the ``command``."""
+    if not isinstance(outcome, SteppedOutcome):
+        from model_check.conform.output.threads.report import threaded_report  # slow to load
+
+        return threaded_report(outcome)
     if outcome.verdict == "adapter-failed":
         assert outcome.failure is not None
         return failure_report(command, outcome.failure)

@@ -18,7 +18,7 @@ from model_check.present.text.layout import NOT_RUN
 from model_check.present.text.notes import Note
 from model_check.present.text.summary import count
 from model_check.stepped.describe_violation import plain_name
-from raft_ref.files.text import listed, shortened
+from raft_ref.files.text import listed
 
 
 def nothing_new(against: AgainstPart) -> str:
@@ -69,5 +69,5 @@ def unreached_note(lines: Sequence[tuple[str, int]]) -> Note:
 def unmeasured_note(obstacle: str) -> Note:
     """Return the warning that the reached lines are unknown because of this ``obstacle``."""
     text = f"whether the runs reach the changed lines was not measured: {obstacle}"
-    briefer = (f"changed lines not measured: {it}" for it in (obstacle, shortened(obstacle, 56)))
-    return Note(text, "warning", caveat=("warning", text, *briefer))
+    brief = "changed lines not measured"
+    return Note(text, "warning", caveat=("warning", text, f"{brief}: {obstacle}", brief))

@@ -56,9 +56,9 @@ class AnswerCause:
     """A line that replaces the title, rows and steps; if empty, the title is used."""
     briefer: Sequence[str] = ()
     """Wordings for a summary that is too long."""
-    mark: str = ""
-    """The words that name a known bug. They begin each wording, and are not cut when it shrinks."""
     rows: Sequence[AnswerRow] = ()
+    extent: str = ""
+    """The size of the run, which is said right above its steps."""
     steps: Sequence[KeyStep] = ()
     run_length: int = 0
     """The actions of the run, if `steps` are numbered by them. The layout then mentions gaps."""

@@ -30,7 +30,7 @@ from model_check.findings.lesser_consequences import (
 )
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
-from model_check.findings.stall import NO_HEARTBEATS, GoalKey, Stall
+from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.present.text.answer import AnswerCause, AnswerRow
@@ -50,7 +50,6 @@ from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.describe import AnyMoment, AnyReplay
 from model_check.stepped.describe_violation import consequence_of_failure, violation_title
 from model_check.stepped.protocol.observed import ObservedState, settings_of
-from raft_ref.files.text import shortened
 from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
@@ -140,10 +139,10 @@ class ExplainedRun:
         if self._violation.property == TOTALITY:
             return start
         if self.breach and not self.consequence_text:
-            mismatch = shortened(plain_mismatch(self.breach.mismatch))
-            return f"{start}: at S{self.breach.node}, {mismatch}"
-        if isinstance(self._violation, Stall) and self._violation.symptom == NO_HEARTBEATS:
-            return f"{start}: {self.consequence_text}; {self._violation.obstacle}"
+            return f"{start}: at S{self.breach.node}, {plain_mismatch(self.breach.mismatch)}"
+        if isinstance(stall := self._violation, Stall) and stall.goal and not stall.fault:
+            words = self.consequence_text if self._lesser_consequence else stall.goal
+            return f"{start}: {'; '.join(filter(None, (words, stall.obstacle)))}"
         return f"{start}: {self.consequence_text or self._explanation()}"
 
     def cause(self) -> AnswerCause:
@@ -272,8 +271,7 @@ class ExplainedRun:
         for number, moment in reversed([*enumerate(moments, start=1)]):
             notes = moment.outcome.notes if moment.outcome and moment.node == node else ()
             if notes := tuple(note for note in notes if note != event_note(moment)):
-                # Rows with one label share their lines, and a cut would run two notes together.
-                return [(f"in step {number}", notes[0]), *(("and", note) for note in notes[1:])]
+                return [(f"in step {number}", note) for note in notes]
         return []
 
     def _describe_conditions(self) -> str:

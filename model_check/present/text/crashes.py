@@ -50,6 +50,7 @@ def crash_line(failure: str) -> str:
     own_frames.sort(key=lambda line: "/site-packages/" in line)  # a dependency comes last
     found = next(filter(None, map(_PLACE.search, own_frames)), None)
     location = f"{found['file']}:{found['line']}" if found else ""
+    first = abridged(first, 2 * _MESSAGE_WIDTH)  # a message may dump a whole data structure
     return first if location in first[:40] else f"at {location}: {first}"
 
 

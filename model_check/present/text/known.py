@@ -1,6 +1,6 @@
-"""Marks the causes that are known bugs of the library under check, and counts them.
+"""Adds to a cause what every kind of check knows of it: its location, and its known bugs.
 
-`marked` puts the bug's name in parentheses before a cause's title and before each of its shorter
+A bug's name stands in parentheses before the cause's title and before each of its shorter
 summaries, so that the name shows whichever of them the layout picks.
 """
 
@@ -8,33 +8,30 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from typing import Any
 
+from model_check.findings.cause import Cause
 from model_check.findings.known import KnownMatch, known_text
 from model_check.present.text.answer import AnswerCause, Caveat
+from model_check.present.text.locations import location_rows
 
 
-def marked(
-    cause: AnswerCause, matches: Sequence[KnownMatch], candidates: Sequence[str] = ()
-) -> AnswerCause:
-    """Return ``cause`` with the names of its known bugs at the start of each wording, or else with
-    the ``candidates``: the known bugs among which the evidence does not decide."""
-    if matches:
-        mark = f"({known_text(matches)})"
-    elif candidates:
-        mark = f"(perhaps known bug {' or '.join(candidates)})"
-    else:
-        return cause
-    return with_mark(cause, mark)
-
-
-def with_mark(cause: AnswerCause, mark: str) -> AnswerCause:
-    """Return ``cause`` with ``mark`` at the start of each wording."""
+def shown_cause(shown: AnswerCause, cause: Cause[Any], *, is_brief: bool = False) -> AnswerCause:
+    """Return ``shown`` with the places of ``cause`` in the source, and with its known bugs or else
+    the candidates among which the evidence does not decide. A brief one shortens the places."""
+    places = dict(location_rows(cause.location, is_brief=is_brief))
+    if any(label == "blocked in" for label, _ in shown.rows):
+        places["stack"] = ""
+    shown = replace(shown, rows=[*shown.rows, *places.items(), ("new", cause.why_new)])
+    perhaps = " or ".join(cause.candidates)
+    mark = known_text(cause.known) or (perhaps and f"perhaps known bug {perhaps}")
+    if not (mark := "like an old finding" if cause.resembles_old else mark):
+        return shown
     return replace(
-        cause,
-        mark=mark,
-        title=f"{mark} {cause.title}",
-        summary=f"{mark} {cause.summary or cause.title}",
-        briefer=[f"{mark} {wording}" for wording in cause.briefer],
+        shown,
+        title=f"({mark}) {shown.title}",
+        summary=f"({mark}) {shown.summary or shown.title}",
+        briefer=[f"({mark}) {wording}" for wording in shown.briefer],
     )
 
 

@@ -5,7 +5,8 @@ of each further cause; what was checked; the caveats; advice; and the path of a 
 details.
 
 An answer that is too long is shortened step by step until it fits: it drops minor steps, takes
-briefer wordings, and only counts its least severe causes. Text is cut out only as a last resort.
+briefer wordings, and only counts its least severe causes. Then it leaves out whole rows, items and
+sentences, and says how many.
 """
 
 from __future__ import annotations
@@ -17,8 +18,7 @@ from typing import NamedTuple
 
 from model_check.findings.settings import settings_phrase
 from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer
-from model_check.present.text.paragraph import INDENT, WIDTH, Paragraph
-from raft_ref.files.text import shortened
+from model_check.present.text.paragraph import IN_VERBOSE, INDENT, WIDTH, Paragraph
 
 PASS_LINES, FAILURE_LINES, CAVEAT_LINES = 10, 40, 6
 """Maximum number of lines for a pass, for any other verdict, and (if possible) for one caveat."""
@@ -26,11 +26,11 @@ MOST_FURTHER, FEWEST_FURTHER = 6, 2
 """Number of causes after the worst that get their own summary: at first, and when room is short."""
 MOST_STEPS, ENOUGH_STEPS, FEWEST_STEPS = 14, 8, 3
 """Number of steps shown: at first, before other parts are shortened, and at least."""
-MERGED_LINES, MERGED_WIDTH = 3, 38
-"""Maximum number of lines that caveats share, and as a last resort, of characters for each."""
+REASSURING = "repeats", "controls", "coverage"
+"""The labels of the caveats that are left out first, since they do not weaken a verdict."""
 NOT_RUN = "not run"
 """The label of the changed lines that no run has reached. They concern the user's own change, so
-this caveat comes first, and is the last to lose its own row."""
+this caveat comes first, and is the last to be left out."""
 LEFT_OUT = "left out"
 """The label of the faults that a pass says nothing about."""
 
@@ -40,7 +40,7 @@ class FittedAnswer(NamedTuple):
 
     lines: list[str]
     is_cut: bool
-    """Whether some paragraph has less than its fullest wording."""
+    """Whether a row is left out, or has less than its fullest wording."""
 
 
 def fitted_answer(
@@ -54,7 +54,7 @@ def fitted_answer(
             break
     page.fill(room)
     lines = [line for part in page.parts for line in part.lines]
-    return FittedAnswer(lines, any(part.is_abridged for part in page.parts))
+    return FittedAnswer(lines, page.is_abridged)
 
 
 def key_steps(steps: Sequence[KeyStep], most: int) -> list[KeyStep]:
@@ -83,7 +83,7 @@ def command_lines(words: Sequence[str]) -> list[str]:
 class _Page:
     """The paragraphs of an answer, while they are being shortened.
 
-    The underscored fields are its sections. ``_worst`` has the title and rows of the first cause,
+    The underscored fields are its sections. ``_title`` and ``_rows`` are those of the first cause,
     and ``_steps`` those of its steps that are still shown. ``_others`` has all remaining causes,
     and ``_further`` the summaries of those that still have one; the rest are only counted.
     """
@@ -91,56 +91,66 @@ class _Page:
     def __init__(self, answer: ShortAnswer, replay: Sequence[str], details: Sequence[str]) -> None:
         self._headline = Paragraph("", [[answer.headline]], indent=2)
         self._explanation = [Paragraph(_label(at), [[it]]) for at, it in answer.explanation if it]
-        self._worst, self._steps = list[Paragraph](), list[KeyStep]()
+        self._title, self._rows, self._extent = [], [], []
+        self._steps, self._step_count, self._run_length = list[KeyStep](), 0, 0
         for worst in answer.causes[:1]:
-            settings = "run", settings_phrase(worst.settings)
-            rows = (row.cut(4) for row in _row_paragraphs([settings, *worst.rows]))
-            self._worst = [Paragraph(""), _cause_title(1, worst, [worst.title]).cut(4), *rows]
+            self._title = [Paragraph(""), _cause_title(1, worst, [worst.title]).shrunk(4)]
+            rows = _row_paragraphs([("run", settings_phrase(worst.settings)), *worst.rows])
+            self._rows = [row.shrunk(4) for row in rows]
+            self._extent = _row_paragraphs([("story", worst.extent)])
             self._steps = key_steps(worst.steps, MOST_STEPS)
-        self._run_length = answer.causes[0].run_length if answer.causes else 0
+            self._step_count, self._run_length = len(worst.steps), worst.run_length
         self._step_paragraphs = {step: [*_paragraphs_of_step(step)] for step in self._steps}
         self._others = answer.causes[1:]
         self._further = [
-            _cause_title(number, cause, [*_summaries(cause)]).cut(2)
+            _cause_title(number, cause, [*_summaries(cause)]).shrunk(2)
             for number, cause in enumerate(self._others[:MOST_FURTHER], start=2)
         ]
         checked = "checked", answer.checked + answer.effort, answer.checked
-        self._checked = [row.cut(3) for row in _row_paragraphs([checked])]
+        self._checked = [row.reworded(3) for row in _row_paragraphs([checked])]
         caveats = sorted(answer.caveats, key=lambda caveat: caveat[0] != NOT_RUN)
         self._caveats = [row.reworded(CAVEAT_LINES) for row in _row_paragraphs(caveats)]
         self._advice = _row_paragraphs([("next", answer.advice)])
-        self._is_pass = answer.is_pass
+        self._is_pass, self._omitted = answer.is_pass, list[str]()
         self._replay, self._details = _verbatim("replay", replay), _verbatim("details", details)
 
     @property
     def parts(self) -> list[Paragraph]:
         """All paragraphs, from top to bottom."""
         steps = (part for step in self._steps for part in self._step_paragraphs[step])
-        parts = [self._headline, *self._explanation, *self._worst, *self._gaps, *steps]
-        parts += self._replay
+        parts = [self._headline, *self._explanation, *self._title, *self._rows]
+        parts += *self._gaps, *self._extent, *steps, *self._replay
         if self._further:
             parts += [Paragraph(""), *self._further]
         if omitted := Counter(cause.severity for cause in self._others[len(self._further) :]):
             counts = [[f"{name} ({number:,})"] for name, number in omitted.items()]
             counts = [[*omitted]] if len(omitted) == 1 else counts
             parts.append(Paragraph(f"and {omitted.total():,} more: ", counts))
-        if self._worst:
-            parts.append(Paragraph(""))
-        return [*parts, *self._checked, *self._caveats, *self._advice, *self._details]
+        parts += *self._title[:1], *self._checked, *self._caveats
+        if labels := self._omitted:
+            total = f"{IN_VERBOSE} {len(labels):,} more {'rows' if labels[1:] else 'row'}"
+            wordings = f"{total}: {', '.join(labels)}", total
+            parts.append(Paragraph(_label("omitted"), [wordings]).reworded(1))
+        return [*parts, *self._advice, *self._details]
 
     @property
     def _gaps(self) -> list[Paragraph]:
-        """The row above the steps that explains the gaps in their numbers, if there are any."""
+        """The row above the steps that says how many are shown, unless all are."""
         spans = (step.place.split("-") for step in self._steps if self._run_length)
-        shown = {number for span in spans for number in range(int(span[0]), int(span[-1]) + 1)}
-        if len(shown) >= self._run_length:
+        numbers = {number for span in spans for number in range(int(span[0]), int(span[-1]) + 1)}
+        shown, total = len(numbers or self._steps), self._run_length or self._step_count
+        if shown >= total:
             return []
-        text = f"{len(shown):,} of {self._run_length:,} are shown; the details have all"
+        text = f"{shown:,} of {total:,} are shown; the details have all"
         return [Paragraph(_label("steps") + text)]
 
     @property
     def height(self) -> int:
         return sum(len(part.lines) for part in self.parts)
+
+    @property
+    def is_abridged(self) -> bool:
+        return bool(self._omitted) or any(part.is_abridged for part in self.parts)
 
     def fill(self, room: int) -> None:
         """Restore fuller wordings where lines are left, since shortening may have overshot."""
@@ -163,54 +173,33 @@ class _Page:
             yield
             self._further.pop()
         yield from self._drop_steps(FEWEST_STEPS)
-        for part in self._checked:
-            yield
-            part.drop_clauses(1)
-        yield from _cut_tallest(self._checked)
-        yield from self._merge_caveats()
-        if self._is_pass:  # a cut would hide a part of what the pass does not cover
+        if self._is_pass:  # it matters more what the pass does not cover
             yield
             self._advice = []
-        steps = (part for step in self._steps for part in self._step_paragraphs[step])
-        title, rows = self._worst[:2], self._worst[2:]
-        yield from _cut_tallest([*rows, *steps, *self._further, *self._caveats, *self._advice])
-        yield from _cut_tallest([*title, self._headline])
-        yield from self._merge_caveats(MERGED_WIDTH)
+        for label in REASSURING:
+            yield from self._omit([it for it in self._caveats if it.prefix == _label(label)])
+        rows = [*self._rows, *self._further, *self._caveats]
+        for most in range(CAVEAT_LINES, 0, -1):
+            for part in reversed(rows):
+                yield
+                part.shrunk(most)
+        while self._further:
+            yield
+            self._further.pop()
+        # A row that fills much of the screen would otherwise push out all those after it.
+        rows = [*self._caveats[:1], *self._rows, *self._caveats[1:]][::-1]
+        yield from self._omit(sorted(rows, key=lambda row: len(row.lines) <= CAVEAT_LINES))
+
+    def _omit(self, rows: Iterable[Paragraph]) -> Iterator[None]:
+        for row in rows:
+            yield
+            (self._rows if row in self._rows else self._caveats).remove(row)
+            self._omitted.append(row.prefix.strip())
 
     def _drop_steps(self, least: int) -> Iterator[None]:
         while len(self._steps) > least:
             yield
             self._steps = key_steps(self._steps, len(self._steps) - 1)
-
-    def _merge_caveats(self, width: int | None = None) -> Iterator[None]:
-        """Merge one more caveat into a shared last paragraph after each yield. The paragraph has
-        at most `MERGED_LINES`, unless a ``width`` is given to which each caveat is shortened.
-
-        If that is not enough, the merge is undone: cutting the shared paragraph could hide a whole
-        kind of caveat.
-        """
-        separate = self._caveats
-        whole = (f"{caveat.prefix.strip()}: {caveat.briefest}" for caveat in separate)
-        texts = [[shortened(text, width) if width else text] for text in whole]
-        for first_merged in reversed(range(0 if width else 1, len(separate))):
-            prefix = _label("also") if first_merged else "  "
-            shared = Paragraph(prefix, texts[first_merged:], len(prefix))
-            if not width and len(shared.lines) > MERGED_LINES:
-                break
-            yield
-            self._caveats = [*separate[:first_merged], shared]
-        yield
-        self._caveats = separate
-
-
-def _cut_tallest(parts: Sequence[Paragraph]) -> Iterator[None]:
-    """Cut one of the tallest ``parts`` after each yield, until all have a single line."""
-    tallest = max((len(part.lines) for part in parts), default=0)
-    for most in range(min(tallest - 1, FAILURE_LINES), 0, -1):
-        for part in parts:
-            if len(part.lines) > most:
-                yield
-                part.cut(most)
 
 
 def _label(label: str) -> str:
@@ -232,8 +221,8 @@ def _row_paragraphs(rows: Iterable[Caveat]) -> list[Paragraph]:
 
 
 def _summaries(cause: AnswerCause) -> Iterator[str]:
-    """Yield the wordings of a further cause, the fullest first. The settings begin each of them, so
-    that a cut never hides whom the cause affects."""
+    """Yield the wordings of a further cause, the fullest first. The settings begin each of them,
+    since they tell whom the cause affects."""
     wordings = [cause.summary or cause.title, *cause.briefer]
     if not cause.settings:
         yield from wordings
@@ -243,12 +232,12 @@ def _summaries(cause: AnswerCause) -> Iterator[str]:
 
 
 def _cause_title(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Paragraph:
-    return Paragraph(f"[{number}] {cause.severity}: ", [wordings], indent=4, kept=cause.mark)
+    return Paragraph(f"[{number}] {cause.severity}: ", [wordings], indent=4)
 
 
 def _paragraphs_of_step(step: KeyStep) -> Iterator[Paragraph]:
     """Yield the sentence of a step, and below it any remark on why it is decisive."""
     place = f"{'>' if step.mark else ''} {step.place}  ".rjust(INDENT) if step.place else "  "
-    yield Paragraph(place, [[step.text]]).cut(3)
+    yield Paragraph(place, [[step.text]]).shrunk(3)
     if step.mark:
-        yield Paragraph(" " * INDENT + "^ ", [[step.mark]], INDENT + 2).cut(3)
+        yield Paragraph(" " * INDENT + "^ ", [[step.mark]], INDENT + 2).shrunk(3)

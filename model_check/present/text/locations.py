@@ -21,7 +21,7 @@ def location_rows(location: CauseLocation | None, *, is_brief: bool = False) -> 
         return []
     frames = [place.brief if is_brief else str(place) for place in location.stack]
     if is_brief and len(frames) > BRIEF_FRAMES:
-        frames[BRIEF_FRAMES:] = ["..."]
+        frames[BRIEF_FRAMES:] = [f"{len(frames) - BRIEF_FRAMES} more"]
     functions = (place.brief if is_brief else str(place) for place in location.functions)
     action = location.diverges_at
     return [

@@ -40,6 +40,8 @@ class RunRow(NamedTuple):
     happens: str
     changes: list[str]
     outputs: list[str]
+    printed: list[str]
+    """The notes of the server."""
     move: ShownMove
 
 
@@ -59,7 +61,8 @@ def as_table(run: AnyReplay, most: int | None = None) -> Table:
                 words = f"... actions {first} to {last}; --html and --json have all"
                 table.add_row("", Text(words))
             continue
-        cells = (row.happens, "\n".join(row.changes), "\n".join(row.outputs))
+        changed = *row.changes, *(f"note: {note}" for note in row.printed)
+        cells = row.happens, "\n".join(changed), "\n".join(row.outputs)
         table.add_row(row.move.place, *map(Text, cells))
     return table
 
@@ -77,16 +80,16 @@ def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
     if stall and stall.fault:
         notes[stall.begins] = "lasting fault: "
     for move in shown_moves(run, marked):
-        moment, changed, outputs = move.moment, [], []
+        moment, changed, outputs, printed = move.moment, [], [], []
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
-            changed += [f"note: {abridged(note)}" for note in moment.outcome.notes]
+            printed = [*map(abridged, moment.outcome.notes)]
             outputs = list(describe_outputs(moment.outcome))
             outputs += _describe_failure(moment.outcome.failure)
         if move.summary and outputs:
             outputs.insert(0, "in the last of these steps:")
         note = notes.get(move.numbers[0] - 1, "")
-        yield RunRow(note + describe_move(move), changed, outputs, move)
+        yield RunRow(note + describe_move(move), changed, outputs, printed, move)
 
 
 def _describe_failure(failure: str | None) -> list[str]:

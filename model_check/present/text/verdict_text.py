@@ -61,6 +61,8 @@ class VerdictText:
     """The notes and warnings to read before relying on the verdict."""
     tolerance: str = ""
     """The first line if there are findings, but ``--fail-on`` tolerates them all."""
+    why_new: str = ""
+    """The evidence that a base lacks all causes, as words that follow its name."""
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""

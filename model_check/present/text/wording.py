@@ -65,21 +65,13 @@ def plain_mismatch(mismatch: Mismatch) -> str:
 
 
 def unjudged_rows(reasons: Mapping[str, str]) -> Iterator[Caveat]:
-    """Yield one row for the rules and properties that could not be checked, if there are any.
-
-    ``reasons`` maps each name to why it was not checked. The fuller wordings of the row group the
-    names by reason; the briefer wordings omit the reasons.
-    """
+    """Yield a row for each reason why rules and properties could not be checked. ``reasons`` maps
+    each name to its reason, which even the briefest wording has."""
     names_by_reason: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         names_by_reason.setdefault(reason, []).append(name)
-    groups = [
-        [f"{wording}, since {reason}" for wording in name_list_wordings(names)]
-        for reason, names in names_by_reason.items()
-    ]
-    if groups:
-        with_reasons = map("; ".join, zip(*groups, strict=True))
-        yield "not judged", *with_reasons, *name_list_wordings([*reasons])
+    for reason, names in names_by_reason.items():
+        yield "not judged", *(f"{it}, since {reason}" for it in name_list_wordings(names))
 
 
 def by_topic(rules: Iterable[str], *, counted: bool = True) -> str:

@@ -9,13 +9,12 @@ are drawn like those of the core.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import lru_cache
 from textwrap import wrap
 from types import MappingProxyType
-from typing import Any, Literal, TypeAlias, cast
+from typing import Literal, TypeAlias
 
-from model_check.present.folding import shown_moves
 from model_check.stepped.describe import (
     AnyMoment,
     AnyReplay,
@@ -151,23 +150,7 @@ def diagram(
     replace those of the actions with these numbers.
     """
     moments: tuple[AnyMoment, ...] = run.moments
-    return _diagram_with(
-        run, tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings))
-    )
-
-
-def folded_diagram(run: AnyReplay, alarms: Alarms, hidden: Collection[str]) -> Diagram:
-    """As `diagram`, with one box for a burst at a server."""
-    moves = [*shown_moves(run, alarms)]
-    headings = {each.numbers[0]: each.summary for each in moves}
-    boxes = _boxes(((it.numbers[0], it.moment) for it in moves), alarms, hidden, headings)
-    return _diagram_with(
-        replace(cast(Any, run), moments=tuple(it.moment for it in moves)), tuple(boxes)
-    )
-
-
-def _diagram_with(run: AnyReplay, boxes: tuple[Box, ...]) -> Diagram:
-    moments: tuple[AnyMoment, ...] = run.moments
+    boxes = tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings))
     bottom = (boxes[-1].top + boxes[-1].height if boxes else TOP) + GAP
     servers = range(1, len(run.initial) + 1)
     return Diagram(

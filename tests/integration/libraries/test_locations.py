@@ -8,7 +8,7 @@ import pytest
 
 from model_check.cli import schedule
 from model_check.conform.locations import located
-from model_check.conform.output.annotations import stepped_annotations
+from model_check.conform.output.annotations import annotations_of
 from model_check.conform.output.text import text_of
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.catalogue import choose
@@ -51,7 +51,7 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
         target = library_target("etcd-raft", source)
         base = target.base(target.tested_versions[0], outcome.setup.adapter, session)
         outcome = located(outcome, session, observer, base)
-        print(*stepped_annotations(outcome, text_of(outcome), {}), sep="\n")
+        print(*annotations_of(outcome, text_of(outcome), {}), sep="\n")
         return outcome
 
     monkeypatch.setattr(schedule, "located", compared)

@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from model_check.conform.output.text import compared_base
-from model_check.conform.output.threads.findings import described
-from model_check.conform.output.threads.scope import checks_left_out, faults_left_out, judges_of
-from model_check.conform.output.threads.story import story_steps, whole_story
-from model_check.conform.output.threads.text import threaded_notes, verdict_reason
+from model_check.conform.output.text import compared_base, text_of
+from model_check.conform.output.views.scope import checks_left_out, faults_left_out, judges_of
+from model_check.conform.output.views.story import other_rules, steps_of
 from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cause import Cause
@@ -130,11 +128,11 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
 
 def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
     """Return the report on all runs."""
-    result, verdict = outcome.result, outcome.verdict
+    result, verdict, text = outcome.result, outcome.verdict, text_of(outcome)
     assert verdict in ("violates", "inconclusive", "conforms", "not reproduced")
     return ThreadedReport(
         verdict=verdict,
-        reason=verdict_reason(outcome),
+        reason=text.otherwise,
         library=outcome.target.library_part,
         seed=result.search.seed,
         runs=result.runs,
@@ -147,7 +145,7 @@ def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
         locations=outcome.locations,
         code_coverage=outcome.reached_code.coverage,
         availability_limits=outcome.availability_limits,
-        notes=[*map(str, threaded_notes(outcome))],
+        notes=text.notes,
         scope=_scope_part(outcome),
         controls=result.controls,
     )
@@ -169,8 +167,6 @@ def _scope_part(outcome: ThreadedOutcome) -> ThreadedScope | None:
 def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> ThreadedCause:
     group, finding = cause.worst, cause.worst.finding
     files = {judge: str(path) for judge, path in group.run.files.items()}
-    steps = story_steps(whole_story(group)) if group.run.world else described(finding).steps
-    others = {rule for each in cause.findings for rule in (each.finding.rule, *each.also)}
     return ThreadedCause(
         name=group.name,
         violates=finding.rule,
@@ -179,7 +175,7 @@ def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> Threade
         needs=sorted(group.signature.needs),
         runs=runs_of(cause.findings),
         max_rate=group.exceeded.max_rate if group.exceeded else None,
-        also=sorted(others - {finding.rule}),
+        also=other_rules(cause),
         summary=finding.summary,
         consequence=finding.consequence[0] if finding.consequence else None,
         seed=group.run.seed,
@@ -190,7 +186,7 @@ def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> Threade
         why_new=cause.why_new or None,
         judge=finding.judge,
         line=finding.line,
-        steps=[f"{step.place}: {step.text}" for step in steps],
+        steps=[f"{step.place}: {step.text}" for step in steps_of(group)],
         recording=files["wire"],
         history=files.get("history"),
         output=files.get("harness"),

@@ -116,7 +116,7 @@ def _extent(outcome: ThreadedOutcome, scope: CheckScope) -> Iterator[Caveat]:
         yield "controls", describe_noticed(outcome.result.controls), ", ".join(noticed)
     if not outcome.replay:
         yield from (("not judged", *_wordings(it)) for it in checks_left_out(outcome))
-        yield from (("left out", *_wordings(it)) for it in faults_left_out(outcome))
+        yield from (("left out", *_wordings(it), it.what) for it in faults_left_out(outcome))
     warnings = scope.warnings.values()
     yield from (("warning", f"in {count(runs, 'run')}, {text}") for text, runs in warnings)
 
@@ -129,9 +129,10 @@ def _assumptions(outcome: ThreadedOutcome) -> Iterator[Caveat]:
 
 
 def _wordings(left_out: LeftOut) -> tuple[str, ...]:
+    """Return ``left_out`` with its reason and its remedy, and then with one of them."""
     what, why, how = left_out.what, left_out.why, left_out.how
     whole = "; ".join(filter(None, (why, how)))
-    return tuple(dict.fromkeys(f"{what} ({it})" if it else what for it in (whole, how, "")))
+    return tuple(f"{what} ({it})" if it else what for it in (whole, how or why))
 
 
 def replay_caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:

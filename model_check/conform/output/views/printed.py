@@ -1,0 +1,45 @@
+"""Reads what the servers of the world have printed, and chooses the lines that a story shows."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.sources import without_numbers
+
+MOST_CHOSEN = 3
+_LINE = re.compile(r"\[([\d.]+) ms server (\d+)\] (?:[\d/:.TZ+ -]{8,} )?(.*)")
+"""Matches a line of the world's output. The groups leave out the time that a logger adds."""
+_ALARM = re.compile(r"(?i)\b(?:w(?:rn|arn|arning)|err|error|ftl|fatal|corrupt\w*)\b")
+_OF_NETWORK = re.compile(r"(?i)connect|\bdial|time(?:d )?out|deadline|broken pipe|unreachable")
+"""Matches the complaints that any fault of the network causes."""
+
+
+class PrintedLine(NamedTuple):
+    """A line of a server's output, with its time in milliseconds."""
+
+    time: float
+    server: int
+    text: str
+
+
+def printed_lines(run: HarnessRun, until: float) -> list[PrintedLine]:
+    """Return the lines of ``run`` up to a time; none if its output was not kept."""
+    if not ((path := run.files.get("harness")) and path.exists()):
+        return []
+    with path.open(encoding="utf-8", errors="replace") as file:
+        found = (it for it in map(_LINE.match, file) if it and float(it[1]) <= until)
+        return [PrintedLine(float(it[1]), int(it[2]), it[3]) for it in found]
+
+
+def chosen_lines(lines: Sequence[PrintedLine]) -> list[PrintedLine]:
+    """Return the last line of each of the rarest kinds of warnings and errors, in their order.
+    Among equally rare kinds, the later ones are closer to the finding."""
+    alarming = [it for it in lines if _ALARM.search(it.text) and not _OF_NETWORK.search(it.text)]
+    kinds = [without_numbers(line.text) for line in alarming]
+    times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
+    rarest = sorted(last, key=lambda kind: (times[kind], -last[kind].time))[:MOST_CHOSEN]
+    return sorted(last[kind] for kind in rarest)

@@ -1,0 +1,211 @@
+"""Tells a finding of a Raft with threads: its harm, its rule, and the steps that lead to it."""
+
+from __future__ import annotations
+
+import re
+from operator import itemgetter
+
+from model_check.conform.output.views.printed import chosen_lines, printed_lines
+from model_check.findings.cause import Cause
+from model_check.findings.consequence import CONSEQUENCES
+from model_check.findings.promises import is_promise
+from model_check.findings.severity import severity_of
+from model_check.findings.stall import PROGRESS
+from model_check.findings.visibility import UNSEEN_REASONS
+from model_check.kernel.monitor import TOTALITY
+from model_check.linearizability.stores.check import RefutedLines
+from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
+from model_check.present.text.linearizable_answer import wrong_answer_cause
+from model_check.present.text.severity import risk_of, rule_row
+from model_check.present.text.summary import STATEMENTS, count
+from model_check.recorded.threaded.causes import FindingGroup, runs_of
+from model_check.recorded.threaded.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding
+from model_check.recorded.threaded.steps import BrokenStep
+from model_check.recorded.threaded.world.clients import LOST_WRITE, REPEATED_WRITE
+from model_check.recorded.threaded.world.story import EventKind, story_of, time_text
+from model_check.recorded.wire.answer import wire_causes
+from model_check.recorded.wire.report import WireFinding
+
+_GOAL = (
+    "A healthy, connected majority commits. After the faults have ended, each member catches up, "
+    "each call ends, and each voter can lead."
+)
+_HARM_WORDS = {**CONSEQUENCES, PROGRESS: "does not recover from its faults"}
+_WAIT = re.compile(r"^(\S+ after the faults have ended|in \S+(?= without server)),? ")
+_WEIGHTS: dict[EventKind, int] = {
+    "command": 0,
+    "ending": 1,
+    "election": 2,
+    "fault": 2,
+    "evidence": 3,
+    "violation": 4,
+}
+
+
+def harm_words(finding: RunFinding) -> str:
+    """Return a sentence with the worst that the run of ``finding`` shows. The harm to a client's
+    write comes first, in the words of its own finding."""
+    rule = finding.consequence[0] if finding.consequence else finding.rule
+    harm = finding.harm or finding
+    for each in harm, finding:
+        if each.signature.key in (LOST_WRITE, REPEATED_WRITE):
+            words = f"{re.split('[:;] ', each.summary)[0]} ({each.rule})"
+            return words if each is finding else f"{words}, after a run breaks {finding.rule}"
+    if is_promise(rule):
+        return "a run breaks a documented promise"
+    if rule not in _HARM_WORDS:
+        return f"a run breaks {rule}"
+    needs_minority = harm.signature.key.startswith("majority-")
+    words = f"{'stops with a healthy majority' if needs_minority else _HARM_WORDS[rule]} ({rule})"
+    return (
+        f"a run {words}, after it breaks {finding.rule}"
+        if finding.consequence
+        else f"a run {words}"
+    )
+
+
+def timed_steps(group: FindingGroup) -> list[tuple[float, KeyStep]]:
+    """Return the events of a run of the world up to its worst violation, each after its time."""
+    steps = []
+    for event in story_of(group.finding, group.run.world.events) if group.run.world else ():
+        mark = f"violates {event.violates}" if event.violates not in ("", TOTALITY) else ""
+        weight = _WEIGHTS[event.kind] + event.is_decisive
+        steps.append((event.time, KeyStep(time_text(event.time), event.text, mark, weight)))
+    return steps
+
+
+def steps_of(group: FindingGroup) -> list[KeyStep]:
+    """Return the story of the example of ``group``. In the world, it has a few of the lines that
+    the servers have printed."""
+    finding = group.finding
+    if timed := timed_steps(group):
+        *timed, last = timed
+        for time, server, text in chosen_lines(printed_lines(group.run, until=last[0])):
+            said = KeyStep(time_text(time), f"server {server} prints: {text}")
+            timed.append((time, said._replace(weight=_WEIGHTS["evidence"])))
+        return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]
+    match evidence := finding.evidence:
+        case WireFinding():
+            return [*wire_causes([evidence], {})[0].steps]
+        case RefutedLines():
+            return [*wrong_answer_cause(evidence, {}).steps]
+        case Crash():
+            frames = enumerate(evidence.stack)
+            return [KeyStep(it.place, f"in {it.function}", weight=-depth) for depth, it in frames]
+        case NotedFinding():
+            lines = [(step.line, step.text) for step in evidence.steps]
+            lines += [(evidence.line, evidence.summary)] * (finding.rule != PROGRESS)
+        case _:
+            assert isinstance(evidence, BrokenStep)
+            lines = [*evidence.steps]
+    steps = [KeyStep(f"line {line}", text, weight=line) for line, text in lines]
+    if finding.rule == PROGRESS:
+        return steps
+    broken = finding.promise.name if finding.promise else finding.rule
+    return [*steps[:-1], steps[-1]._replace(mark=f"breaks {broken}")]
+
+
+def told_cause(cause: Cause[FindingGroup], runs: int) -> AnswerCause:
+    """Return a cause with the story of its example. The check has made this many ``runs``."""
+    group, finding = cause.worst, cause.worst.finding
+    rule = finding.consequence[0] if finding.consequence else finding.rule
+    harm, wire = finding.harm or finding, finding.evidence
+    later = ""
+    if finding.consequence and not finding.harm:  # a library's harness gives only its line
+        later = f"the same run then {_HARM_WORDS[rule]} (line {finding.consequence[1]})"
+    rows: list[AnswerRow] = [
+        # The run shows only the order of the two. Another bug may have done the harm.
+        ("earlier", finding.summary if finding.harm else ""),
+        ("consequence", later),
+        ("risk", "" if rule in CONSEQUENCES else risk_of([finding.rule])),
+        _rule_row(finding),
+        ("or", wire.alternative if isinstance(wire, WireFinding) else ""),
+        *_stack_rows(cause),
+        ("seen", _describe_frequency(cause, runs) if runs > 1 else ""),
+        ("known", _excess(group)),
+    ]
+    name = finding.rule if group.run.world else group.name
+    return AnswerCause(
+        severity=severity_of([finding.rule, rule], unseen=UNSEEN_REASONS),
+        title=harm.summary,
+        summary=f"{name}: {finding.summary}",
+        briefer=[
+            f"{name}: {_WAIT.sub('', finding.summary).partition(';')[0]}",
+            f"{name}, and then {rule}" if finding.consequence else name,
+        ],
+        rows=rows,
+        extent=_extent(group),
+        steps=steps_of(group),
+        settings=group.run.settings,
+    )
+
+
+def traceback_of(finding: RunFinding) -> str:
+    """Return the stacks of ``finding`` and its harm, as Go has printed them."""
+    findings = filter(None, (finding, finding.harm))
+    return "".join(it.evidence.traceback for it in findings if isinstance(it.evidence, Crash))
+
+
+def other_rules(cause: Cause[FindingGroup]) -> list[str]:
+    """Return the rules and properties that other runs of ``cause`` violate first."""
+    rules = {rule for each in cause.findings for rule in (each.finding.rule, *each.also)}
+    return sorted(rules - {cause.worst.finding.rule})
+
+
+def _describe_frequency(cause: Cause[FindingGroup], runs: int) -> str:
+    group, text = cause.worst, f"in {runs_of(cause.findings):,} of {runs:,} runs"
+    if group.run.world:
+        text += ", all after a loss of unsynced data" * bool(group.needs & group.run.unusual)
+    elif needs := sorted(group.signature.needs):
+        text += f", all with: {' and '.join(needs)}"
+    return f"{text}; also as {', '.join(others)}" if (others := other_rules(cause)) else text
+
+
+def _excess(group: FindingGroup) -> str:
+    """Return the words for a finding that is more frequent than the baseline allows."""
+    if not (group.exceeded and group.exceeded.max_rate):
+        return ""
+    return (
+        f"in at most {100 * group.exceeded.max_rate:g}% of the runs, by the baseline. So there "
+        "is probably a second cause; this run may show either"
+    )
+
+
+def _rule_row(finding: RunFinding) -> AnswerRow:
+    if isinstance(finding.evidence, WireFinding):
+        return "rule", f"{finding.rule}: {finding.evidence.explanation}"
+    if finding.promise:
+        return "promise", str(finding.promise)
+    if finding.rule == PROGRESS and isinstance(finding.evidence, NotedFinding):
+        return "goal", _GOAL
+    if finding.rule not in STATEMENTS or finding.rule == TOTALITY:
+        return rule_row(finding.rule)
+    first_sentence = re.split(r"(?<=\)\.) ", " ".join(STATEMENTS[finding.rule].split()))[0]
+    return "property", f"{finding.rule}: {first_sentence}"
+
+
+def _stack_rows(cause: Cause[FindingGroup]) -> list[AnswerRow]:
+    """Return the calls of a blocked goroutine, and those of a crash that was not located."""
+    rows = {}
+    for finding in filter(None, (cause.worst.finding, cause.worst.finding.harm)):
+        is_noted = isinstance(finding.evidence, NotedFinding)
+        if isinstance(finding.evidence, Crash | NotedFinding) and (is_noted or finding.moments):
+            stack = finding.evidence.stack[: MOST_FRAMES if is_noted else None]
+            calls = " < ".join(f"{frame.function} ({frame.place})" for frame in stack)
+            if finding.rule == PROGRESS or is_noted:
+                rows["blocked in"] = calls
+            elif not (cause.location and cause.location.stack):
+                rows.setdefault("stack", calls)
+    return [*rows.items()]
+
+
+def _extent(group: FindingGroup) -> str:
+    """Return the words that introduce the steps: in the world, the size of the example's run."""
+    if isinstance(group.finding.evidence, RefutedLines) and not group.run.world:
+        return "the operations that can be explained, and then one that cannot:"
+    if not (group.run.world and (schedule := group.run.world.schedule)):
+        return ""
+    size = f"{count(len(schedule.faults), 'fault')} and {count(schedule.commands, 'command')}"
+    servers, spares = count(group.run.world.servers, "server"), group.run.world.spares
+    servers += f" and {count(spares, 'spare')}" if spares else ""
+    return f"{servers}, {size}, and then a fault-free phase:"
