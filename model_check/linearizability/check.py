@@ -61,6 +61,7 @@ class NotLinearizable(Generic[A, S, R]):
     operations: int
     """The number of operations on this key."""
     work: Work
+    harm: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,8 +33,9 @@ def describe_key(key: Hashable) -> str:
 def headline(found: NotLinearizable[A, S, R], when: str = "") -> str:
     """The error, in one sentence. ``when`` stands for the time of the wrong answer."""
     first = found.impasse.refusals[0].operation
+    harm = found.harm and f"{_text(found.harm, 600)}; "
     return (
-        f"{describe_key(found.key)}no order of its operations explains the answer "
+        f"{describe_key(found.key)}{harm}no order of its operations explains the answer "
         f"{_text(repr(first.result))} to {_text(first.action)}, which {_text(first.client)} got "
         f"{when or f'at {_text(first.responded)}'}"
     )

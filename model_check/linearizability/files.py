@@ -48,8 +48,10 @@ _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
     ),
     ("json", re.compile(rb'type\\*"\s*:\s*\\*":?(?i:invoke)\\*"')),
 )
-_OF_A_RUN = re.compile(r"(?:history|results|test|jepsen)\.[a-z.]+|independent")
-"""The other files of a run. They repeat the history, or have none."""
+_OF_A_RUN = re.compile(
+    r"(?:history|results|test|jepsen)\.[a-z.]+|independent|(?!history).*\.(?:log|out|txt)\b.*"
+)
+"""The other files of a run, with its logs. They repeat the history or parts of it, or have none."""
 _FIRST_EVENT = re.compile(rb'[^}]*index"?:? ?0\b')
 _LINE_ENDS = (b"\n", b"\r\n", b"\r")
 _MAP = re.compile(rb":type :invoke\b")

@@ -203,6 +203,22 @@ class TransactionLine(OperationLine, frozen=True, kw_only=True, tag="txn"):
         return f"TXN {', '.join(steps)}"
 
 
+class AddLine(OperationLine, frozen=True, kw_only=True, tag="add"):
+    """Adds to a counter."""
+
+    value: int
+    result: Literal["OK"] | int | UnsetType = UNSET
+
+    def apply(self, state: int) -> tuple[StoredValue, object]:
+        """The sum, which is also the answer if the client got a number."""
+        return state + self.value, state + self.value if type(self.result) is int else "OK"
+
+
+def unanswered(line: AnyOperationLine) -> AnyOperationLine:
+    """The operation as if its outcome were unknown."""
+    return msgspec.structs.replace(line, responded=None, result=UNSET)
+
+
 AnyOperationLine: TypeAlias = (
     GetLine
     | SetLine
@@ -212,6 +228,7 @@ AnyOperationLine: TypeAlias = (
     | AcquireLine
     | ReleaseLine
     | TransactionLine
+    | AddLine
 )
 OPERATIONS = tuple(str(each.__struct_config__.tag) for each in get_args(AnyOperationLine))
 """Their names."""

@@ -7,13 +7,11 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Literal, NamedTuple, TypeAlias, get_args
 
-from msgspec import UNSET, structs
-
 from model_check.linearizability.check import SearchBudget, UndecidedHistory
 from model_check.linearizability.explanation import explain
 from model_check.linearizability.failed_writes import failed_writes
 from model_check.linearizability.files import LoadedHistory
-from model_check.linearizability.format import AnyOperationLine, AppendLine, StoredValue
+from model_check.linearizability.format import AppendLine, StoredValue, unanswered
 from model_check.linearizability.initial_values import (
     InitialValue,
     OtherInitialValues,
@@ -138,7 +136,7 @@ def judge_history(
         lambda done: on_progress(f"{done:,} of {len(lines):,} operations judged"),
     )
     if isinstance(found, RefutedLines) and (answers := dict(history.open_answers())):
-        rest = [_unanswered(each) if each.responded in answers else each for each in lines]
+        rest = [unanswered(each) if each.responded in answers else each for each in lines]
         if not isinstance(check_lines(rest, model.initial, budget), RefutedLines):
             cause = "the file ends without a line end, so the last value may be cut off"
             raise event_error([*answers.values()][-1], cause, "end the line, or remove it")
@@ -146,7 +144,7 @@ def judge_history(
     judged = JudgedHistory(history, model, found, len(lines), pending)
     if isinstance(found, OrderedLines):
         judged = judged._replace(vacuous=why_vacuous(lines, model.initial, history.failed))
-    if isinstance(found, RefutedLines) and not is_start_known:
+    if isinstance(found, RefutedLines) and not is_start_known and model.name != "counter":
         judged = _with_any_start(judged, found, budget or SearchBudget())
     if history.unread_key and isinstance(found, RefutedLines):
         raise event_error(
@@ -207,10 +205,6 @@ def _agreed(register: JudgedHistory, keyed: JudgedHistory) -> JudgedHistory:
             file=register.history.files[0].name,
         )
     return register
-
-
-def _unanswered(line: AnyOperationLine) -> AnyOperationLine:
-    return structs.replace(line, responded=None, result=UNSET)
 
 
 def require_one_run(judged: JudgedHistory, budget: SearchBudget) -> None:

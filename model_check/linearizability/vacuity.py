@@ -8,6 +8,7 @@ from typing import Any
 
 from model_check.linearizability.check import NO_SUCCESS
 from model_check.linearizability.format import (
+    AddLine,
     AnyOperationLine,
     AppendLine,
     GetLine,
@@ -49,4 +50,5 @@ def _only(line: AnyOperationLine, access: str) -> bool:
     """Whether an operation only reads ("r"), or only writes ("w")."""
     if isinstance(line, TransactionLine):
         return all(step[0] == access for step in line.value)
-    return isinstance(line, GetLine if access == "r" else SetLine | AppendLine)
+    is_write = isinstance(line, SetLine | AppendLine | AddLine) and type(line.result) is not int
+    return isinstance(line, GetLine) if access == "r" else is_write

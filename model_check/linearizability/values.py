@@ -14,6 +14,7 @@ from model_check.linearizability.decimals import exact_number
 from model_check.linearizability.format import (
     HELD,
     AcquireLine,
+    AddLine,
     AnyOperationLine,
     AppendLine,
     CompareAndSetLine,
@@ -35,6 +36,11 @@ _VALUES: dict[type, tuple[str, ...]] = {
     CompareAndSetLine: ("expected", "value"),
 }
 """The fields of each operation that hold a value."""
+_MODELS: dict[str, set[type]] = {
+    "register": {GetLine, SetLine},
+    "compare-and-set register": {GetLine, SetLine, CompareAndSetLine},
+    "mutex": {AcquireLine, ReleaseLine},
+}
 _FRACTION = re.compile(r"-?(?:0|[1-9][0-9]*+)(?=.)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 
 
@@ -58,7 +64,16 @@ def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperation
             parts = [[_with_texts(line, is_typed) for line in part] for part in parts]
     if TransactionLine in kinds and len(kinds) > 1:
         parts = [[_as_transaction(line, is_typed) for line in part] for part in parts]
-    return parts
+    return [[*map(_of_counter, part)] for part in parts] if AddLine in kinds else parts
+
+
+def _of_counter(line: AnyOperationLine) -> AnyOperationLine:
+    """The line as an operation of a counter, which is 0 if it has no value."""
+    is_read = type(line) is GetLine and not isinstance(line.result, str | float)
+    if not is_read and type(line) is not AddLine:
+        cause = f"the history has additions, and also {line.action()}, invoked at {line.invoked}"
+        raise InputError(cause, "a counter has only additions, and reads of integers")
+    return replace(line, result=0) if line.result is None else line
 
 
 def _values_in(lines: Sequence[Any]) -> set[Any]:
@@ -162,6 +177,10 @@ def inferred_model(
     kinds = set(map(type, lines))
     initial: StoredValue = None
     read: set[object]
+    if AddLine in kinds:
+        if given and type(given[0]) is not int and given[0] is not None:
+            raise InputError("a counter starts as an integer", "correct --initial")
+        return InferredModel("counter", (given[0] if given else 0) or 0)
     if TransactionLine in kinds:
         name, read = "transactions over registers", set(_read_in_transactions(lines))
         initial = 0 if is_jepsens and 0 in read and None not in read else None
@@ -173,14 +192,8 @@ def inferred_model(
         if "" in read and None not in read:
             is_like_porcupines = is_jepsens and not _writes_empty(lines)
             initial = "" if is_like_porcupines or AppendLine in kinds else None
-        if kinds and kinds <= {AcquireLine, ReleaseLine}:
-            name = "mutex"
-        elif kinds <= {GetLine, SetLine}:
-            name = "register"
-        elif kinds <= {GetLine, SetLine, CompareAndSetLine}:
-            name = "compare-and-set register"
-        else:
-            name = "key-value store" + " with append" * (AppendLine in kinds)
+        store = "key-value store" + " with append" * (AppendLine in kinds)
+        name = next((model for model, known in _MODELS.items() if kinds <= known), store)
     if given and name == "mutex":
         initial = HELD if HELD in given else given[0]
     elif given:

@@ -197,7 +197,7 @@ def unread_key(
 
 def _updates(calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent]) -> Iterator[JepsenEvent]:
     """The invocations that show how values are written, the writes first."""
-    for name in ("write", "append", "cas"):
+    for name in ("write", "append", "cas", "add", "increment", "decrement"):
         for event in chain((call[0] for call in calls), failed):
             is_plain_swap = name == "cas" and is_pair(event[4]) and not is_pair(event[4][1])
             if function_of(event[2]) == name and not is_plain_swap:

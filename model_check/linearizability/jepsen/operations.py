@@ -9,6 +9,7 @@ from msgspec import UNSET
 
 from model_check.linearizability.format import (
     AcquireLine,
+    AddLine,
     AnyOperationLine,
     AppendLine,
     CompareAndSetLine,
@@ -21,7 +22,7 @@ from model_check.linearizability.jepsen.calls import JepsenCall, event_error
 from model_check.linearizability.jepsen.edn_values import as_text, content
 
 _SPELLINGS = {
-    "read": ("r", "get"),
+    "read": ("r", "get", "final-read"),
     "write": ("w", "put", "set"),
     "cas": ("compare-and-set", "compare-and-swap"),
     "append": (),
@@ -29,6 +30,9 @@ _SPELLINGS = {
     "acquire": ("lock",),
     "release": ("unlock",),
     "txn": (),
+    "add": ("add-and-get",),
+    "increment": ("inc", "incr", "incrby", "incr-and-get", "increment-and-get"),
+    "decrement": ("dec", "decr", "decrby", "sub", "decr-and-get", "decrement-and-get"),
 }
 _FUNCTIONS = {
     colon + each: name
@@ -89,17 +93,28 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
                 key = _only_key(key, ok[3])
             if answer == "false" and name in _REFUSABLE and value != answer:
                 continue  # like a :fail
-            if ok and answer != value:
+            if name in ("add", "increment", "decrement"):
+                name, value = "add", _addition(name, value, answer, bool(ok) and "-get" in f)
+            elif ok and answer != value:
                 value = answer if name == "read" else _completed(name, value, answer)
             if has_appends:
                 value = _appendable(name, value, has_lists)
-            if type(client) is not int:
-                client = as_text(client).strip("\"'") or '""'
+            client = client if type(client) is int else as_text(client).strip("\"'") or '""'
             key = key if key is None or type(key) is int else _name(key)
             lines.append(_line(name, client, key, value, invoked, responded))
         except _Unfit as error:
             raise event_error(invocation, *error.args) from None
     return lines
+
+
+def _addition(name: str, value: Any, answer: Any, gets: bool) -> tuple[int, Any]:
+    """The amount that is added to a counter, and the result: its new value, or OK."""
+    amount = value if value is not None else answer if name == "add" else 1
+    answer = answer[1] if is_pair(answer) and answer[0] == amount else answer
+    gets = gets or (name != "add" and type(answer) is int and amount not in (answer, -answer))
+    if type(amount) is not int or (gets and type(answer) is not int):
+        raise _Unfit("its amount or answer is no integer", "a counter has only integers")
+    return -abs(amount) if name == "decrement" else amount, answer if gets else "OK"
 
 
 def _without_key(name: str | None, value: Any, answer: Any) -> tuple[Any, Any, Any]:
@@ -181,7 +196,8 @@ def _line(
     if name == "read":
         result = UNSET if responded is None else value
         return GetLine(client=client, key=key, invoked=invoked, responded=responded, result=result)
-    if name == "write":
+    if name in ("write", "delete"):
+        value = None if name == "delete" else value
         return SetLine(
             client=client, key=key, invoked=invoked, responded=responded, result=result, value=value
         )
@@ -199,8 +215,8 @@ def _line(
     match name:
         case "append" if value is not None:
             return AppendLine(**common, result=result, value=_plain(value))
-        case "delete":
-            return SetLine(**common, result=result, value=None)
+        case "add":
+            return AddLine(**common, result=result and value[1], value=value[0])
         case "acquire" | "release":
             return (AcquireLine if name == "acquire" else ReleaseLine)(**common, result=result)
         case "txn" if value is None or value == () or is_transaction(value):

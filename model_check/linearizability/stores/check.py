@@ -17,8 +17,14 @@ from model_check.linearizability.check import (
     WitnessError,
     Work,
 )
-from model_check.linearizability.format import AnyOperationLine, StoredValue, TransactionLine
+from model_check.linearizability.format import (
+    AddLine,
+    AnyOperationLine,
+    StoredValue,
+    TransactionLine,
+)
 from model_check.linearizability.search import Exhausted, Resource
+from model_check.linearizability.stores.counters import CounterSearch, counter_harms
 from model_check.linearizability.stores.problem import KeyProblem
 from model_check.linearizability.stores.replay import (
     LineAction,
@@ -98,7 +104,8 @@ def check_lines(
         configurations += checker.configurations
         if isinstance(found, DeadEnd):
             impasse, is_furthest = checker.impasse(found, end)
-            return RefutedLines(NotLinearizable(key, impasse, len(part), work()), part, is_furthest)
+            refuted = NotLinearizable(key, impasse, len(part), work(), checker.harm())
+            return RefutedLines(refuted, part, is_furthest)
         if isinstance(found, Exhausted):
             undecided[key] = found.resource
         else:
@@ -149,7 +156,7 @@ class _LinesOfKey:
         if len(lines) < len(part):
             lines += (each for each in part if each.responded is None and not is_read(each))
         self._lines, self._initial, self._max_states = lines, initial, max_states
-        self._responded = responded
+        self._responded, self._kinds = responded, set(map(type, lines))
         self.configurations = 0
         self._verified: Sequence[int] | None = None
 
@@ -170,6 +177,9 @@ class _LinesOfKey:
         """Search for an order that explains the first ``count`` responses; by default, all."""
         if not self._responded:
             return []
+        if AddLine in self._kinds:
+            count = count or len(self._responded)
+            return self._run(CounterSearch(self._lines, count, self._initial), deadline)
         if count is None and len(self._responded) > _FEW:
             if self._explains(order := list(range(len(self._responded)))):
                 return order
@@ -184,10 +194,17 @@ class _LinesOfKey:
                 return found
         return self._run(StoreSearch(problem), deadline)
 
-    def _run(self, search: StoreSearch, deadline: float | None) -> list[int] | DeadEnd | Exhausted:
+    def _run(
+        self, search: StoreSearch | CounterSearch, deadline: float | None
+    ) -> list[int] | DeadEnd | Exhausted:
         found = search.run(self._max_states, deadline)
         self.configurations += search.configurations
         return found
+
+    def harm(self) -> str:
+        """What is wrong with operations that have no order; empty if counting cannot say."""
+        harms = counter_harms(self._lines, self._initial) if AddLine in self._kinds else ()
+        return next((text for _, text in harms), "")
 
     def verified(self, order: Sequence[int]) -> list[AnyOperationLine]:
         """The lines of an order that explains all responses."""
