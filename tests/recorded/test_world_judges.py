@@ -229,8 +229,6 @@ def test_entries_that_are_applied_wrongly(words, key, found):
         ["1:a 3:b", "1:a 2: 3:b"],  # a no-op need not be applied
         ["1:a 1:b 2:c", "1:a"],  # a batch
         ["1:a,b 2:c", "1:a 1:b 2:c"],
-        ["1:a 2:a", "1:a 2:a"],  # a retried command
-        ["a b a c", "a b a"],
         ["1:a 2:b 3:c", "1:a restore 3:c"],
         ["1:a 2:b restore 2:b"],
         ["1:a 2:b 3:c 1:restore 2:b", "2:restore 3:c"],
@@ -277,7 +275,7 @@ def test_no_snapshot_has_an_entry_that_nobody_has_applied_yet(found):
 
 def test_a_value_that_all_apply_twice_is_compared_with_the_log(found):
     assert found(applying("a a").state(1, log="1:a")) == [REPEATS]
-    assert found(applying("a a").state(1, log="1:a 1:a")) == []
+    assert found(applying("a a").state(1, log="1:a 1:a")) == ["ClientAnswers/repeated-write"]
 
 
 def test_the_names_of_a_program_tell_whether_it_has_snapshots(tmp_path):
@@ -330,7 +328,7 @@ def test_a_read_is_not_blamed_for_a_write_that_nobody_has_committed(tmp_path):
         "server 1 appends v0002 of term 1 at index 2",
         "server 2 commits v0003 of term 2 at index 2",
         "server 1 acknowledges x=v0002",
-        "the acknowledged write x=v0002 is lost: no server commits it, and a read of x at server 2 "
+        "an acknowledged write is lost: no server commits v0002, and a read of x at server 2 "
         "returns v0001",
     ]
 
@@ -407,7 +405,8 @@ def test_a_story_of_a_panic_has_the_call_before_it(tmp_path):
 
 
 def test_a_read_of_a_retried_write_is_told_from_a_stale_read(tmp_path):
-    run = healthy().write(1, "v0002").apply(1, "2:v0002 3:v0001").read(1, "v0001")
+    run = healthy().note("read", key="x").write(1, "v0002")
+    run.apply(1, "2:v0002 3:v0001").read(1, "v0001")
     (wrong,) = run.judged(tmp_path).found
     assert wrong.signature.key == "repeated-write"
     assert wrong.moments[1].text == "server 1 commits v0001 a second time, after v0002"

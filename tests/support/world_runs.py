@@ -63,6 +63,10 @@ class WorldNotes:
         self.item("read", f"a client reads x at server {server}")
         return self._operation("get", server, result=result)
 
+    def answer(self, kind: str, server: int, **fields: object) -> WorldNotes:
+        """Add any operation of the history, in a moment of its own."""
+        return self.item(kind, kind)._operation(kind, server, **fields)
+
     def _operation(self, kind: str, server: int, **fields: object) -> WorldNotes:
         now = len(self.notes)
         times = {"invoked": now / 1e6, "responded": (now + 0.5) / 1e6, "t": now}

@@ -26,13 +26,16 @@ func (c Config) describe(count int) *protocol.Description {
 		mistake("Config.BarePOSIX needs ReorderedWrites: add that to Config.DiskFaults")
 	case c.DiskFaults&BadRecords != 0 && c.Without&Restarts != 0:
 		mistake("BadRecords needs restarts: remove it from Config.DiskFaults, or Restarts from Config.Without")
+	case !(0 <= c.ClockDrift && c.ClockDrift <= 0.5):
+		mistake("Config.ClockDrift is %v: give a share from 0 to 0.5, such as 0.05 for clocks that are up to 5%% fast or slow", c.ClockDrift)
 	case c.Servers > 0:
 		count = c.Servers
 	}
 	description := &protocol.Description{
 		ElectionTimeout: c.ElectionTimeout, Without: c.Without, ForceRestarts: c.ForceRestarts, MessageTypes: c.MessageTypes,
 		DiskFaults: c.DiskFaults, DurableMachine: c.DurableMachine, RecoversFromErrors: c.RecoversFromErrors, RepairsDamage: c.RepairsDamage,
-		IgnoreMessages: c.IgnoreMessages, BarePOSIX: c.BarePOSIX, Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
+		IgnoreMessages: c.IgnoreMessages, BarePOSIX: c.BarePOSIX, AtLeastOnce: c.AtLeastOnce, ClockDrift: c.ClockDrift,
+		Addresses: map[int]string{}, Args: map[int][]string{}, Env: map[int][]string{},
 	}
 	for i := range count + c.Spares {
 		id := i + 1

@@ -41,6 +41,12 @@ type Config struct {
 	// Without switches off faults that the Raft does not claim to survive, as in
 	// PowerLosses | Resets. The verdict names them.
 	Without Faults
+	// AtLeastOnce says that one Write may take effect several times, as after a retry without
+	// sessions (§8 of the paper). Otherwise that is a finding.
+	AtLeastOnce bool
+	// ClockDrift is the share by which a monotonic clock may run fast or slow, such as 0.05. Give the
+	// bound on which a lease relies. By default, all run at the same rate.
+	ClockDrift float64
 	// ForceRestarts crashes and restarts the servers even if they seem to store nothing. A Raft that
 	// is not meant to survive a crash declares that by Without: Restarts.
 	ForceRestarts bool
@@ -70,10 +76,17 @@ const (
 	LongPauses = protocol.LongPauses
 	// Snapshots are expected if a function of the program has a name such as snapshot or compact.
 	Snapshots = protocol.Snapshots
+	// ClockJumps step the time of day of a server forwards or back, as NTP may.
+	ClockJumps = protocol.ClockJumps
+	// LargeCommands have up to a few MiB. The Raft may refuse them, but must then go on working.
+	LargeCommands = protocol.LargeCommands
+	// DeadConnections swallow all data while new connections work, as behind a firewall that has
+	// lost its state. Without Resets, there are none.
+	DeadConnections = protocol.DeadConnections
 )
 
 // A Command sets a key. No two commands have the same Value, such as "v0017". raft-ref finds it in
-// entries and applied commands of any type and encoding.
+// entries and applied commands of any type and encoding. A large Value goes on with dots.
 type Command struct{ Key, Value string }
 
 // String returns the command as one text, such as "a=v0017".
@@ -90,11 +103,19 @@ type Raft struct {
 	Propose func(c Command) error
 	// Write returns nil only if the command is committed. After an error, it may still be committed.
 	Write func(ctx context.Context, c Command) error
+	// Delete removes a key, and returns as Write does.
+	Delete func(ctx context.Context, key string) error
+	// CompareAndSet sets the key only if it has the expected value, or none for "", and reports whether
+	// it has done so. After an error, it may still do so.
+	CompareAndSet func(ctx context.Context, c Command, expected string) (bool, error)
 	// Read is a read that claims to be linearizable. It returns "" and nil for a key without a value.
 	Read func(ctx context.Context, key string) (string, error)
 	// Local returns the value of a key in this server's own state machine, which may lag. After the
 	// faults end, all members must come to the same values.
 	Local func(key string) string
+	// ReadAll is for a state machine that keeps every write, such as a log or a set. It returns a slice
+	// of all that this server holds, which may lag. In the end it must have each acknowledged write once.
+	ReadAll func(ctx context.Context) (any, error)
 	// Applied returns a slice of the commands that this life has applied. It is polled as State is,
 	// and replaces Server.Apply.
 	Applied func() any

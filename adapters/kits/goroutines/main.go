@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"raftref/goroutines/disk"
+	"raftref/goroutines/inspect"
 	"raftref/goroutines/link"
 	"raftref/goroutines/messages"
 	_ "raftref/goroutines/network" // installs its hooks
@@ -49,13 +50,17 @@ func init() {
 	link.OnStart(link.Server, func(data []byte) {
 		decode(data, &setup)
 		own = newServer(setup)
+		scheduler.StepWallClock(setup.ClockOffset)
 		link.OnRecover(reportRecovered)
 	})
 	link.Handle(link.Server, func(data []byte) {
 		var request protocol.Request
-		if decode(data, &request); request.Kind == protocol.SlowApply {
+		switch decode(data, &request); request.Kind {
+		case protocol.SlowApply:
 			own.slowest = request.Timeout
-		} else {
+		case protocol.StepClock:
+			scheduler.StepWallClock(request.Timeout)
+		default:
 			go raft.answer(request)
 		}
 	})
@@ -108,6 +113,9 @@ func (r Raft) parts() (parts []string) {
 	add(protocol.Write, r.Write != nil)
 	add(protocol.Read, r.Read != nil)
 	add(protocol.Local, r.Local != nil)
+	add(protocol.Delete, r.Delete != nil)
+	add(protocol.CompareAndSet, r.CompareAndSet != nil)
+	add(protocol.ReadAll, r.ReadAll != nil)
 	add(protocol.Applied, r.Applied != nil)
 	add(protocol.State, r.State != nil)
 	add(protocol.Add, r.AddServer != nil)
@@ -129,6 +137,15 @@ func (r Raft) answer(request protocol.Request) {
 		err = r.Write(ctx, command)
 	case protocol.Read:
 		answer.Value, err = r.Read(ctx, request.Key)
+	case protocol.Delete:
+		err = r.Delete(ctx, request.Key)
+	case protocol.CompareAndSet:
+		var hasSet bool
+		if hasSet, err = r.CompareAndSet(ctx, command, request.Expected); hasSet {
+			answer.Value = request.Value[:protocol.ValueLength]
+		}
+	case protocol.ReadAll:
+		answer.Value, err = r.readAll(ctx)
 	case protocol.Local:
 		answer.Value = r.Local(request.Key)
 	case protocol.Add:
@@ -142,4 +159,21 @@ func (r Raft) answer(request protocol.Request) {
 		answer.HasFailed, answer.Error = true, err.Error()
 	}
 	report(protocol.Report{Answer: &answer})
+}
+
+// readAll returns the clients' values in the result of ReadAll, joined by commas.
+func (r Raft) readAll(ctx context.Context) (string, error) {
+	all, err := r.ReadAll(ctx)
+	if err != nil || all == nil {
+		return "", err
+	}
+	commands, err := new(inspect.List).Commands(all)
+	if err != nil {
+		mistake("the result of Raft.ReadAll %v", err)
+	}
+	var values []string
+	for _, command := range commands {
+		values = append(values, command.Values)
+	}
+	return strings.Join(values, ","), nil
 }

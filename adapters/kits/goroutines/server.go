@@ -69,8 +69,8 @@ func (s *Server) SnapshotThreshold() int {
 	return setup.SnapshotThreshold
 }
 
-// Apply reports that the state machine applies a command, of any type. In some runs it takes a
-// while, as a slow state machine would.
+// Apply reports that the state machine applies a command, of any type; not one that it skips as a
+// repetition. In some runs it takes a while, as a slow state machine would.
 func (s *Server) Apply(command any) {
 	if values := inspect.Values(command); values != "" {
 		s.reportApplied(protocol.Application{Values: values})

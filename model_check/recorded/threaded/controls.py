@@ -18,7 +18,7 @@ from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import start_run
 from model_check.recorded.threaded.sources import STALE_READ, RunFinding
-from model_check.recorded.threaded.world.clients import LOST_WRITE
+from model_check.recorded.threaded.world.effects import LOST_WRITE
 from model_check.recorded.threaded.world.judges import judge_run
 from model_check.recorded.threaded.world.notes import StateNote, notes_of, read_notes
 from model_check.recorded.threaded.world.scope import CheckScope

@@ -46,7 +46,8 @@ type Process struct {
 	// errors has what the process prints before its link has started.
 	errors   reader
 	unsent   []byte
-	timer    time.Duration // its next timer
+	clock    clock
+	timer    time.Duration // its next timer, by its own clock
 	resumes  time.Duration
 	answered bool
 }
@@ -98,7 +99,7 @@ func (p *Process) due() time.Duration {
 	if len(p.unsent) > 0 {
 		return max(scheduler.Now(), p.resumes)
 	}
-	return max(scheduler.Now(), p.resumes, p.timer)
+	return max(scheduler.Now(), p.resumes, p.clock.worldTime(p.timer))
 }
 
 // Start starts a process. It first runs at this instant, when the world's goroutines are blocked.
@@ -175,6 +176,15 @@ func (p *Process) Suspend(duration time.Duration) {
 	p.resumes = max(p.resumes, scheduler.Now()+duration)
 }
 
+// Resume ends a suspension early.
+func (p *Process) Resume() { p.resumes = 0 }
+
+// SetDrift makes the clocks of the process run fast by a share, or slow by a negative one.
+func (p *Process) SetDrift(drift float64) {
+	now := scheduler.Now()
+	p.clock = clock{since: now, reading: p.clock.ownTime(now), drift: drift}
+}
+
 // Stacks returns the stacks of all goroutines, as Go prints them. It is not for the functions in
 // Options.
 func (p *Process) Stacks() string {
@@ -212,14 +222,14 @@ func (p *Process) close() {
 
 // exchange lets the process run, at most until the horizon.
 func (p *Process) exchange(horizon time.Duration) {
-	write(p.to, appendRecord(p.unsent, kindRun, 0, nil, scheduler.Now(), horizon))
+	write(p.to, appendRecord(p.unsent, kindRun, 0, nil, p.clock.ownTime(scheduler.Now()), p.clock.ownTime(horizon)))
 	p.unsent = p.unsent[:0]
 	for p.pid != 0 {
 		var outputs []record
 		last := p.from.next()
 		for ; last.kind < kindRun; last = p.from.next() {
 			if last.kind == kindOutput {
-				scheduler.Advance(last.time(0))
+				scheduler.Advance(p.clock.worldTime(last.time(0)))
 				p.options.Output(last.data[8:])
 			} else {
 				outputs = append(outputs, last)
@@ -230,7 +240,7 @@ func (p *Process) exchange(horizon time.Duration) {
 			return
 		}
 		p.answered = true
-		scheduler.Advance(last.time(0))
+		scheduler.Advance(p.clock.worldTime(last.time(0)))
 		if last.kind == kindDone {
 			p.timer = last.time(1)
 		}
@@ -260,7 +270,7 @@ func (p *Process) dispatch(outputs []record) {
 // ended handles the last outputs of a process, and its end.
 func (p *Process) ended(outputs []record) {
 	ending, report, at, spoke := readEnding(p.from.rest())
-	scheduler.Advance(at)
+	scheduler.Advance(p.clock.worldTime(at))
 	if p.options.Output != nil && spoke {
 		p.options.Output(report)
 	}

@@ -31,6 +31,7 @@ type connection struct {
 	stream           Stream
 	isBroken         bool // by a fault, once it was established
 	hasData          bool
+	isDead           bool // no segment passes any more
 }
 
 type endpointState byte
@@ -181,7 +182,7 @@ func (e *endpoint) advance() {
 			e.After(wait, e.advance)
 			return
 		}
-		if !e.isReachable(e.host, e.peer.host) {
+		if !e.reachesPeer() {
 			e.stall(s)
 			return
 		}
@@ -209,7 +210,7 @@ func (e *endpoint) stall(first *segment) {
 }
 
 func (e *endpoint) resume() {
-	if e.isStalled && e.isReachable(e.host, e.peer.host) {
+	if e.isStalled && e.reachesPeer() {
 		e.isStalled = false
 		e.queue[0].arrival = e.Now() + e.travelTime(false)
 		e.advance()
@@ -336,6 +337,5 @@ func (e *endpoint) probe(since time.Duration, failed int64) {
 	}
 }
 
-func (e *endpoint) hasRoundTrip() bool {
-	return e.isReachable(e.host, e.peer.host) && e.isReachable(e.peer.host, e.host)
-}
+func (e *endpoint) reachesPeer() bool  { return !e.isDead && e.isReachable(e.host, e.peer.host) }
+func (e *endpoint) hasRoundTrip() bool { return e.reachesPeer() && e.peer.reachesPeer() }

@@ -149,13 +149,34 @@ func (n *Network) Reset(a, b int) (count int) {
 	return count
 }
 
+// Swallow makes the established connections between a server and the others dead: they drop all
+// segments for good, as a firewall does that has lost its state. Only the timeouts of TCP end them.
+func (n *Network) Swallow(server int) {
+	for _, c := range n.connections {
+		isOwn := (c.dialer.host.server == server) != (c.acceptor.host.server == server)
+		c.isDead = c.isDead || isOwn && c.dialer.state == established
+	}
+	n.Changed()
+}
+
+// KeptDead returns a server that has a dead connection open, and its peer. A connection on which it
+// has sent data comes first.
+func (n *Network) KeptDead() (server, peer int, exists bool) {
+	n.eachEndpoint(func(e *endpoint) {
+		if e.isDead && e.isOpen() && (e.isStalled || !exists) {
+			server, peer, exists = e.host.server, e.peer.host.server, true
+		}
+	})
+	return server, peer, exists
+}
+
 // Heal begins the fault-free phase. It resets the half-open connections, which keep-alive would end
-// only after many election timeouts.
+// only after many election timeouts. A dead connection stays dead.
 func (n *Network) Heal() {
 	n.IsCalm = true
 	n.Changed()
 	n.eachEndpoint(func(e *endpoint) {
-		if e.isOpen() && e.peer.hasVanished {
+		if e.isOpen() && e.peer.hasVanished && !e.isDead {
 			e.fail(syscall.ECONNRESET)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 // The kinds of requests. The names of the clients' calls are also kinds of items in a schedule.
 const (
 	SlowApply = "slow" // lets each command keep the state machine busy for up to Timeout
+	StepClock = "step" // adds Timeout, which may be negative, to the time of day
 
 	Write   = "write"
 	Propose = "propose"
@@ -20,6 +21,10 @@ const (
 	Call    = "call" // Key names one of the adapter's further calls
 	Add     = "add"
 	Remove  = "remove"
+	Delete  = "delete"
+	ReadAll = "read-all"
+
+	CompareAndSet = "cas" // its Answer has a Value only if it has set the key
 )
 
 // The parts that an adapter may have, besides the clients' calls.
@@ -42,6 +47,7 @@ type Request struct {
 	Kind       string
 	ID         int           `json:",omitempty"`
 	Key, Value string        `json:",omitempty"`
+	Expected   string        `json:",omitempty"`
 	Member     int           `json:",omitempty"`
 	Timeout    time.Duration `json:",omitempty"`
 }
@@ -58,6 +64,8 @@ type Setup struct {
 	// IsDurable is Config.DurableMachine.
 	IsDurable         bool
 	SnapshotThreshold int
+	// ClockOffset is the sum of the steps of this server's time of day.
+	ClockOffset time.Duration
 }
 
 // A Report goes from a server to the world. It has one of its fields.
@@ -92,8 +100,9 @@ type Description struct {
 	ForceRestarts   bool
 	MessageTypes    map[int]string
 	DiskFaults      DiskFaults
+	ClockDrift      float64
 
-	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages, BarePOSIX bool
+	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages, BarePOSIX, AtLeastOnce bool
 }
 
 // Faults is a set of kinds of faults.
@@ -106,6 +115,9 @@ const (
 	Resets
 	LongPauses
 	Snapshots
+	ClockJumps
+	LargeCommands
+	DeadConnections
 )
 
 // DiskFaults is a set of the faults that an adapter can switch on.

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"raftref/goroutines/inspect"
 	"raftref/goroutines/protocol"
@@ -18,10 +21,23 @@ var callTexts = map[string]string{
 	protocol.Write:   "a client writes {command} at {server}",
 	protocol.Propose: "a client proposes {command} at {server}",
 	protocol.Read:    "a client reads {key} at {server}",
-	protocol.Call:    "an operator calls {key} at {server}",
-	protocol.Add:     "an operator asks {server} to add {member}",
-	protocol.Remove:  "an operator asks {server} to remove {member}",
+	protocol.Delete:  "a client deletes {key} at {server}",
+
+	protocol.CompareAndSet: "a client asks {server} for {command}, if {key} has {expected}",
+
+	protocol.Call:   "an operator calls {key} at {server}",
+	protocol.Add:    "an operator asks {server} to add {member}",
+	protocol.Remove: "an operator asks {server} to remove {member}",
 }
+
+// commands has the kinds of items by which clients use the data.
+var commands = []string{protocol.Write, protocol.Propose, protocol.Read, protocol.Delete, protocol.CompareAndSet, load}
+
+// padding fills a large value. It needs no escape in a URL or in JSON, and is no letter of Base64.
+const padding = "."
+
+// largeCommand is the condition of a run in which a client has submitted a padded value.
+const largeCommand = "large command"
 
 // An operation is a client's call.
 type operation struct {
@@ -33,14 +49,21 @@ type operation struct {
 	// loading is nil unless the call is part of a load. Its client then goes on with nextKey.
 	loading *loading
 	nextKey string
+	// isFinal marks a read at the end of the run, after all members have caught up.
+	isFinal bool
 }
 
 func (op *operation) hasSucceeded() bool { return op.answer != nil && !op.answer.HasFailed }
 
+// isAcknowledged reports whether the client was told that its call has set its key.
+func (op *operation) isAcknowledged() bool {
+	return op.hasSucceeded() && (op.Kind == protocol.Write || op.Kind == protocol.CompareAndSet && op.answer.Value != "")
+}
+
 // clients has the calls of a run. A call's ID is its index.
 type clients struct {
 	operations []*operation
-	submitted  map[string]bool
+	submitted  map[string]*item // by value
 	lastMoment int64
 	// loading is the latest load, and loaded counts the calls of all.
 	loading *loading
@@ -56,12 +79,24 @@ func (c *clients) moment() float64 {
 // submittedOf returns those of the joined values that a client has submitted. Any other is a chance
 // match, as in a random id.
 func (c *clients) submittedOf(values string) string {
-	return strings.Join(slices.DeleteFunc(strings.Split(values, ","), func(value string) bool { return !c.submitted[value] }), ",")
+	return strings.Join(slices.DeleteFunc(strings.Split(values, ","), func(value string) bool { return c.submitted[value] == nil }), ",")
+}
+
+// padded returns a submitted value at its full size.
+func (c *clients) padded(value string) string {
+	if it := c.submitted[value]; it != nil && it.Size > len(value) {
+		return value + strings.Repeat(padding, it.Size-len(value))
+	}
+	return value
 }
 
 func callText(it *item) string {
+	command := it.Key + "=" + it.Value
+	if it.Size > 0 {
+		command += fmt.Sprintf(" (%d bytes)", it.Size)
+	}
 	return strings.NewReplacer(
-		"{command}", it.Key+"="+it.Value, "{key}", it.Key,
+		"{command}", command, "{key}", it.Key, "{expected}", cmp.Or(it.Expected, "no value"),
 		"{server}", serverNames(it.Servers), "{member}", serverNames([]int{it.Member}),
 	).Replace(callTexts[it.Kind])
 }
@@ -95,13 +130,27 @@ func (w *world) prepareCall(it *item) (text string, call func()) {
 	}
 }
 
+// timeoutOf returns the time after which the context of a call ends.
+func (w *world) timeoutOf(it *item) time.Duration { return cmp.Or(it.Lasts, callTimeout*w.unit) }
+
 // call sends a call to a server that offers it.
 func (w *world) call(it *item) *operation {
 	op, s := &operation{item: it, invoked: w.moment()}, w.server(it.Servers[0])
+	if it.Value != "" {
+		w.submitted[it.Value] = it
+	}
+	if it.Size > 0 {
+		w.noteCondition(largeCommand)
+		w.reach(largeCommand)
+	}
+	if it.Kind == protocol.Read || it.Kind == protocol.CompareAndSet {
+		note("read", object{"key": it.Key})
+	}
 	send(s.life.process, protocol.Request{
-		Kind: it.Kind, ID: len(w.operations), Key: it.Key, Value: it.Value, Member: it.Member, Timeout: callTimeout * w.unit,
+		Kind: it.Kind, ID: len(w.operations), Key: it.Key, Value: w.padded(it.Value), Expected: w.padded(it.Expected),
+		Member: it.Member, Timeout: w.timeoutOf(it),
 	})
-	w.operations, w.submitted[it.Value] = append(w.operations, op), true
+	w.operations = append(w.operations, op)
 	if it.Value != "" && s.loss == partition {
 		w.cutOff[it.Value] = s.id
 	}
@@ -118,11 +167,17 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 	}
 	switch {
 	case answer.HasFailed:
-	case op.Kind == protocol.Write:
+	case op.isAcknowledged():
 		w.hasCommitted = true
 		note("acknowledged", object{"server": s.id, "key": op.Key, "value": op.Value})
 		noteEvent(object{"server": s.id, "value": op.Value}, "server %d acknowledges %s=%s", s.id, op.Key, op.Value)
 		w.seeCommitted(op.Value, "acknowledges")
+	case op.Kind == protocol.CompareAndSet:
+		noteEvent(object{"server": s.id, "value": op.Value}, "server %d answers that the comparison for %s=%s has failed", s.id, op.Key, op.Value)
+	case op.Kind == protocol.Delete:
+		noteEvent(object{"server": s.id}, "server %d answers that %s is deleted", s.id, op.Key)
+	case op.Kind == protocol.ReadAll:
+		answer.Value = w.submittedOf(answer.Value)
 	case op.Kind == protocol.Read:
 		answer.Value = w.valueIn(w.withOldAnswer(op), "Raft.Read", op)
 		w.hasCommitted = w.hasCommitted || answer.Value != ""
@@ -154,37 +209,9 @@ func (w *world) valueIn(result, function string, op *operation) string {
 		w.refuse("%s returns %s for the key %q at %s, which no client has written: return the Value of a Command, or \"\" for a key without one",
 			function, strconv.Quote(result[:min(len(result), 80)]), op.Key, serverNames(op.Servers))
 	}
+	// An adapter may also drop all the padding.
+	if kept := len(value) + strings.Count(result, padding); len(value) < kept && kept < len(w.padded(value)) {
+		return fmt.Sprintf("%s cut to %d bytes", value, kept)
+	}
 	return value
-}
-
-// noteHistory notes the reads and writes; see spec/formats/history_format.md. A write with an unknown
-// outcome may never take effect, so it matters only if a read has returned its value.
-func (w *world) noteHistory() {
-	wasRead := map[string]bool{}
-	for _, op := range w.operations {
-		if op.Kind == protocol.Read && op.hasSucceeded() {
-			wasRead[op.answer.Value] = true
-		}
-	}
-	var history []object
-	for _, op := range w.operations {
-		entry := object{"client": serverNames(op.Servers), "key": op.Key, "invoked": op.invoked}
-		switch {
-		case op.Kind == protocol.Read && op.hasSucceeded():
-			entry["operation"], entry["result"] = "get", orNull(op.answer.Value)
-		case op.Kind == protocol.Write && op.hasSucceeded():
-			entry["operation"], entry["value"], entry["result"] = "set", op.Value, "OK"
-		case op.Value != "" && wasRead[op.Value]:
-			entry["operation"], entry["value"] = "set", op.Value
-		default:
-			continue
-		}
-		if _, isAnswered := entry["result"]; isAnswered {
-			entry["responded"], entry["t"] = op.responded, op.answeredAt
-		}
-		history = append(history, entry)
-	}
-	if len(history) > 0 {
-		steering.Note("history", asJSON(history))
-	}
 }

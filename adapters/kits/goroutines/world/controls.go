@@ -14,6 +14,8 @@ import (
 const (
 	amnesia   = "amnesia"    // all servers forget their votes and their logs
 	oldAnswer = "old-answer" // a read returns no value for a key that another read has found
+	// longValue does no damage. It shows whether the adapter takes a Value of more than five bytes.
+	longValue = "long-value"
 )
 
 func control() string { return steering.Setting("CONTROL") }

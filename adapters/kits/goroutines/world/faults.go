@@ -13,13 +13,18 @@ import (
 	"raftref/goroutines/steering"
 )
 
+// deadConnection is the condition of a run with the fault deadConnections.
+const deadConnection = "dead connection"
+
 // faults has the faults that are in force.
 type faults struct {
 	barriers []*item          // the partitions and cuts
 	weather  map[string]*item // by kind
-	// hasInjected is set by the first fault, or the first call that is no read or write.
-	hasInjected bool
-	haveEnded   bool
+	// hasFault is set by the first fault, and hasInjected also by the first call of an operator.
+	hasFault, hasInjected bool
+	haveEnded             bool
+	// aftermath is the time for which the faults may hold up a correct Raft after their end.
+	aftermath time.Duration
 	// troubledAt is the last time at which a packet was held up.
 	troubledAt time.Duration
 }
@@ -35,6 +40,12 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		return fmt.Sprintf("no packet passes %s for %v", cutLinks(it), lasts), func() { w.block(it) }
 	case reset:
 		return "the connections between " + names + " are reset", func() { w.network.Reset(it.Servers[0], it.Servers[1]) }
+	case deadConnections:
+		return "the open connections of " + names + " swallow all data from now on", func() { w.swallow(it) }
+	case clockJump, clockDrift:
+		return w.prepareClockFault(it)
+	case upgrade:
+		return w.prepareUpgrade(it)
 	case kill, power, freeze:
 		return w.prepareOutage(it)
 	case writeError, syncError, readError:
@@ -95,6 +106,19 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 		}
 		w.stop(s, it.Kind)
 		w.startAfter(s, it.Lasts)
+	}
+}
+
+// keepAliveTime is the time after which Go's default keep-alive ends an idle connection that is dead.
+const keepAliveTime = 150 * time.Second
+
+func (w *world) swallow(it *item) {
+	if !w.conditions[deadConnection] {
+		w.aftermath += keepAliveTime
+	}
+	w.noteCondition(deadConnection)
+	for _, id := range it.Servers {
+		w.network.Swallow(id)
 	}
 }
 
@@ -230,7 +254,7 @@ func (w *world) heal() {
 	}
 	w.barriers = slices.DeleteFunc(w.barriers, func(it *item) bool { return !slices.Contains(w.lasting, it) })
 	for _, kind := range []string{delays, pauses, slowDisk, slowApply} {
-		if w.weather[kind] != nil {
+		if it := w.weather[kind]; it != nil && !slices.Contains(w.lasting, it) {
 			w.setWeather(kind, nil)
 		}
 	}

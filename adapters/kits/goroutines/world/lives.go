@@ -37,6 +37,10 @@ type server struct {
 	loss string
 	// isTorn tells whether its last crash has torn a write.
 	isTorn bool
+	// clockOffset is the sum of the steps of its time of day, and drift the share by which its clocks are fast.
+	clockOffset time.Duration
+	drift       float64
+	isUpgraded  bool
 	health
 }
 
@@ -118,7 +122,7 @@ func (w *world) launch(options link.Options, setup protocol.Setup) *link.Process
 	options.Receive[link.Messages] = w.recorder.Describe
 	process, err := link.Start(options)
 	if err != nil {
-		w.refuse("the adapter %s cannot be started: %v", w.command[0], err)
+		w.refuse("the adapter %s cannot be started: %v", options.Command[0], err)
 	}
 	return process
 }
@@ -174,7 +178,7 @@ func (w *world) start(s *server) {
 	seed := stream(w.seed, "life", s.id, s.lives)
 	options := link.Options{
 		// Of two values of a variable, Go takes the first.
-		Command: slices.Concat(w.command, w.Args[s.id]), Env: slices.Concat(w.Env[s.id], environment()), Output: printer(s.id),
+		Command: slices.Concat(w.commandOf(s), w.Args[s.id]), Env: slices.Concat(w.Env[s.id], environment()), Output: printer(s.id),
 		Scheduler: scheduler.Settings{
 			Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: w.network.HostName(s.id), Memory: clusterMemory / uint64(len(w.servers)),
 		},
@@ -203,8 +207,11 @@ func (w *world) start(s *server) {
 	}
 	w.network.Start(s.id, w.starts)
 	options.Start[link.Network] = w.network.Settings(s.id)
-	setup := protocol.Setup{ID: s.id, Life: max(s.lives, 1), Members: w.Members, Addresses: w.Addresses, Seed: seed, IsDurable: w.DurableMachine}
+	setup := protocol.Setup{
+		ID: s.id, Life: max(s.lives, 1), Members: w.Members, Addresses: w.Addresses, Seed: seed, IsDurable: w.DurableMachine, ClockOffset: s.clockOffset,
+	}
 	s.life = &life{number: w.starts, began: now(), process: w.launch(options, setup)}
+	s.life.process.SetDrift(s.drift)
 	for _, kind := range []string{slowDisk, slowApply} {
 		if w.weather[kind] != nil {
 			w.applyWeather(kind, s)
@@ -224,6 +231,8 @@ func (w *world) stop(s *server, event string) {
 	s.storedUntil = w.settledLine()
 	if s.life.hasDiskError {
 		s.storedUntil = s.life.storedUntil
+	} else {
+		note("settled", object{"server": s.id, "life": s.lives, "until": milliseconds(w.settledTime())})
 	}
 	s.life = nil
 	steering.Record("down", fmt.Sprintf(`"server":%d`, s.id))

@@ -117,7 +117,7 @@ func (p *planner) lengthenLog(count int) {
 	const sample = 2 * loadClients
 	w, began := p.w, now()
 	// The sample shows how long the rest takes.
-	if !p.runLoad(firstLoaded, sample, callTimeout*w.unit) {
+	if !p.runLoad(sample, callTimeout*w.unit) {
 		return
 	}
 	lasts := min((now()-began)*time.Duration(count)/sample*5/4, longestLoad*w.unit)
@@ -131,13 +131,14 @@ func (p *planner) lengthenLog(count int) {
 			}
 		}
 	}
-	p.runLoad(firstLoaded+sample, count, absence)
+	p.runLoad(count, absence)
 	w.runFor(end - w.unit/20 - now())
 }
 
 // runLoad injects a load at the leader, waits for its end, and reports whether it has made all its calls.
-func (p *planner) runLoad(first, count int, lasts time.Duration) bool {
-	w := p.w
+func (p *planner) runLoad(count int, lasts time.Duration) bool {
+	w, first := p.w, firstLoaded+p.loaded
+	p.loaded += count
 	it := p.inject(0, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Unique: uniqueValues, Lasts: lasts})
 	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
 		w.runFor(w.scaled(time.Millisecond))

@@ -15,6 +15,8 @@
 //	CALM         1 for a run without faults
 //	CONTROL      the name of a control run; see controls.go
 //	SCHEDULE     a file with the schedule to replay
+//	BASE         the command of an older adapter, as a JSON list; see upgrades.go
+//	SHORT_VALUES 1 if the adapter takes no Value with a padding
 //	SERVERS      the number of first members
 //	DATE         the servers' date at the start, in microseconds since 1970
 //	DISK_MODEL   1 for the disk of 0.7.0; see disk.Settings
@@ -29,7 +31,8 @@
 //
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
-//	schedule.go  the items; faults.go, clients.go and members.go carry them out
+//	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
+//	history.go   the clients' operations, for the check of linearizability
 //	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	scenes.go    scripted runs; majority.go judges their lasting faults
@@ -42,8 +45,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"raftref/goroutines/link"
@@ -57,10 +58,11 @@ import (
 // goroutine calls. One goroutine runs at a time, so it needs no locks.
 type world struct {
 	clock
-	command []string
-	seed    uint64
-	options map[string]string
-	scene   *scene // nil in a random run
+	command    []string
+	seed       uint64
+	options    map[string]string
+	scene      *scene // nil in a random run
+	sceneCount int
 
 	protocol.Description
 	// unit is the election timeout.
@@ -104,13 +106,10 @@ func main() {
 	link.World(seed)
 	link.Date = time.UnixMicro(steering.Number("DATE"))
 	steering.Buffer()
-	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, scene: sceneOf(seed), has: map[string]bool{}, conditions: map[string]bool{}}
-	w.reached, w.cutOff, w.firstProbe = map[string]bool{}, map[string]int{}, firstProbe
-	w.submitted, w.lastRequest = map[string]bool{}, map[route]time.Duration{}
+	w := &world{clock: newClock(), command: absolute(os.Args[2:]), seed: seed, scene: sceneOf(seed), has: map[string]bool{}, conditions: map[string]bool{}}
+	w.reached, w.cutOff, w.firstProbe, w.sceneCount = map[string]bool{}, map[string]int{}, firstProbe, len(scenes)
+	w.submitted, w.lastRequest = map[string]*item{}, map[route]time.Duration{}
 	w.weather, w.warnings, w.spectra = map[string]*item{}, map[string]string{}, openSpectra()
-	if strings.Contains(w.command[0], "/") { // each server has another working directory
-		w.command[0], _ = filepath.Abs(w.command[0])
-	}
 	if text := steering.Setting("OPTIONS"); text != "" {
 		if err := json.Unmarshal([]byte(text), &w.options); err != nil {
 			giveUp("the options are no JSON object of texts: %v", err)

@@ -7,9 +7,13 @@ package main
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"raftref/goroutines/protocol"
 )
+
+// forever is longer than any run.
+const forever = 365 * 24 * time.Hour
 
 // minority has the lasting faults that are in force.
 type minority struct {
@@ -20,24 +24,37 @@ type minority struct {
 
 func (w *world) lost() []*server { return w.those(func(s *server) bool { return s.loss != "" }) }
 
-// prepareLasting is prepareFault for a lasting kill or partition.
+// lastingFaults has, for each kind of item that can last, its words and the situation that it reaches.
+var lastingFaults = map[string]struct{ text, situation string }{
+	partition: {"a lasting partition cuts off %s", silentMinority},
+	kill:      {"%s is killed, and stays down", downMinority},
+	freeze:    {"%s stands still, while its host accepts connections", frozenMinority},
+	slowDisk:  {"the disk of %s becomes slow, and stays so", slowMinority},
+}
+
+// prepareLasting is prepareFault for a lasting fault.
 func (w *world) prepareLasting(it *item) (text string, inject func()) {
-	text = "a lasting partition cuts off " + serverNames(it.Servers)
-	if it.Kind == kill {
-		text = serverNames(it.Servers) + " is killed, and stays down"
-	}
+	text = fmt.Sprintf(lastingFaults[it.Kind].text, serverNames(it.Servers))
 	// After a change of the members, the world does not know which servers are a majority.
-	if 2*(len(w.lost())+len(it.Servers)) >= len(w.Members) || w.conditions[membershipChange] {
+	if len(it.Servers) == 0 || 2*(len(w.lost())+len(it.Servers)) >= len(w.Members) || w.conditions[membershipChange] {
 		return text, nil
 	}
 	return text, func() {
 		for _, id := range it.Servers {
 			w.server(id).loss = it.Kind
 		}
-		if w.lasting = append(w.lasting, it); it.Kind == partition {
+		w.lasting = append(w.lasting, it)
+		switch s := w.server(it.Servers[0]); {
+		case it.Kind == partition:
 			w.barriers = append(w.barriers, it)
 			w.network.Changed()
-		} else if s := w.server(it.Servers[0]); s.isUp() {
+		case it.Kind == slowDisk:
+			w.addHold(&item{Lasts: forever})
+			w.setWeather(slowDisk, it)
+		case s.isUp() && it.Kind == freeze:
+			w.addHold(&item{Lasts: forever})
+			s.life.process.Suspend(forever)
+		case s.isUp():
 			w.noteCondition("restart")
 			w.stop(s, kill)
 		}
@@ -67,7 +84,7 @@ func (w *world) awaitMajority() bool {
 	if r.awaitStarts(); !r.awaitCommit() || !r.readBack() {
 		return false
 	}
-	w.reach(map[string]string{kill: downMinority, partition: silentMinority}[w.lasting[0].Kind])
+	w.reach(lastingFaults[w.lasting[0].Kind].situation)
 	for _, s := range lost { // a deposed leader must not answer with what it has
 		if s.offers(protocol.Read) {
 			r.ask(s, item{Kind: protocol.Read, Key: probeKey})
@@ -77,6 +94,9 @@ func (w *world) awaitMajority() bool {
 	noteEvent(object{}, "the fault of %s ends", serverNames(ids(lost...)))
 	w.minority, w.firstProbe = minority{}, w.firstProbe+len(r.probes)
 	for _, s := range w.servers {
+		if s.isUp() && s.loss == freeze {
+			s.life.process.Resume()
+		}
 		if s.loss = ""; s.isUp() {
 			s.life.appliedProbe, s.life.committedProbe = false, false
 		}

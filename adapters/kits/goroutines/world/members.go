@@ -1,6 +1,10 @@
 package main
 
-import "raftref/goroutines/protocol"
+import (
+	"slices"
+
+	"raftref/goroutines/protocol"
+)
 
 // membershipChange is the condition of a run that has asked for a change of the members.
 const membershipChange = "membership change"
@@ -63,4 +67,54 @@ func (w *world) retire(s *server) {
 		noteEvent(object{"server": s.id}, "an operator stops server %d", s.id)
 		w.stop(s, kill)
 	}
+}
+
+// changeTimeout is the time for a change without faults, in election timeouts. A new server may first
+// have to catch up, in several rounds (§4.2.1 of the dissertation).
+const changeTimeout = 40
+
+// awaitChange checks that the pending change of the members ends: it succeeds, or is refused, or shows
+// its effect. A refusal may also mean that an earlier attempt is still under way. So the change counts as
+// endless only if an attempt without faults has got no answer in time.
+func (r *recovery) awaitChange() bool {
+	change := r.pendingChange
+	if change == nil || slices.ContainsFunc(r.servers, func(s *server) bool { return s.status == retired || s.mayBeLost() }) {
+		return true
+	}
+	target, attempts := r.server(change.Member), r.operations[:0:0]
+	if !r.hasFault {
+		attempts = slices.DeleteFunc(slices.Clone(r.operations), func(op *operation) bool { return op.Kind != change.Kind || op.Member != change.Member })
+	}
+	hasEnded := func() bool { return r.pendingChange == nil }
+	for round := 0; round < 3 && !hasEnded(); round++ {
+		for _, s := range r.targets(0) {
+			if it := (item{Kind: change.Kind, Servers: ids(s), Member: change.Member, Lasts: changeTimeout * r.unit}); s.offers(it.Kind) && r.mayChange(&it) {
+				attempts = append(attempts, r.ask(s, it))
+			}
+		}
+		r.await((changeTimeout+1)*r.unit, func() bool {
+			return !slices.ContainsFunc(attempts, func(op *operation) bool { return op.answer == nil && op.Lasts > 0 })
+		})
+	}
+	hasTimedOut := func(op *operation) bool {
+		return op.answer == nil || op.answeredAt-milliseconds(op.At) >= 0.99*milliseconds(r.timeoutOf(op.item))*(1-r.ClockDrift)
+	}
+	if hasEnded() || !slices.ContainsFunc(attempts, hasTimedOut) {
+		return true
+	}
+	// A server is in the cluster if it gets a new write. Without such evidence, the change may have ended.
+	r.firstProbe, r.firstOperation, r.probes = r.firstProbe+len(r.probes), len(r.operations), nil
+	if !target.isReady() || !r.showsApplied && !target.offers(protocol.Local) {
+		return true
+	}
+	target.life.appliedProbe = false
+	isInside := func() bool {
+		return target.isUp() && target.life.appliedProbe || r.hasShownProbe(target, protocol.Local)
+	}
+	if r.persist(changeTimeout*r.unit, r.probe, isInside, nil) == (change.Kind == protocol.Add) {
+		return true
+	}
+	r.stall("endless-change", r.those((*server).isUp), "the cluster commits, but has neither refused nor carried out the call to %s server %d%s",
+		change.Kind, target.id, r.lastErrors(change.Kind))
+	return false
 }

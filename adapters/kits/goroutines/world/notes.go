@@ -8,6 +8,9 @@
 //	disk_error        the first error of a life's storage
 //	state, applied    a server's reports; see reports.go
 //	acknowledged      a write has succeeded; history has all operations at the end
+//	read              a client asks for the value of a key, or compares it
+//	held              the result of Raft.ReadAll at the end
+//	settled           the time until which a life that ends has had the time to store its state
 //	failure, stall    a server panics or cannot start; the cluster does not recover
 //	finding           another violation
 //	condition         the first fault of a kind that helps to tell bugs apart
@@ -86,7 +89,7 @@ func (w *world) warn(kind, format string, values ...any) {
 // noteWorld describes the cluster, with all that the run has shown of the adapter.
 func (w *world) noteWorld() {
 	has := []string{}
-	for _, part := range []string{protocol.Propose, protocol.Write, protocol.Read, protocol.Local, protocol.Applied, protocol.State} {
+	for _, part := range []string{protocol.Propose, protocol.Write, protocol.Read, protocol.Local, protocol.ReadAll, protocol.Applied, protocol.State} {
 		if w.has[part] {
 			has = append(has, part)
 		}
@@ -101,7 +104,7 @@ func (w *world) noteWorld() {
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"late_packets": w.latePackets, "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
-		"scenes": sceneCount, "ignores_messages": w.IgnoreMessages,
+		"scenes": w.sceneCount, "at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages,
 	})
 }
 

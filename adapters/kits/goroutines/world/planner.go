@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"time"
 
 	"raftref/goroutines/protocol"
@@ -23,7 +24,10 @@ type features struct {
 
 	hasKills, hasPowerLosses, hasResets, hasCuts, hasFreezes bool
 	hasDelays, hasPauses, hasSlowDisks, hasSlowApply         bool
-	hasChanges, hasCalls                                     bool
+	hasChanges, hasCalls, hasDeletes, hasComparisons         bool
+	hasJumps, hasDrift, hasDeadConnections                   bool
+	// largest is the size of the largest command, or 0 if none is padded.
+	largest int
 	// isScripted replaces all random faults by a scene or a control.
 	isScripted bool
 	// beginsEarly lets the faults begin before the first commit.
@@ -41,15 +45,15 @@ type features struct {
 func (w *world) drawFeatures() features {
 	d := w.kindDice("features")
 	if w.scene != nil || control() == amnesia {
-		return features{keys: 8, isScripted: true}
+		return features{keys: everyKey, isScripted: true}
 	}
 	if steering.Number("CALM") != 0 {
-		return features{keys: 2}
+		return features{keys: 2, hasDeletes: true, hasComparisons: true}
 	}
 	mayRestart := w.Without&protocol.Restarts == 0
 	return features{
 		phases:         int(d.Pick(2, 2, 3)),
-		keys:           int(d.Pick(2, 4, 8, 8)),
+		keys:           int(d.Pick(2, 4, 8, everyKey)),
 		hasKills:       d.Chance(0.55) && mayRestart,
 		hasPowerLosses: d.Chance(0.45) && mayRestart && w.Without&protocol.PowerLosses == 0,
 		hasResets:      d.Chance(0.5) && w.Without&protocol.Resets == 0,
@@ -67,8 +71,17 @@ func (w *world) drawFeatures() features {
 		hasComeback:   d.Chance(0.05) || len(w.Members) >= 5 && d.Chance(0.3),
 		longLog:       w.drawLoad(),
 		hasDiskFaults: (w.DiskFaults != 0 || w.DurableMachine) && d.Chance(0.6),
+
+		hasDeletes:         d.Chance(0.5),
+		hasComparisons:     d.Chance(0.4),
+		hasJumps:           d.Chance(0.3) && w.mayJump(),
+		hasDrift:           d.Chance(0.6) && w.ClockDrift > 0,
+		hasDeadConnections: d.Chance(0.15) && w.maySwallow(),
+		largest:            w.drawLargest(),
 	}
 }
+
+func (w *world) maySwallow() bool { return w.Without&(protocol.Resets|protocol.DeadConnections) == 0 }
 
 // A planner chooses the items of a run. It is the steering.Cluster of its nemesis, which chooses the
 // faults that all of raft-ref's programs for Go inject; the planner adds those of processes and TCP.
@@ -82,6 +95,8 @@ type planner struct {
 	// reads is the share of reads among the clients' calls in this phase.
 	reads           float64
 	calls, written  int
+	loaded          int // the values that its loads have taken
+	padded          int // the bytes of its large commands
 	crashes, resets int // in this phase
 }
 
@@ -91,11 +106,18 @@ func (w *world) plan() {
 	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
 	w.planner = p
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
-	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || (!p.beginsEarly || p.hasComeback || p.longLog > 0) && !p.warmUp() {
+	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || (!p.beginsEarly || p.hasComeback || p.longLog > 0 || w.seed&isUpgrade != 0) && !p.warmUp() {
 		w.wasTooSlow = true
 		return
 	}
+	if w.seed&isUpgrade != 0 {
+		p.rollUpgrade()
+	}
+	p.skewClocks()
 	switch {
+	case control() == longValue:
+		p.writeLarge(p.leader, 2*protocol.ValueLength)
+		w.runFor(w.unit)
 	case control() == amnesia:
 		p.forgetAll()
 	case p.isScripted:
@@ -159,7 +181,7 @@ func (p *planner) phase() {
 	p.drawWeather(rates, lasts)
 	p.reads = p.Pick(0, 0.3, 0.6)
 	// Without commands, a new leader has only entries of earlier terms to commit.
-	p.serve(lasts, p.Pick(0, 0.15, 0.4, 1), p.Pick(0, 0.3, 1), p.Pick(0, 0.2, 0.6))
+	p.serve(lasts, p.Pick(0, 0.15, 0.4, 1), p.Pick(0, 0.3, 1), p.Pick(0, 0.3, 0.8))
 }
 
 // storm has no clients but those that are aimed, so that the logs differ only in their last entries.
@@ -232,7 +254,7 @@ func (p *planner) injectAnyFault() {
 		s = p.leader
 	}
 	other := p.anyOf(p.w.those(func(other *server) bool { return other != s }))
-	switch choice := p.Intn(5); {
+	switch choice := p.Intn(7); {
 	case choice == 0 && p.hasCuts && other != nil:
 		targets := ids(other)
 		if p.Chance(0.4) {
@@ -251,6 +273,10 @@ func (p *planner) injectAnyFault() {
 		p.crash(s, 0, p.units(0, p.Pick(0.2, 4)))
 	case choice == 4 && other != nil:
 		p.promote(other)
+	case choice == 5 && p.hasJumps:
+		p.jump(s, 0, p.Pick(-1, 1))
+	case choice == 6 && p.hasDeadConnections:
+		p.inject(0, item{Kind: deadConnections, Servers: ids(s)})
 	}
 }
 
@@ -321,5 +347,8 @@ func (p *planner) Isolate(indexes []int, lasts time.Duration) {
 	}
 	if len(servers) > 0 && len(servers) < len(p.w.servers) {
 		p.inject(0, item{Kind: partition, Servers: ids(servers...), Lasts: lasts})
+		if p.hasJumps && slices.Contains(servers, p.leader) && p.Chance(0.5) { // which may prolong its lease
+			p.jump(p.leader, 0, -1)
+		}
 	}
 }

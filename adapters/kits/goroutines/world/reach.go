@@ -13,6 +13,8 @@ import (
 const (
 	downMinority     = "down-minority"
 	silentMinority   = "silent-minority"
+	frozenMinority   = "frozen-minority"
+	slowMinority     = "slow-minority"
 	blackout         = "blackout"
 	readAtNewLeader  = "read-at-new-leader"
 	outdatedSnapshot = "outdated-snapshot"
@@ -60,6 +62,30 @@ func (w *world) goals() []goal {
 	switchable("resets of connections", protocol.Resets, "Resets", reset)
 	switchable("long pauses", protocol.LongPauses, "LongPauses", freeze)
 	add("commits while a minority is silent", "", "", silentMinority)
+	if w.Without&protocol.LongPauses == 0 {
+		add("commits while a minority accepts and never answers", "", "", frozenMinority)
+	}
+	if w.storesState() {
+		add("commits while a minority has a slow disk", "", "", slowMinority)
+	}
+	if w.Without&protocol.Resets == 0 {
+		switchable("dead connections", protocol.DeadConnections, "DeadConnections", deadConnections)
+	}
+	switchable("clock jumps", protocol.ClockJumps, "ClockJumps", clockJump)
+	if w.has[protocol.Read] { // only a lease relies on the rate of a clock
+		add("clock drift", "", "set Config.ClockDrift", clockDrift)
+	}
+	if w.mayPad() || w.Without&protocol.LargeCommands != 0 {
+		switchable("large commands", protocol.LargeCommands, "LargeCommands", largeCommand)
+	} else {
+		add("large commands", "the adapter fails on a Value of ten bytes", "pass on the whole Value")
+	}
+	if w.AtLeastOnce {
+		add("repeated writes, deletes and compare-and-set", "the adapter sets Config.AtLeastOnce", "")
+	} else {
+		add("deletes", "", "set Raft.Delete", protocol.Delete)
+		add("compare-and-set", "", "set Raft.CompareAndSet", protocol.CompareAndSet)
+	}
 	add("long logs", "", "", load)
 	if w.has[protocol.Read] {
 		add("a read at a leader's election", "", "", readAtNewLeader)
@@ -74,7 +100,6 @@ func (w *world) goals() []goal {
 		add("different snapshot thresholds", "", "use s.SnapshotThreshold()", variedThreshold)
 		add("a snapshot that arrives after newer entries", "", "", outdatedSnapshot)
 	}
-	add("clock jumps and large commands", "the kit has none", "")
 	return goals
 }
 

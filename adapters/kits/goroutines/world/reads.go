@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"raftref/goroutines/protocol"
 )
@@ -15,7 +16,7 @@ func (r *recovery) writtenKeys() map[string]bool {
 	keys := map[string]bool{}
 	for _, op := range r.operations {
 		if op.Value != "" {
-			keys[op.Key] = keys[op.Key] || op.Kind == protocol.Write && op.hasSucceeded()
+			keys[op.Key] = keys[op.Key] || op.isAcknowledged()
 		}
 	}
 	return keys
@@ -27,20 +28,17 @@ func (r *recovery) readBack() bool {
 		return true
 	}
 	keys, first := r.writtenKeys(), len(r.operations)
-	unread := func() (result []string) {
-		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			isRead := func(op *operation) bool { return op.Kind == protocol.Read && op.Key == key && op.hasSucceeded() }
-			if keys[key] && !slices.ContainsFunc(r.operations[first:], isRead) {
-				result = append(result, key)
-			}
+	unread := func() []string {
+		for _, op := range r.operations[first:] {
+			keys[op.Key] = keys[op.Key] && !op.isRead()
 		}
-		return result
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(keys)), func(key string) bool { return !keys[key] })
 	}
 	read := func(round int) {
 		for _, s := range r.targets(round) {
 			for _, key := range unread() {
 				if s.offers(protocol.Read) {
-					r.ask(s, item{Kind: protocol.Read, Key: key})
+					r.ask(s, item{Kind: protocol.Read, Key: key}).isFinal = len(r.lasting) == 0
 				}
 			}
 		}
@@ -134,6 +132,10 @@ func (r *recovery) compareMachines() bool {
 	}
 	readAll(0)
 	if r.persist(r.patience(), readAll, areEqual, nil) {
+		// Each member has applied a probe, and so all that was acknowledged before this phase.
+		for i, read := range reads {
+			read.invoked, read.isFinal = r.firstMoment, r.has[protocol.Write] && (i == 0 || read.Key != reads[i-1].Key)
+		}
 		return true
 	}
 	if a, b := difference(); a != nil {
@@ -146,4 +148,49 @@ func (r *recovery) compareMachines() bool {
 		r.stall("no-read", r.those((*server).isUp), "Raft.Local has not returned")
 	}
 	return false
+}
+
+// readAll waits until each member holds all acknowledged writes, and notes what each holds in the end.
+func (r *recovery) readAll() bool {
+	holders := r.those(func(s *server) bool { return s.mustRun() && s.offers(protocol.ReadAll) })
+	wanted := slices.DeleteFunc(slices.Clone(r.operations), func(op *operation) bool { return !op.isAcknowledged() })
+	first, asked, held := len(r.operations), now(), map[int]string{}
+	isIncomplete := func(s *server) bool {
+		return slices.ContainsFunc(wanted, func(op *operation) bool { return !strings.Contains(held[s.id], op.Value) })
+	}
+	ask := func(round int) {
+		for _, s := range holders {
+			if s.offers(protocol.ReadAll) && (round == 0 || isIncomplete(s)) {
+				r.ask(s, item{Kind: protocol.ReadAll})
+			}
+		}
+		if round > 0 { // followers may learn of a commit only with the next entry
+			r.probe(round)
+		}
+	}
+	areComplete := func() bool {
+		for _, op := range r.operations[first:] {
+			if op.Kind == protocol.ReadAll && op.hasSucceeded() {
+				held[op.Servers[0]] = op.answer.Value
+			}
+		}
+		return len(held) == len(holders) && !slices.ContainsFunc(holders, isIncomplete)
+	}
+	isComplete := r.persist(r.patience(), ask, areComplete, nil)
+	for _, s := range holders {
+		if isIncomplete(s) && !r.hasProbe(held[s.id]) { // it lacks the later writes, too
+			r.stall("behind", []*server{s}, "the cluster commits, but Raft.ReadAll at server %d shows no new write%s", s.id, r.lastErrors(protocol.ReadAll))
+			return false
+		}
+		if isIncomplete(s) && !r.hasInjected && !r.conditions[largeCommand] && r.hasOneValueForEachKey(held[s.id]) {
+			r.refuse("Raft.ReadAll returns only the last value of each key: set it only for a state machine that keeps every write, and else set Raft.Local")
+		}
+		note("held", object{"server": s.id, "life": s.lives, "values": held[s.id], "until": milliseconds(asked)})
+	}
+	return isComplete
+}
+
+// hasOneValueForEachKey reports whether joined values are those of a map, although a key was overwritten.
+func (r *recovery) hasOneValueForEachKey(values string) bool {
+	return strings.Count(values, ",")+1 == len(r.writtenKeys())
 }

@@ -25,8 +25,9 @@ type recovery struct {
 	// commitBefore is the highest commit index at the end of the faults.
 	commitBefore int64
 	began        time.Duration
-	// firstOperation is the index of the first call of this phase.
+	// firstOperation is the index of the first call of this phase, which comes after firstMoment.
 	firstOperation int
+	firstMoment    float64
 	// retries says why the latest step was given up before the end of the patience, if it was.
 	retries string
 }
@@ -35,12 +36,12 @@ type recovery struct {
 // grpc-go backs off for up to 144 seconds.
 // A leader may repair a long log by one entry for each heartbeat, first backwards and then forwards.
 func (w *world) patience() time.Duration {
-	return max(100*w.unit, 150*time.Second) + time.Duration(w.loaded)*w.unit
+	return max(100*w.unit, 150*time.Second) + time.Duration(w.loaded)*w.unit + w.aftermath
 }
 
 func (w *world) newRecovery() *recovery {
 	w.traffic = newTraffic()
-	return &recovery{world: w, commitBefore: w.highestCommit, began: now(), firstOperation: len(w.operations)}
+	return &recovery{world: w, commitBefore: w.highestCommit, began: now(), firstOperation: len(w.operations), firstMoment: float64(w.lastMoment) / 1e6}
 }
 
 // awaitRecovery checks that the cluster commits again, that all members catch up, and that it still
@@ -48,7 +49,8 @@ func (w *world) newRecovery() *recovery {
 func (w *world) awaitRecovery() {
 	r := w.newRecovery()
 	r.awaitStarts()
-	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.readAgain() && r.compareMachines() {
+	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.readAgain() && r.compareMachines() &&
+		r.readAll() && r.awaitChange() {
 		steering.Note("recovered", "")
 		if w.wasTooSlow {
 			steering.Note("cut", fmt.Sprintf("it has no faults, since the cluster has committed nothing in its first %v", w.patience()))
@@ -187,7 +189,7 @@ func (r *recovery) targets(round int) []*server {
 
 func (r *recovery) ask(s *server, it item) *operation {
 	it.At, it.Servers = now(), ids(s)
-	if it.Kind != protocol.Local {
+	if it.Kind != protocol.Local && it.Kind != protocol.ReadAll {
 		fields := object{"server": s.id}
 		if it.Value != "" {
 			fields["value"] = it.Value
@@ -326,12 +328,18 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 		key, text = "majority-"+key, fmt.Sprintf("in %v without %s, but with a healthy majority, ", waited, serverNames(ids(lost...)))
 	}
 	text += fmt.Sprintf(format, values...) + r.retries
+	if largest := r.largestCommand(); largest != nil {
+		text += fmt.Sprintf("; the largest command, %s, has %d bytes", largest.Value, largest.Size)
+	}
 	// A cluster that commits on all its members has the connections that it needs.
 	mayLackLinks := !strings.HasSuffix(key, "-read") && r.retries == "" && len(r.lasting) == 0
 	if unreached := r.network.Unreached(); mayLackLinks && len(unreached) > 0 {
 		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
 	}
-	if pairs := r.network.NotRedialled(); mayLackLinks && len(pairs) > 0 {
+	if id, peer, keepsDead := r.network.KeptDead(); keepsDead {
+		text += fmt.Sprintf("; server %d keeps a dead connection to server %d, although a new one would work: "+
+			"close a connection that does not answer, or add DeadConnections to Config.Without", id, peer)
+	} else if pairs := r.network.NotRedialled(); mayLackLinks && len(pairs) > 0 {
 		text += "; no server dials again after a connection breaks (" + strings.Join(pairs, ", ") + "): reconnect in the adapter, or set Config.Without"
 	} else if mayLackLinks {
 		text += r.silentRoute(concerned)
@@ -343,4 +351,14 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 		}
 	}
 	note("stall", object{"key": key, "text": text, "servers": append([]int{}, ids(concerned...)...), "stacks": stacks})
+}
+
+// largestCommand returns the largest padded command of the run, or nil.
+func (w *world) largestCommand() (largest *operation) {
+	for _, op := range w.operations {
+		if op.Size > 0 && (largest == nil || op.Size > largest.Size) {
+			largest = op
+		}
+	}
+	return largest
 }

@@ -15,7 +15,6 @@ import (
 const (
 	sceneShift, sceneMask = 56, 31
 	isPatient             = 1 << 55
-	sceneCount            = 9
 )
 
 // A scene is a script for the planner.
@@ -29,7 +28,7 @@ type scene struct {
 
 // Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
 // The three minorities together have every server, so each server is needed in some scene.
-var scenes = [sceneCount]scene{
+var scenes = []scene{
 	{servers: 3, threshold: neverCompacts, play: (*planner).blackOut},
 	{servers: 3, threshold: 5, play: (*planner).restartVoters},
 	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, kill) }},
@@ -39,6 +38,18 @@ var scenes = [sceneCount]scene{
 	{servers: 5, threshold: 20, play: func(p *planner) { p.loseMinority(0, partition) }},
 	{servers: 3, threshold: 5, play: (*planner).readAtNewLeader},
 	{servers: 3, threshold: 20, play: (*planner).delaySnapshot},
+	{servers: 3, threshold: neverCompacts, play: (*planner).loseReplies},
+	{servers: 3, threshold: 5, play: (*planner).deleteUnseen},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(3<<10, 40<<10, 70<<10, 1100<<10) }},
+	{servers: 3, threshold: 2, play: func(p *planner) { p.growCommands(20<<10, 20<<10, 70<<10, 200<<10) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(-1) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(1) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(1, freeze) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(0, freeze) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(1, slowDisk) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.followers()[:min(1, len(p.followers()))]) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.w.servers) }},
+	{servers: 3, threshold: 20, play: (*planner).removeLeader},
 }
 
 // sceneOf returns the scene of a seed, or nil.
@@ -65,8 +76,8 @@ func (p *planner) settle() {
 	p.w.runFor(p.w.unit)
 }
 
-// loseMinority takes the largest minority away, by kills or by a partition, until the others have
-// committed without it; see majority.go. Minority 0 has the leader.
+// loseMinority takes the largest minority away by a lasting fault, until the others have committed
+// without it; see majority.go. Minority 0 has the leader.
 func (p *planner) loseMinority(number int, kind string) {
 	w, members := p.w, append([]*server{p.leader}, p.followers()...)
 	size := (len(members) - 1) / 2
@@ -74,16 +85,24 @@ func (p *planner) loseMinority(number int, kind string) {
 		return
 	}
 	lost := slices.Concat(members, members)[number*size:][:size]
-	if kind == kill && w.mayRestart() {
+	switch {
+	case kind == slowDisk && !w.storesState(), kind == freeze && w.Without&protocol.LongPauses != 0:
+		return
+	case kind == slowDisk: // a call that waits for this disk times out
+		p.stage(item{Kind: kind, Servers: ids(lost...), IsLasting: true, Latency: 2 * callTimeout * w.unit})
+	case kind == freeze || kind == kill && w.mayRestart():
 		for _, s := range lost {
-			p.stage(item{Kind: kill, Servers: ids(s), IsLasting: true})
+			p.stage(item{Kind: kind, Servers: ids(s), IsLasting: true})
 		}
-	} else {
+	default:
 		p.stage(item{Kind: partition, Servers: ids(lost...), IsLasting: true})
 	}
 	p.write(p.leader, 1)
 	if number > 0 { // the leader's queues and windows for the lost servers fill up
-		p.runLoad(firstLoaded, 3*loadClients, 3*w.unit)
+		p.runLoad(3*loadClients, 3*w.unit)
+	}
+	if kind == freeze {
+		p.awaitNoAnswer(lost)
 	}
 	w.runFor(w.unit / 10)
 }
@@ -145,18 +164,53 @@ func (p *planner) delaySnapshot() {
 		return
 	}
 	s, absence := followers[0], 2*w.unit/5
-	// Otherwise TCP delivers the missed entries.
 	if w.mayRestart() {
 		p.stage(item{Kind: kill, Servers: ids(s), Lasts: absence})
-	} else if w.Without&protocol.Resets == 0 {
-		p.stage(item{Kind: partition, Servers: ids(s), Lasts: absence})
-		w.after(absence*9/10, func() { p.stage(item{Kind: reset, Servers: ids(p.leader, s)}) })
+	} else {
+		p.withhold(s, absence)
 	}
 	p.stage(item{Kind: lateSnapshot, Servers: ids(s), Latency: 4 * w.unit})
-	p.runLoad(firstLoaded, 30, absence)
+	p.runLoad(30, absence)
 	for range 5 {
 		w.runFor(w.unit)
 		p.write(p.leader, 0)
+	}
+}
+
+// withhold makes a running follower miss the entries of some time.
+func (p *planner) withhold(s *server, absence time.Duration) {
+	p.stage(item{Kind: partition, Servers: ids(s), Lasts: absence})
+	if p.w.Without&protocol.Resets == 0 { // otherwise TCP delivers them later
+		p.w.after(absence*9/10, func() { p.stage(item{Kind: reset, Servers: ids(p.leader, s)}) })
+	}
+}
+
+// awaitNoAnswer lets the others call servers that stand still for a long time, on old connections and
+// then on new ones. Their hosts accept those, so only a deadline ends a call.
+func (p *planner) awaitNoAnswer(frozen []*server) {
+	w := p.w
+	for round := range 8 {
+		for _, s := range w.those(func(s *server) bool { return round == 2 && s.loss == "" && w.Without&protocol.Resets == 0 }) {
+			p.stage(item{Kind: reset, Servers: ids(s, frozen[0])})
+		}
+		p.serve(w.unit, 0.3, 0, 0)
+	}
+}
+
+// loseConnections makes the open connections of some servers dead. Each must be replaced by a new one.
+// It does so several times, since a new leader opens connections that the cluster has not had before.
+func (p *planner) loseConnections(servers []*server) {
+	for round := 0; round <= len(p.w.servers) && p.w.maySwallow() && len(servers) > 0; round++ {
+		p.stage(item{Kind: deadConnections, Servers: ids(servers...)})
+		p.serve(2*p.w.unit, 0.5, 0, 0)
+	}
+}
+
+// removeLeader asks the leader to remove itself, without any fault; see awaitChange.
+func (p *planner) removeLeader() {
+	if p.leader.offers(protocol.Remove) && len(p.followers()) > 1 {
+		p.call(p.leader, 0, item{Kind: protocol.Remove, Member: p.leader.id})
+		p.serve((callTimeout+1)*p.w.unit, 1, 0, 0)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -22,6 +23,11 @@ const (
 	kill      = "kill"
 	power     = "power"
 	freeze    = "freeze" // stops a process for a while
+	// deadConnections makes the open connections of Servers swallow all data for good.
+	deadConnections = "dead-connections"
+	clockJump       = "clock-jump"  // adds Step to the time of day of Servers
+	clockDrift      = "clock-drift" // lets the clocks of Servers run fast by the share Drift from now on
+	upgrade         = "upgrade"     // restarts a server on the new code; see upgrades.go
 	// lateSnapshot delays the next snapshot for a server by Latency.
 	lateSnapshot = "late-snapshot"
 	// These make a server's calls on files fail while they last.
@@ -41,7 +47,7 @@ const (
 // leastServers has the number of servers that a fault or a load must name. A call needs one.
 var leastServers = map[string]int{
 	cut: 1, reset: 2, kill: 1, power: 1, freeze: 1, writeError: 1, syncError: 1, readError: 1, tornRecord: 1, badRecord: 1,
-	lateSnapshot: 1, load: 1,
+	lateSnapshot: 1, load: 1, deadConnections: 1, clockJump: 1, clockDrift: 1, upgrade: 1,
 }
 
 // An item is a fault or a client's call. It includes its own end, so it needs no other item.
@@ -52,7 +58,7 @@ type item struct {
 	Servers []int         `json:"servers"`
 	Lasts   time.Duration `json:"lasts,omitempty"`
 
-	// IsLasting makes a kill or a partition outlast the other faults; see majority.go.
+	// IsLasting makes a kill, a partition, a freeze or a slow disk outlast the other faults; see majority.go.
 	IsLasting bool `json:"lasting,omitempty"`
 
 	Key    string `json:"key,omitempty"`
@@ -60,6 +66,9 @@ type item struct {
 	Member int    `json:"member,omitempty"`
 	First  int    `json:"first,omitempty"`
 	Count  int    `json:"count,omitempty"`
+	// Size, unless 0, is the length of Value with its padding. Expected is for a compare-and-set.
+	Size     int    `json:"size,omitempty"`
+	Expected string `json:"expected,omitempty"`
 	// Unique is the number of a load's first values that get a key of their own.
 	Unique int `json:"unique,omitempty"`
 	// IsMutual makes a cut stop both directions.
@@ -68,6 +77,8 @@ type item struct {
 	Pauses   *scheduler.Pauses       `json:"pauses,omitempty"`
 	// Latency is that of a sync, or the longest for applying a command.
 	Latency time.Duration `json:"latency,omitempty"`
+	Step    time.Duration `json:"step,omitempty"`
+	Drift   float64       `json:"drift,omitempty"`
 	disk.Fault
 	// Holds is a value whose record goes bad, if a file shows it.
 	Holds string `json:"holds,omitempty"`
@@ -92,6 +103,10 @@ func (it *item) read(text []byte) (problem string) {
 		return fmt.Sprintf(`(%s) needs at least %d in "servers"`, it.Kind, least)
 	case min(it.At, it.Lasts, it.Latency) < 0 || max(it.At, it.Lasts, it.Latency) > 365*24*time.Hour:
 		return "has a time that is negative, or above a year"
+	case it.Size < 0 || it.Size > 64<<20 || it.Step.Abs() > time.Hour || math.Abs(it.Drift) > 0.5:
+		return "has a size above 64 MiB, a step above an hour, or a drift above 0.5"
+	case it.Kind == protocol.CompareAndSet && len(it.Value) != protocol.ValueLength:
+		return `needs a "value" such as "v0017"`
 	case it.Kind == delays && it.Delays == nil, it.Kind == pauses && it.Pauses == nil:
 		return fmt.Sprintf("lacks %q", it.Kind)
 	}
@@ -116,7 +131,7 @@ func (w *world) schedule(it *item) {
 			it.Text, do = w.prepareLoad(it)
 		} else if _, isCall := callTexts[it.Kind]; isCall {
 			it.Text, do = w.prepareCall(it)
-		} else if it.IsLasting && (it.Kind == kill || it.Kind == partition) {
+		} else if it.IsLasting && lastingFaults[it.Kind].text != "" {
 			it.Text, do = w.prepareLasting(it)
 		} else {
 			it.Text, do = w.prepareFault(it)
@@ -124,7 +139,9 @@ func (w *world) schedule(it *item) {
 		it.IsSkipped, it.Servers = do == nil, append([]int{}, it.Servers...)
 		note("item", it)
 		if do != nil {
-			w.hasInjected = w.hasInjected || !slices.Contains([]string{protocol.Write, protocol.Propose, protocol.Read, load}, it.Kind)
+			_, isCall := callTexts[it.Kind]
+			w.hasInjected = w.hasInjected || !slices.Contains(commands, it.Kind)
+			w.hasFault = w.hasFault || !isCall && it.Kind != load
 			w.reach(it.Kind)
 			do()
 		}

@@ -43,8 +43,8 @@ func (s *settling) addHold(it *item) {
 	s.holds = append(s.holds, period{now(), end})
 }
 
-// settledLine returns the last line of the wire after which the servers have had that much time.
-func (w *world) settledLine() int {
+// settledTime returns the last time after which the servers have had that much time.
+func (w *world) settledTime() time.Duration {
 	needed := w.unit / 2
 	from := now() - needed
 	for _, hold := range slices.Backward(w.holds) {
@@ -52,6 +52,12 @@ func (w *world) settledLine() int {
 			from = min(from, hold.from-needed)
 		}
 	}
+	return from
+}
+
+// settledLine is settledTime as a line of the wire.
+func (w *world) settledLine() int {
+	from := w.settledTime()
 	for _, mark := range slices.Backward(w.marks) {
 		if mark.at <= from {
 			return mark.lines

@@ -3,10 +3,12 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
 )
 
 // Propose makes count calls at each server that clients would turn to.
@@ -16,6 +18,12 @@ func (p *planner) Propose(count int) {
 		for range count {
 			if delay := p.Between(0, spread); s.offers(protocol.Read) && p.Chance(p.reads) {
 				p.read(s, delay)
+			} else if p.hasDeletes && p.w.mayUse(protocol.Delete) && p.Chance(0.2) {
+				p.call(s, delay, item{Kind: protocol.Delete, Key: p.usedKey()})
+			} else if p.hasComparisons && p.w.mayUse(protocol.CompareAndSet) && p.Chance(0.3) {
+				p.compareAndSet(s, delay)
+			} else if p.largest > 0 && p.padded < 3*p.largest && p.Chance(0.15) {
+				p.writeLarge(s, p.largest>>p.Intn(4)-p.Intn(p.largest/16))
 			} else {
 				p.write(s, delay)
 			}
@@ -56,7 +64,26 @@ func (p *planner) call(s *server, delay time.Duration, it item) {
 	}
 }
 
-func (p *planner) key(number int) string { return string(rune('a' + number%p.keys)) }
+// everyKey is a number of keys that gives each write its own, so that no later write hides its loss.
+const everyKey = firstLoaded
+
+func (p *planner) key(number int) string {
+	if p.keys == everyKey {
+		return fmt.Sprint("a", number+1)
+	}
+	return string(rune('a' + number%p.keys))
+}
+
+// usedKey mostly returns the key that was written last, since only a changed key can be stale.
+func (p *planner) usedKey() string {
+	if last := len(p.acknowledged) - 1; last >= 0 && p.Chance(0.7) {
+		return p.acknowledged[last]
+	}
+	return p.key(p.Intn(min(p.keys, p.written+1)))
+}
+
+// mayUse reports whether clients make deletes or comparisons. If those may be repeated, any answer is right.
+func (w *world) mayUse(kind string) bool { return w.has[kind] && !w.AtLeastOnce }
 
 // write takes the keys in turn, so that a lost write is overwritten late.
 func (p *planner) write(s *server, delay time.Duration) { p.writeAt(s, delay, p.key(p.written)) }
@@ -66,19 +93,58 @@ func (p *planner) writeAt(s *server, delay time.Duration, key string) {
 	if !s.offers(kind) || s.offers(protocol.Propose) && !p.isScripted && p.Chance(0.2) {
 		kind = protocol.Propose
 	}
+	p.submit(s, delay, item{Kind: kind, Key: key})
+}
+
+// submit makes a call with the next value.
+func (p *planner) submit(s *server, delay time.Duration, it item) {
 	if before := p.calls; p.written+1 < firstLoaded {
-		p.call(s, delay, item{Kind: kind, Key: key, Value: protocol.Value(p.written + 1)})
+		it.Value = protocol.Value(p.written + 1)
+		p.call(s, delay, it)
 		p.written += p.calls - before
 	}
 }
 
-// read mostly asks for the key that was written last, since only a changed key can be stale.
 func (p *planner) read(s *server, delay time.Duration) {
-	key := p.key(p.Intn(p.keys))
-	if last := len(p.acknowledged) - 1; last >= 0 && p.Chance(0.7) {
-		key = p.acknowledged[last]
+	p.call(s, delay, item{Kind: protocol.Read, Key: p.usedKey()})
+}
+
+// compareAndSet mostly expects the last acknowledged value of a key. A rival may expect the same, so
+// that only one of the two can succeed.
+func (p *planner) compareAndSet(s *server, delay time.Duration) {
+	it := item{Kind: protocol.CompareAndSet, Key: p.usedKey()}
+	for _, op := range p.w.operations {
+		if op.Key == it.Key && op.isAcknowledged() && p.Chance(0.9) {
+			it.Expected = op.Value
+		}
 	}
-	p.call(s, delay, item{Kind: protocol.Read, Key: key})
+	if p.submit(s, delay, it); p.Chance(0.5) {
+		p.submit(p.mostlyLeader(), delay, it)
+	}
+}
+
+func (w *world) mayPad() bool {
+	return w.Without&protocol.LargeCommands == 0 && steering.Number("SHORT_VALUES") == 0
+}
+
+// drawLargest returns the size of the run's largest command; mostly 0. The sizes pass the usual limits of
+// buffers, batches and messages. Large commands are costly, so they are rare.
+func (w *world) drawLargest() int {
+	d := w.kindDice(largeCommand)
+	if !w.mayPad() || !d.Chance(0.25) {
+		return 0
+	}
+	if d.Chance(0.05) {
+		return 1200 << 10
+	}
+	return int(d.Pick(600, 5<<10, 5<<10, 20<<10, 80<<10))
+}
+
+// writeLarge writes a value of a size in bytes.
+func (p *planner) writeLarge(s *server, size int) {
+	kind := map[bool]string{true: protocol.Write, false: protocol.Propose}[s.offers(protocol.Write)]
+	p.padded += size
+	p.submit(s, 0, item{Kind: kind, Key: p.key(p.written), Size: size})
 }
 
 func (p *planner) mostlyLeader() *server {

@@ -10,7 +10,8 @@ injected. The seed and the schedule repeat the run, and any part of a schedule i
 ``spec/formats/run_format.md``.
 
 - `notes`: the types of the world's notes.
-- `judges`: the entry point, which applies `clients`, `states`, `applied` and `messages` to a run.
+- `judges`: the entry point, which applies `clients` with `effects`, `states` with `restarts` and
+  `applied`, and `messages` to a run.
 - `failures`: panics, endless loops and stalls, with their stacks.
 - `remarks`: what the states add to a finding.
 - `records`: compares two runs that should be the same.

@@ -1,8 +1,8 @@
 """Checks that all state machines apply the same entries in the same order, each once.
 
 The entries that a life applies between two snapshots form a *segment*. A segment may begin anywhere
-in the log, since a state machine may be durable. A command may be in the log twice, since a Raft
-may retry it. If the adapter reports where a durable state machine resumes, a segment begins there.
+in the log, since a state machine may be durable. A command may be in the log twice, which `effects`
+judges. If the adapter reports where a durable state machine resumes, a segment begins there.
 
 An adapter may not report that a snapshot has replaced its state machine. So a gap or a repetition
 is a violation only if no snapshot can explain it; see `AppliedJudge._is_proved`.
@@ -103,6 +103,19 @@ class AppliedJudge:
             is_first = segment.life[1] <= 1 or self._replays_log
             if is_first and not segment.snapshot and self._excludes_snapshot(segment.life):
                 yield segment
+
+    def repetitions(self) -> Iterator[tuple[str, AppliedNote, AppliedNote]]:
+        """Yield each value that two entries apply, with the first note of each."""
+        pairs = [(*pair, it) for it in self.segments for pair in it.values]
+        first, reported = dict[tuple[str, int], AppliedNote](), set[str]()
+        for value, note, segment in sorted(pairs, key=lambda triple: triple[1].t):
+            # Only an index shows that two lives apply different entries.
+            known = first.setdefault((value, id(segment) * (note.index is None)), note)
+            if known is note or value in reported:
+                continue
+            if self._is_proved(note) if note.index is None else note.index != known.index:
+                reported.add(value)
+                yield value, known, note
 
     def _restarts_from_first_value(self) -> bool:
         """Return whether the run shows that a restarted server applies its whole log again.

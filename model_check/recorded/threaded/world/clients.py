@@ -6,8 +6,10 @@ precede it in every log and state machine.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from math import inf
 from operator import itemgetter
 from typing import Any, TypeAlias
@@ -16,6 +18,7 @@ from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.linearizability.judging import JudgedHistory
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.recorded.threaded.sources import STALE_READ, Moment, RunFinding, observed_finding
+from model_check.recorded.threaded.world.effects import acknowledgement, loss, repetition
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     EventNote,
@@ -24,10 +27,9 @@ from model_check.recorded.threaded.world.notes import (
     ServerNote,
     notes_of,
 )
+from spec.properties.accounting import lost_values
 
-LOST_WRITE = "lost-write"
-REPEATED_WRITE = "repeated-write"
-"""The key of a wrong read whose value is in the log twice."""
+_WRONG_COMPARISON = "wrong-comparison"
 
 ValueOrder: TypeAlias = Sequence[tuple[str, ServerNote]]
 """The clients' values in the order of the log, each with the note that shows it."""
@@ -46,65 +48,86 @@ class ClientJudge:
     fate_of: Callable[[str], Iterable[Moment]]
     """Returns the events at which a value enters a log, and another entry takes its place."""
 
-    def wrong_reads(
+    def wrong_answer(
         self, history: JudgedHistory, operations: Sequence[Mapping[str, Any]]
-    ) -> Iterator[RunFinding]:
-        """Yield a finding if the history is not linearizable. ``operations`` are as noted. A read
+    ) -> RunFinding | None:
+        """Return a finding if the history is not linearizable. ``operations`` are as noted. A read
         is not at fault if the write that it misses is lost, or if its value was committed twice."""
         if not isinstance(history.found, RefutedLines):
-            return
+            return None
         responded = history.found.found.impasse.refusals[0].operation.responded
         read = next(it for it in operations if it.get("responded") == responded)
-        server, key = int(str(read["client"]).rpartition(" ")[2]), read["key"]
-        result, time = read.get("result"), read.get("t", 0)
-        does = f"a read of {key} at server {server} returns {result or 'no value'}"
-        newer = _missed_value(read, [it for it in operations if it["key"] == key])
+        shown, result = _answer(read), read.get("result")
+        if read["operation"] != "get":
+            last = shown._replace(text=f"{shown.text}, which fits no order")
+            return observed_finding(CLIENT_ANSWERS, _WRONG_COMPARISON, last, judge="history")
+        missed = _missed_write(read, operations)
+        newer = missed["value"] if missed else None
+        write = self._acknowledged.get(newer)
+        if write and write.t > shown.time:
+            write = None
+        earlier = [acknowledgement(write)] if write else []
+        if newer and (again := _repetition(self.orders, result, newer, shown.time)):
+            return repetition(shown._replace(text=f"{shown.text} again"), *earlier, again)
+        # After all members have caught up, a state machine lacks only what it has lost.
+        finals = [it for it in operations if "source" in it and it["responded"] >= responded]
+        lacking = {it["key"]: it for it in finals if _missed_write(it, operations)}
+        if write and self._is_never_committed(write.value, shown.time):
+            text = f"no server commits {newer}, and {shown.text}"
+            return self._lost(write, len(lacking), shown._replace(text=text))
+        if write and read["key"] in lacking:
+            return self._lost(write, len(lacking), shown)
         why = f"although {newer} is newer and was confirmed before"
-        last = Moment(
-            time, int(responded), server, f"{does}, {why if newer else 'which fits no order'}"
-        )
-        writes = (it for it in notes_of(AcknowledgedNote, self.notes) if it.value == newer)
-        write = next((it for it in writes if it.t <= time), None)
-        if write and self._is_never_committed(write.value, time):
-            yield self._lost(write, last._replace(text=f"no server commits it, and {does}"))
-            return
-        earlier, kind = [_acknowledgement(write)] if write else [], "wrong-value"
-        if newer and (again := _repetition(self.orders, result, newer, time)):
-            earlier, kind = [*earlier, again], REPEATED_WRITE
-            last = last._replace(text=f"{last.text}; {result} is committed twice")
-        yield observed_finding(STALE_READ, kind, *earlier, last, judge="history")
+        if not newer:
+            why = "although a delete was confirmed before" if missed else "which fits no order"
+        last = shown._replace(text=f"{shown.text}, {why}")
+        return observed_finding(STALE_READ, "wrong-value", *earlier, last, judge="history")
+
+    @cached_property
+    def _acknowledged(self) -> dict[str | None, AcknowledgedNote]:
+        return {note.value: note for note in notes_of(AcknowledgedNote, self.notes)}
 
     def lost_writes(self) -> Iterator[RunFinding]:
         """Yield a finding for the first acknowledged write that is lost."""
-        submitted, acknowledged = dict[str, int](), list[tuple[int, AcknowledgedNote]]()
+        submitted, acknowledged = dict[str, int](), dict[str, int]()
         for position, note in enumerate(self.notes):
             if isinstance(note, AcknowledgedNote):
-                acknowledged.append((position, note))
+                acknowledged[note.value] = position
             elif isinstance(note, ItemNote | EventNote) and note.value:
                 submitted.setdefault(note.value, position)
         found = []
         for order in self.gapless if acknowledged else ():
-            values = {value for value, _ in order}
-            if missing := next((it for it in acknowledged if it[1].value not in values), None):
-                position, write = missing
-                later = (it for it in order if submitted.get(it[0], -1) > position)
-                if successor := min(later, key=lambda it: it[1].t, default=None):
-                    value, shown = successor
-                    text = f"server {shown.server} commits the later write of {value} without it"
-                    found.append((write, Moment(shown.t, shown.line, shown.server, text)))
-        if found:
-            yield self._lost(*min(found, key=lambda pair: pair[1].time))
+            latest = max((submitted.get(value, -1) for value, _ in order), default=-1)
+            due = (value for value, position in acknowledged.items() if position < latest)
+            if lost := lost_values((value for value, _ in order), due):
+                later = (it for it in order if submitted.get(it[0], -1) > acknowledged[lost[0]])
+                value, shown = min(later, key=lambda it: it[1].t)
+                text = f"server {shown.server} commits the later write of {value} without {lost[0]}"
+                proof = Moment(shown.t, shown.line, shown.server, text)
+                found.append(self._lost(self._acknowledged[lost[0]], len(lost), proof))
+        yield from sorted(found, key=lambda finding: finding.time)[:1]
 
     def _is_never_committed(self, value: str, since: float) -> bool:
         """Return whether no order has ``value``, although a gapless one goes on after a time."""
         goes_on = any(note.t >= since for order in self.gapless for _, note in order)
         return goes_on and all(other != value for order in self.orders for other, _ in order)
 
-    def _lost(self, write: AcknowledgedNote, proof: Moment) -> RunFinding:
+    def _lost(self, write: AcknowledgedNote, count: int, proof: Moment) -> RunFinding:
         fate = (moment for moment in self.fate_of(write.value) if moment.time <= proof.time)
-        text = f"the acknowledged write {write.key}={write.value} is lost: {proof.text}"
-        moments = *fate, _acknowledgement(write), proof._replace(text=text)
-        return observed_finding(CLIENT_ANSWERS, LOST_WRITE, *moments)
+        return loss(write, count, proof, fate)
+
+
+def _answer(operation: Mapping[str, Any]) -> Moment:
+    """Return the event at which a read or a compare-and-set returns."""
+    server, key = int(str(operation["client"]).rpartition(" ")[2]), operation["key"]
+    result = operation.get("result")
+    text = f"a read of {key} at server {server} returns {result or 'no value'}"
+    if operation.get("source") == "local":
+        text = f"in the end, all state machines have {result or 'no value'} for {key}"
+    elif operation["operation"] != "get":
+        expected, does = operation.get("expected") or "no value", "succeeds" if result else "fails"
+        text = f"at server {server}, setting {key} from {expected} to {operation['value']} {does}"
+    return Moment(operation.get("t", 0), int(operation["responded"]), server, text)
 
 
 def _repetition(
@@ -121,18 +144,39 @@ def _repetition(
     return min(moments, default=None)
 
 
-def _missed_value(read: Mapping[str, Any], operations: Sequence[Mapping[str, Any]]) -> str | None:
-    """Return the last value that a client was told of before ``read`` began, if it was written
-    after the value that ``read`` returns. A concurrent write is no evidence."""
-    writes = {it["value"]: it for it in operations if it["operation"] == "set"}
+def _missed_write(
+    read: Mapping[str, Any], operations: Sequence[Mapping[str, Any]]
+) -> Mapping[str, Any] | None:
+    """Return the last write or delete that a client was told of before ``read`` began, if it came
+    after the write that ``read`` shows. A concurrent write is no evidence."""
+    own = [it for it in operations if it["key"] == read["key"]]
+    writes = [it for it in own if it["operation"] != "get" and it.get("result") != 0]
     result = read.get("result")
-    replaced_at = writes.get(result, {}).get("responded", inf) if result else -inf
-    earlier = [it for it in operations if it.get("responded", inf) < read["invoked"]]
-    told = (it.get("value", it["result"]) for it in sorted(earlier, key=itemgetter("responded")))
-    newer = [value for value in told if value in writes and writes[value]["invoked"] > replaced_at]
+    sources = [it.get("responded", inf) for it in writes if it["value"] == result]
+    replaced_at = max(sources, default=inf if result else -inf)
+    if result:  # an earlier read shows that its write has taken effect by then
+        replaced_at = min(
+            [replaced_at, *(it["responded"] for it in own if it.get("result") == result)]
+        )
+    earlier = [it for it in own if it.get("responded", inf) < read["invoked"]]
+    by_value = {it["value"]: it for it in writes if it["value"]}
+    told = (
+        by_value.get(it["result"]) if it["operation"] == "get" else it if it in writes else None
+        for it in sorted(earlier, key=itemgetter("responded"))
+    )
+    newer = [it for it in told if it and it["invoked"] > replaced_at]
     return newer[-1] if newer else None
 
 
-def _acknowledgement(note: AcknowledgedNote) -> Moment:
-    text = f"server {note.server} acknowledges {note.key}={note.value}"
-    return Moment(note.t, note.line, note.server, text)
+def with_repetitions(
+    operations: Sequence[Mapping[str, Any]], unrepeated: Container[str]
+) -> list[Mapping[str, Any]]:
+    """Return a history with a further write of unknown outcome for each time that a write may have
+    taken effect again. The ``unrepeated`` values are known to have been applied once."""
+    reads = Counter(it["result"] for it in operations if it["operation"] == "get")
+    further = []
+    for write in (it for it in operations if it["operation"] == "set"):
+        if write["value"] not in unrepeated:
+            open_write = {name: write[name] for name in write.keys() - {"responded", "result"}}
+            further += [open_write] * reads[write["value"]]
+    return [*operations, *further]

@@ -15,11 +15,12 @@ from model_check.recorded.runner.process import EndedRun
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
-from model_check.recorded.threaded.world.clients import (
+from model_check.recorded.threaded.world.clients import ClientJudge, ValueOrder, with_repetitions
+from model_check.recorded.threaded.world.effects import (
     LOST_WRITE,
     REPEATED_WRITE,
-    ClientJudge,
-    ValueOrder,
+    held_findings,
+    repeated_applications,
 )
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
@@ -27,6 +28,7 @@ from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     AppliedNote,
     FailureNote,
+    HeldNote,
     ItemNote,
     LeftOut,
     LifeNote,
@@ -39,6 +41,7 @@ from model_check.recorded.threaded.world.notes import (
 )
 from model_check.recorded.threaded.world.records import Difference, Record, records_of
 from model_check.recorded.threaded.world.remarks import with_remarks
+from model_check.recorded.threaded.world.restarts import restart_findings
 from model_check.recorded.threaded.world.states import StateJudge
 from model_check.recorded.threaded.world.story import StoryEvent, events_of
 from model_check.targets.errors import TargetError
@@ -53,11 +56,12 @@ _USUAL_LOAD = 250
 _COST_OF_STALL, _COST_OF_LIMIT = 8, 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _CHECKS_BY_KEY = {
-    **dict.fromkeys(("wrong-value", REPEATED_WRITE), "reads"),
+    "wrong-value": "reads",
+    "state": "ElectionSafety",
     "falling-term": "LogMatching",
     "machines-differ": "state machines",
     "minority": "",
-    LOST_WRITE: "acknowledged writes",
+    **dict.fromkeys((LOST_WRITE, REPEATED_WRITE, "wrong-comparison"), "acknowledged writes"),
     **dict.fromkeys(("applied-entry", "skipped", "repeated"), "applied entries"),
 }
 
@@ -153,10 +157,20 @@ class _Judges:
             for text in ended.notes.get("history", ())
             for operation in _decoded(text) or ()
         ]
-        self._reads = sum(it["operation"] == "get" and "result" in it for it in self._operations)
-        lines = ({name: it[name] for name in it if name != "t"} for it in self._operations)
+        self._answers = [it for it in self._operations if "result" in it and it["result"] != "OK"]
+        self._reads = sum(
+            it["operation"] == "get" and it.get("source") != "local" for it in self._answers
+        )
+        self._repetitions = [*self._applied.repetitions()]
+        history: Sequence[Mapping[str, Any]] = self._operations
+        if world.at_least_once:
+            applied = {
+                value for value, _ in self._all_applied if not self._applied.has_unjudged_gap
+            }
+            history = with_repetitions(history, applied - {it[0] for it in self._repetitions})
+        lines = ({name: it[name] for name in it if name not in ("t", "source")} for it in history)
         encoded = map(msgspec.json.encode, lines)
-        self._history = checked_history(encoded, history_file) if self._reads else None
+        self._history = checked_history(encoded, history_file) if self._answers else None
 
     def verdict(self, *, is_detailed: bool) -> JudgedRun:
         ended, world = self._ended, self._world
@@ -196,10 +210,19 @@ class _Judges:
             gapless=[*self._whole, self._all_applied],
             fate_of=self._states.fate_of,
         )
-        reads = [*clients.wrong_reads(self._history, self._operations)] if self._history else []
-        lost = [*clients.lost_writes(), *(it for it in reads if it.signature.key == LOST_WRITE)]
-        yield from sorted(lost, key=lambda finding: finding.time)[:1]
-        yield from (it for it in reads if it.signature.key != LOST_WRITE)
+        answer = self._history and clients.wrong_answer(self._history, self._operations)
+        effects = [*clients.lost_writes(), *held_findings(self._notes), *filter(None, [answer])]
+        if not self._applied.findings:  # otherwise the servers disagree, which says more
+            effects += repeated_applications(self._repetitions, self._notes)
+        if self._world.at_least_once:
+            effects = [it for it in effects if it.signature.key != REPEATED_WRITE or it is answer]
+        # After damage, a server may have lost what it had stored.
+        is_damaged = any(" record" in text for text in self._ended.notes.get("condition", ()))
+        by_messages = {it.rule for it in self._messages.findings}
+        restarts = () if is_damaged else restart_findings(self._notes, self._states.elections)
+        effects += (it for it in restarts if it.rule not in by_messages)
+        latest_first = sorted(effects, key=lambda finding: -finding.time)
+        yield from {(it.rule, it.signature.key): it for it in latest_first}.values()
         yield from failure_findings(self._notes)
 
     def _orders(self) -> Iterator[ValueOrder]:
@@ -214,7 +237,8 @@ class _Judges:
         yield from unsure_loops(self._notes)
 
     def _checks(self) -> frozenset[str]:
-        shows_values = self._reads or self._all_applied or any(self._whole)
+        shows_values = self._answers or self._all_applied or any(self._whole)
+        shows_values = shows_values or any(notes_of(HeldNote, self._notes))
         checks = {
             "reads": self._reads,
             "acknowledged writes": self._acknowledged and shows_values,

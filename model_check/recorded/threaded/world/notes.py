@@ -10,7 +10,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.targets.errors import TargetError
 
-COMMANDS = frozenset({"write", "propose", "read", "load"})
+COMMANDS = frozenset({"write", "propose", "read", "delete", "cas", "load"})
 """The kinds of items by which a client uses the data. Any other item is an operator's call or a
 fault."""
 CHANGES = frozenset({"add", "remove"})
@@ -51,6 +51,8 @@ class WorldNote(Note, kw_only=True):
     """The parts of the adapter without which there is no pass."""
     scenes: int = 0
     ignores_messages: bool = False
+    at_least_once: bool = False
+    """Whether the adapter allows a write to take effect several times."""
     undecoded: str = ""
     """The reason why some connections were not recorded."""
     warnings: dict[str, str] = {}
@@ -69,6 +71,7 @@ class ItemNote(Note, kw_only=True):
     at: int
     kind: str
     text: str
+    key: str = ""
     value: str = ""
     skipped: bool = False
 
@@ -139,6 +142,26 @@ class AcknowledgedNote(ServerNote, kw_only=True):
     value: str
 
 
+class ReadNote(Note, kw_only=True):
+    """A client asks for the value of a key, or compares it with an earlier value."""
+
+    key: str
+
+
+class HeldNote(ServerNote, kw_only=True):
+    """All values of a state machine that keeps every write, at the end of the run. It must have
+    the writes that were acknowledged ``until`` a time."""
+
+    values: str
+    until: float
+
+
+class SettledNote(ServerNote, kw_only=True):
+    """A life ends, and has had the time to store the state that it had ``until`` a time."""
+
+    until: float
+
+
 class FailureNote(ServerNote, kw_only=True):
     """A server fails, which ends the run."""
 
@@ -174,6 +197,9 @@ _TYPES: dict[str, type[Note]] = {
     "state": StateNote,
     "applied": AppliedNote,
     "acknowledged": AcknowledgedNote,
+    "read": ReadNote,
+    "held": HeldNote,
+    "settled": SettledNote,
     "failure": FailureNote,
     "finding": FindingNote,
     "stall": StallNote,

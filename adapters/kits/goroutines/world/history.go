@@ -1,0 +1,55 @@
+// This file notes the clients' operations; see spec/formats/history_format.md.
+
+package main
+
+import (
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
+)
+
+// noteHistory notes the operations that can matter. A write with an unknown outcome may never take
+// effect, so it matters only if its value was read or expected, or if it can explain a failed comparison.
+func (w *world) noteHistory() {
+	wasSeen, hasMismatch := map[string]bool{}, map[string]bool{}
+	for _, op := range w.operations {
+		if wasSeen[op.Expected] = true; op.isRead() {
+			wasSeen[op.answer.Value] = true
+		} else if op.Kind == protocol.CompareAndSet && op.hasSucceeded() && !op.isAcknowledged() {
+			hasMismatch[op.Key] = true
+		}
+	}
+	var history []object
+	for _, op := range w.operations {
+		entry := object{"client": serverNames(op.Servers), "key": op.Key, "invoked": op.invoked}
+		isAnswered := op.hasSucceeded() && op.Kind != protocol.Propose
+		var result any = "OK"
+		switch {
+		case op.isRead():
+			entry["operation"], result = "get", orNull(op.answer.Value)
+		case op.Kind == protocol.Delete:
+			entry["operation"], entry["value"] = "set", nil
+		case op.Value == "" || !isAnswered && !wasSeen[op.Value] && !hasMismatch[op.Key]:
+			continue
+		case op.Kind == protocol.CompareAndSet:
+			entry["operation"], entry["value"], entry["expected"] = "cas", op.Value, orNull(op.Expected)
+			result = map[bool]int{true: 1}[op.isAcknowledged()]
+		default:
+			entry["operation"], entry["value"] = "set", op.Value
+		}
+		if isAnswered {
+			entry["result"], entry["responded"], entry["t"] = result, op.responded, op.answeredAt
+		}
+		if op.isFinal {
+			entry["source"] = op.Kind
+		}
+		history = append(history, entry)
+	}
+	if len(history) > 0 {
+		steering.Note("history", asJSON(history))
+	}
+}
+
+// isRead reports whether the operation has returned a value that must be linearizable.
+func (op *operation) isRead() bool {
+	return op.hasSucceeded() && (op.Kind == protocol.Read || op.Kind == protocol.Local && op.isFinal)
+}
