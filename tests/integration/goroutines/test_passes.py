@@ -114,7 +114,7 @@ def test_snapshots_that_no_run_can_reach_cost_the_pass(check, answer, monkeypatc
         ("commits-alone no-messages copied-state", "COMMIT-QUORUM", "minority"),
         ("needs-all", "Progress", "majority-no-commit"),
         ("third-stores-nothing no-messages", "Progress", "majority-no-commit"),
-        ("stamped no-messages read", "LinearizableReads", "wrong-value"),
+        ("stamped no-messages read", "ClientAnswers", "lost-write"),
         ("reads-early read", "LinearizableReads", "wrong-value"),
         ("forgets-vote no-messages roles", "ElectionSafety", "two-leaders"),
         ("recovers-bad-index", "Totality", "recovered: runtime error: index out of range"),

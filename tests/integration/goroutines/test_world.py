@@ -193,7 +193,7 @@ def test_a_run_says_what_it_has_left_out(run, crashing_seed, case, absent, left_
     assert not made.findings
     assert kinds_of(made).isdisjoint(absent)
     explained = [it.what for it in (*made.world.lacks, *made.world.left_out) if it.why]
-    assert explained == [*left_out, "clock jumps and large commands"]
+    assert explained == left_out
 
 
 def test_a_change_with_an_unknown_outcome_is_repeated_and_no_other_begins(run):
