@@ -1,9 +1,9 @@
 package main
 
 import (
+	"container/heap"
 	"hash/fnv"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"raftref/goroutines/scheduler"
@@ -18,12 +18,32 @@ type action struct {
 	// isItem puts it before the other actions of its time. A replay adds its items at the start, and
 	// the planner as it goes, so the order of adding must not decide that.
 	isItem bool
+	// number counts the actions that were added before it.
+	number int
 	do     func()
+}
+
+// actions is a heap, since each connection leaves a timeout in it for minutes.
+type actions []*action
+
+func (a actions) Len() int      { return len(a) }
+func (a actions) Swap(i, j int) { a[i], a[j] = a[j], a[i] }
+func (a actions) Less(i, j int) bool {
+	if a[i].at == a[j].at && a[i].isItem != a[j].isItem {
+		return a[i].isItem
+	}
+	return a[i].at < a[j].at || a[i].at == a[j].at && a[i].number < a[j].number
+}
+func (a *actions) Push(next any) { *a = append(*a, next.(*action)) }
+func (a *actions) Pop() (last any) {
+	*a, last = (*a)[:len(*a)-1], (*a)[len(*a)-1]
+	return last
 }
 
 // A clock runs actions in the order of their times, and else in the order in which they were added.
 type clock struct {
-	actions []action // the next one is last
+	actions actions
+	added   int
 	timer   *time.Timer
 	wakeAt  time.Duration
 }
@@ -33,13 +53,8 @@ func newClock() clock { return clock{timer: time.NewTimer(time.Hour)} }
 func (c *clock) after(delay time.Duration, do func()) { c.add(action{at: now() + delay, do: do}) }
 
 func (c *clock) add(next action) {
-	place := len(c.actions)
-	for ; place > 0; place-- {
-		if other := c.actions[place-1]; other.at > next.at || other.at == next.at && next.isItem && !other.isItem {
-			break
-		}
-	}
-	c.actions = slices.Insert(c.actions, place, next)
+	next.number, c.added = c.added, c.added+1
+	heap.Push(&c.actions, &next)
 	if next.at < c.wakeAt {
 		c.setTimer(next.at)
 	}
@@ -54,14 +69,12 @@ func (c *clock) setTimer(at time.Duration) {
 func (c *clock) runFor(duration time.Duration) {
 	for end := now() + duration; now() < end; {
 		wakeAt := end
-		if last := len(c.actions) - 1; last >= 0 {
-			next := c.actions[last]
-			if next.at <= now() {
-				c.actions = c.actions[:last]
-				next.do()
+		if len(c.actions) > 0 {
+			if c.actions[0].at <= now() {
+				heap.Pop(&c.actions).(*action).do()
 				continue
 			}
-			wakeAt = min(end, next.at)
+			wakeAt = min(end, c.actions[0].at)
 		}
 		c.setTimer(wakeAt)
 		<-c.timer.C
