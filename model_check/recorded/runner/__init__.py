@@ -7,6 +7,7 @@ seed decides its faults. Those two packages check the recordings.
 Most programs run in *virtual time*: the clock jumps ahead whenever all goroutines sleep.
 
 - `process`: makes one run, and kills it if it hangs.
+- `activity`: adds to a line of progress what a long run is doing.
 - `wall`: keeps a user's program from changing other files than those of its run.
 - `series`: makes many runs in parallel, counts them, and gives the reported runs' files a place.
 """

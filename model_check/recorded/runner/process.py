@@ -32,6 +32,8 @@ TEST_LIMIT = 150
 """The time limit for a test of the lab, in seconds on the test's own clock. The lab allows 120."""
 RUN_LIMIT = 400.0
 """The time limit for any run, in real seconds."""
+ACTIVITY = "activity"
+"""The suffix of a file in which a program may say what it is doing. It lasts as long as the run."""
 CLOCK_STANDS = "its virtual clock stands still"
 MOST_OUTPUT = 256 << 20
 """The number of bytes of output after which a run is killed."""
@@ -123,12 +125,12 @@ def run_once(
     stop: Event,
 ) -> EndedRun:
     """Run until the process ends, hangs, or ``stop`` is set. Its files go to ``work_directory``."""
-    wire, notes, printed = (
-        work_directory / f"{spec.name}.{suffix}" for suffix in ("ndjson", "notes", "txt")
+    wire, notes, activity, printed = (
+        work_directory / f"{spec.name}.{suffix}" for suffix in ("ndjson", "notes", ACTIVITY, "txt")
     )
-    wire.write_bytes(b"")
-    notes.write_bytes(b"")
-    variables = {"WIRE": wire, "NOTES": notes, **settings}
+    for path in wire, notes, activity:
+        path.write_bytes(b"")
+    variables = {"WIRE": wire, "NOTES": notes, "ACTIVITY": activity, **settings}
     environment = _environment(program, spec, variables, work_directory)
     command = [str(program.binary), *program.arguments]
     if spec.test:
@@ -155,13 +157,14 @@ def run_once(
         else:
             scratch = stack.enter_context(scratch_directory())
             environment["RAFT_REF_LAB_SCRATCH"] = str(scratch)
-            writable = scratch, wire, notes, *program.writable
+            writable = scratch, wire, notes, activity, *program.writable
             process = stack.enter_context(behind_wall(writable, start))
         try:
             is_watched = program.is_virtual and not program.has_own_limits
             stopped_by = _watch(process, (wire, notes) if is_watched else (), printed, stop)
         finally:
             kill_group(process)
+            activity.unlink(missing_ok=True)
     shutil.rmtree(directory, ignore_errors=True)
     noted, notes_by_kind = _read_notes(notes)
     notes.unlink()

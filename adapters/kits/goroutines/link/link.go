@@ -44,7 +44,7 @@ const (
 	kindBusy     // to the world: a frame, as in a traceback
 	kindOutput   // to the world: the time, and printed text
 	kindRun      // to a server: the time and the horizon
-	kindDone     // to the world: the time and the next timer
+	kindDone     // to the world: the time, the next timer, and the number of steps
 	kindRequest  // to the world: the time and the data
 	kindAnswer
 	kindStacks
@@ -107,6 +107,13 @@ type reader struct {
 	fd     int
 	buffer []byte
 	start  int // of the unread bytes
+	steps  int // of the writer's goroutines
+}
+
+// TakeSteps returns the number of the process's steps since the last call; see scheduler.TakeSteps.
+func (p *Process) TakeSteps() (steps int) {
+	steps, p.from.steps = p.from.steps, 0
+	return steps
 }
 
 // fill returns whether it could read until size bytes are unread.
@@ -137,7 +144,9 @@ func (r *reader) next() record {
 	r.start += size
 	next := record{whole[0], Channel(whole[1]), whole[headerSize:]}
 	// The addresses in a server's heap must not depend on the number of exchanges.
-	if next.kind != kindRun && next.kind != kindDone {
+	if next.kind == kindDone {
+		r.steps += int(next.time(2))
+	} else if next.kind != kindRun {
 		next.data = slices.Clone(next.data)
 	}
 	return next

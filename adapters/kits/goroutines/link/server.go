@@ -178,7 +178,7 @@ func start() {
 			}
 			inputs = nil // or the live heap would depend on when the next exchange begins
 			runUntil(horizon)
-			handOver(kindDone, 0, nil, time.Duration(output.Now), scheduler.NextTimer())
+			handOver(kindDone, 0, nil, time.Duration(output.Now), scheduler.NextTimer(), time.Duration(scheduler.TakeSteps()))
 			requested = false
 		}
 	})

@@ -55,6 +55,7 @@ type Recorder struct {
 	emptyVote string
 	group     string
 	gap       string
+	bytes     int
 }
 
 // A call is a request. If it is none of Raft, its id is 0.
@@ -87,6 +88,12 @@ func (r *Recorder) Undecoded() string {
 		return "no message between the servers has a field for the term"
 	}
 	return r.gap
+}
+
+// TakeBytes returns the number of bytes that servers have sent each other since the last call.
+func (r *Recorder) TakeBytes() (bytes int) {
+	bytes, r.bytes = r.bytes, 0
+	return bytes
 }
 
 // Open begins to read a connection.

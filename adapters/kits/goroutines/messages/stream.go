@@ -45,6 +45,7 @@ type side struct {
 }
 
 func (s *stream) Sent(isReply bool, life int, data []byte) (arrived func(life int), isVote bool) {
+	s.bytes += len(data)
 	w := &s.sides[0]
 	if isReply {
 		w = &s.sides[1]

@@ -107,5 +107,15 @@ func Advance(to time.Duration) {
 		fired = to
 	}
 	instant++
+	*steps += stepsOfInstant
 	advance(int64(to))
+}
+
+// stepsOfInstant is the cost of moving the clock, after which the server's state is read.
+const stepsOfInstant = 16
+
+// TakeSteps returns the work of the process since the last call. Each point is a step.
+func TakeSteps() (count uint64) {
+	count, *steps = *steps, 0
+	return count
 }

@@ -28,6 +28,7 @@ var (
 	pointHook   = &runtime.RaftrefHook
 	mainHook    = &runtime.RaftrefMain
 	switches    = &runtime.RaftrefSwitches
+	steps       = &runtime.RaftrefPoints
 	firstWait   = &runtime.RaftrefFirstWait
 )
 

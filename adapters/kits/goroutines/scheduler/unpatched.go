@@ -33,6 +33,7 @@ var (
 	pointHook   = new(func(int, *goroutine))
 	mainHook    = new(func(func()))
 	switches    = new(uint64)
+	steps       = new(uint64)
 	firstWait   = new([16]uintptr)
 	start       = time.Now()
 )

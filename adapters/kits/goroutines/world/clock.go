@@ -66,7 +66,8 @@ func (c *clock) setTimer(at time.Duration) {
 }
 
 // runFor lets time pass. It runs no action that is due at the end.
-func (c *clock) runFor(duration time.Duration) {
+func (w *world) runFor(duration time.Duration) {
+	c := &w.clock
 	for end := now() + duration; now() < end; {
 		wakeAt := end
 		if len(c.actions) > 0 {
@@ -79,6 +80,7 @@ func (c *clock) runFor(duration time.Duration) {
 		c.setTimer(wakeAt)
 		<-c.timer.C
 		c.wakeAt = 0
+		w.checkWork()
 	}
 }
 

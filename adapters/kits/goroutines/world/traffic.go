@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// mostPackets limits the work of the fault-free phase. Usual heartbeats stay below it.
-	mostPackets = 200_000
 	// futileExchanges is more than a server needs to get each entry of a run by itself.
 	futileExchanges = 2_000
 	// usualRoundTrip is the mean without faults, at usualUnit or more.
@@ -34,6 +32,8 @@ type traffic struct {
 func newTraffic() traffic { return traffic{now(), map[route]int{}, map[route]int{}} }
 
 func (w *world) countPacket(packet network.Packet) {
+	w.work().packets++
+	activity.add(route{packet.From, packet.To}, mostSteps/mostPackets)
 	if w.traffic.packets == nil {
 		return
 	}

@@ -26,6 +26,9 @@ type RaftrefGoroutine struct {
 // RaftrefHook is called at each point, on the goroutine that passes it.
 var RaftrefHook func(kind int, state *RaftrefGoroutine)
 
+// RaftrefPoints counts the calls of the hook.
+var RaftrefPoints uint64
+
 // RaftrefSelf returns the state of the calling goroutine.
 func RaftrefSelf() *RaftrefGoroutine { return &getg().raftref }
 
@@ -45,6 +48,7 @@ func RaftrefPoint(kind int) bool {
 	}
 	if gp == mp.curg && mp.locks == 0 && mp.mallocing == 0 && mp.preemptoff == "" {
 		state.Quiet = true
+		RaftrefPoints++
 		RaftrefHook(kind, state)
 		state.Quiet = false
 	}
