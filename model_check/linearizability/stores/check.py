@@ -39,6 +39,7 @@ from raft_ref.files.text import listed
 _FEW = 32
 """With more answers on a key, the obvious orders are tried first. If one is wrong, that mostly
 shows early."""
+_STATES_TO_EXPLAIN = 100_000
 
 
 class OrderedLines(NamedTuple):
@@ -224,6 +225,9 @@ class _LinesOfKey:
         explained = bisect_left(responded, found.reached)
         refuted = bisect_right(responded, found.refuted)
         is_halving = False
+        if AddLine in self._kinds:  # a prefix may be far harder to refute than the whole
+            enough = 2 * self.configurations + _STATES_TO_EXPLAIN
+            self._max_states = min(self._max_states or enough, enough)
         while refuted - explained > 1:
             count = (explained + refuted) // 2 if is_halving else refuted - 1
             is_halving = not is_halving

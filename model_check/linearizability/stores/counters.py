@@ -8,11 +8,11 @@ the first to be answered is placed first, and those of unknown outcome last.
 from __future__ import annotations
 
 import time
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from heapq import heappop, heappush, heapreplace
-from itertools import accumulate
+from itertools import accumulate, groupby
 from typing import Any
 
 from model_check.linearizability.format import unanswered
@@ -40,6 +40,11 @@ class CounterSearch:
         for number, line in enumerate(lines[: len(self._ends)]):
             for first in range(bisect_left(self._ends, line.invoked), min(number + 1, count)):
                 self._open[first].append(number)
+        # Additions of unknown outcome, by amount. The small ones fit more gaps, so they come last.
+        unknown = sorted(range(len(self._ends), len(lines)), key=lambda n: lines[n].invoked)
+        unknown.sort(key=lambda number: (-abs(amounts[number]), amounts[number]))
+        pools = ((amount, [*it]) for amount, it in groupby(unknown, amounts.__getitem__) if amount)
+        self._pools = [(a, it, sum(1 << n - len(self._ends) for n in it)) for a, it in pools]
         self.configurations, self._furthest, self._trail = 0, 0, list[Any]()
 
     def run(self, most: int | None, deadline: float | None) -> list[int] | DeadEnd | Exhausted:
@@ -120,9 +125,11 @@ class CounterSearch:
         ready, ends = [number for number in ready if number not in needs], self._ends
         yield from (move for n in seen for move in self._sums(ready, needs[n] - value, n))
         yield [first] * (first not in needs)
-        unused = [n for n in range(len(ends), len(self._lines)) if ~used >> (n - len(ends)) & 1]
-        unused = [number for number in unused if self._lines[number].invoked <= ends[first]]
-        unused.sort(key=lambda number: -abs(self._amounts[number]))  # small amounts fit more gaps
+        unused, gap = list[int](), max((needs[number] - value for number in seen), default=0)
+        for amount, pool, mask in self._pools:
+            count = bisect_right(pool, ends[first], key=lambda n: self._lines[n].invoked)
+            left = pool[(used & mask).bit_count() : count]
+            unused += left[: max(gap, 0) // amount] if self._is_rising else left
         yield from (move for n in seen for move in self._sums(ready + unused, needs[n] - value, n))
 
     def _sums(self, numbers: list[int], gap: int, last: int) -> Iterator[list[int]]:
