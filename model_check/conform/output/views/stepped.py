@@ -107,13 +107,17 @@ class SteppedView:
         if outcome.status == "failed" and worst.severity == "BROKEN RULE" and has_no_consequence:
             return _IF_INTENDED
         plan = outcome.searched.result if isinstance(outcome.searched, PlanRun) else None
-        if plan and plan.unfinished_searches and not outcome.failure and worst.severity == "minor":
-            if plan.stopped_by:
-                return f"worse bugs may remain; {_text_of_searches(outcome).advice_if_undecided}"
-            is_test = outcome.setup.adapter.runs_test_class
-            remedy = 'give fail_on="progress"' if is_test else "leave out --stop-at-first"
-            return f"worse bugs may remain; to search on, {remedy}"
-        return ""
+        # A cluster that only refuses its reads, say, can still show worse bugs.
+        still_commits = worst.severity == "PROGRESS BUG" and consequence and consequence.lesser
+        is_mild = worst.severity == "minor" or still_commits
+        if not (plan and plan.unfinished_searches and is_mild) or outcome.failure:
+            return ""
+        if plan.stopped_by:
+            return f"worse bugs may remain; {_text_of_searches(outcome).advice_if_undecided}"
+        remedy = "leave out --stop-at-first"
+        if outcome.setup.adapter.runs_test_class:
+            remedy = f'give fail_on="{"failure" if still_commits else "progress"}"'
+        return f"worse bugs may remain; to search on, {remedy}"
 
     def replay(self, cause: Cause[Finding], file: str | None = None) -> list[str]:
         """Return the command that replays a schedule with the same checks."""
