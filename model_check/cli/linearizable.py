@@ -89,7 +89,7 @@ def linearizable_command(
     FILE is a history as Jepsen, Maelstrom, Knossos or Porcupine write it, a directory of their
     store, or a file with one operation per line; see spec/formats/history_format.md. - is standard
     input. The operations determine the model: a register, compare-and-set, a key-value store with
-    append, a counter, a mutex, or transactions over registers.
+    append, a counter, a set, a mutex, or transactions over registers.
 
     Exit codes: 0 linearizable, 1 not linearizable, 2 usage or malformed input, 4 undecided or
     inconclusive.

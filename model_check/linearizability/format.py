@@ -214,6 +214,29 @@ class AddLine(OperationLine, frozen=True, kw_only=True, tag="add"):
         return state + self.value, state + self.value if type(self.result) is int else "OK"
 
 
+class InsertLine(OperationLine, frozen=True, kw_only=True, tag="insert"):
+    """Adds an element to a set."""
+
+    value: StoredValue
+    result: Literal["OK"] | UnsetType = UNSET
+
+    def apply(self, state: set[StoredValue]) -> tuple[Any, object]:
+        """The set and OK. It is changed in place, since copies would take quadratic time."""
+        state.add(self.value)
+        return state, "OK"
+
+
+class MembersLine(OperationLine, frozen=True, kw_only=True, tag="members"):
+    """Gets the elements of a set, in any order."""
+
+    result: list[StoredValue] | UnsetType = UNSET
+
+    def apply(self, state: set[StoredValue]) -> tuple[Any, object]:
+        """The same set, and its elements: in the client's order, if they are right."""
+        got = self.result or []
+        return state, got if len(got) == len(state) and {*got} == state else sorted(state, key=str)
+
+
 def unanswered(line: AnyOperationLine) -> AnyOperationLine:
     """The operation as if its outcome were unknown."""
     return msgspec.structs.replace(line, responded=None, result=UNSET)
@@ -229,6 +252,8 @@ AnyOperationLine: TypeAlias = (
     | ReleaseLine
     | TransactionLine
     | AddLine
+    | InsertLine
+    | MembersLine
 )
 OPERATIONS = tuple(str(each.__struct_config__.tag) for each in get_args(AnyOperationLine))
 """Their names."""

@@ -29,7 +29,7 @@ from model_check.linearizability.stores.check import (
     check_lines,
 )
 from model_check.linearizability.vacuity import why_vacuous
-from model_check.linearizability.values import InferredModel, inferred_model
+from model_check.linearizability.values import ONLY_ADDING, InferredModel, inferred_model
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import listed
 
@@ -144,7 +144,7 @@ def judge_history(
     judged = JudgedHistory(history, model, found, len(lines), pending)
     if isinstance(found, OrderedLines):
         judged = judged._replace(vacuous=why_vacuous(lines, model.initial, history.failed))
-    if isinstance(found, RefutedLines) and not is_start_known and model.name != "counter":
+    if isinstance(found, RefutedLines) and not is_start_known and model.name not in ONLY_ADDING:
         judged = _with_any_start(judged, found, budget or SearchBudget())
     if history.unread_key and isinstance(found, RefutedLines):
         raise event_error(

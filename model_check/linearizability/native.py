@@ -62,6 +62,7 @@ def _decode(line: bytes) -> AnyOperationLine:
         type(value) is float
         or (type(operation) is CompareAndSetLine and type(operation.expected) is float)
         or (type(value) is tuple and any(type(step[2]) is float for step in value))
+        or (type(value) is list and float in map(type, value))
     ):
         raise ValueError
     return operation

@@ -12,6 +12,8 @@ from model_check.linearizability.format import (
     AnyOperationLine,
     AppendLine,
     GetLine,
+    InsertLine,
+    MembersLine,
     SetLine,
     StoredValue,
     TransactionLine,
@@ -23,8 +25,9 @@ VACUOUS_ADVICE = "record a run in which a write succeeds, and a later read of it
 def shows_write(lines: Sequence[Any], initial: StoredValue) -> bool:
     """Whether some answer differs from the answer of a store that keeps its ``initial`` values."""
     registers: Any = defaultdict(lambda: initial)
+    starts: Any = {TransactionLine: registers, InsertLine: set(), MembersLine: set()}
     return any(
-        line.apply(registers if type(line) is TransactionLine else initial)[1] != line.answer()
+        line.apply(starts.get(type(line), initial))[1] != line.answer()
         for line in lines
         if line.responded is not None
     )
@@ -50,5 +53,5 @@ def _only(line: AnyOperationLine, access: str) -> bool:
     """Whether an operation only reads ("r"), or only writes ("w")."""
     if isinstance(line, TransactionLine):
         return all(step[0] == access for step in line.value)
-    is_write = isinstance(line, SetLine | AppendLine | AddLine) and type(line.result) is not int
-    return isinstance(line, GetLine) if access == "r" else is_write
+    is_write = isinstance(line, SetLine | AppendLine | AddLine | InsertLine) and line.result == "OK"
+    return isinstance(line, GetLine | MembersLine) if access == "r" else is_write

@@ -19,6 +19,8 @@ from model_check.linearizability.format import (
     AppendLine,
     CompareAndSetLine,
     GetLine,
+    InsertLine,
+    MembersLine,
     ReleaseLine,
     SetLine,
     StoredValue,
@@ -40,7 +42,10 @@ _MODELS: dict[str, set[type]] = {
     "register": {GetLine, SetLine},
     "compare-and-set register": {GetLine, SetLine, CompareAndSetLine},
     "mutex": {AcquireLine, ReleaseLine},
+    "set": {InsertLine, MembersLine},
 }
+ONLY_ADDING = "counter", "set"
+"""The models for which other initial values would excuse a repeated or invented addition."""
 _FRACTION = re.compile(r"-?(?:0|[1-9][0-9]*+)(?=.)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 
 
@@ -54,6 +59,8 @@ def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperation
         InputError: if some cannot, or a text may or may not be a number.
     """
     kinds = {kind for part in parts for kind in set(map(type, part))}
+    if kinds & _MODELS["set"] and kinds - _MODELS["set"]:
+        raise InputError("a set has other operations", "give it only `insert` and `members`")
     if AppendLine in kinds or not is_typed:
         values = {kind for part in parts for kind in _value_types(part, kinds)}
         keys = {type(key) for part in parts for key in set(map(attrgetter("key"), part))}
@@ -194,6 +201,8 @@ def inferred_model(
             initial = "" if is_like_porcupines or AppendLine in kinds else None
         store = "key-value store" + " with append" * (AppendLine in kinds)
         name = next((model for model, known in _MODELS.items() if kinds <= known), store)
+    if name == "set" and any(each is not None for each in given):
+        raise InputError("a set starts empty", "leave out --initial")
     if given and name == "mutex":
         initial = HELD if HELD in given else given[0]
     elif given:

@@ -57,6 +57,31 @@ def test_a_counter(calls, code, text, judge):
     assert text in output
 
 
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("calls", "code", "text"),
+    [
+        ("read nil; add 2; add 1; read nil -> ok #{1 2}; read nil -> ok (2 1)", 0, "model set"),
+        ("add 1; add 1; add 2 -> info 2; read nil -> ok [1]; read nil -> info nil", 0, ""),
+        ('add a; add "b \'c"; add [:d e]; read nil -> ok #{[:d e] "b \'c" a}', 0, ""),
+        ("add [0 1]; add [1 2]; read [0 nil] -> ok [0 #{1}]", 0, "independent key"),
+        ("add 1; add 2; add 3; add 4; read nil -> ok #{2}", 1, "3 acknowledged additions are lost"),
+        ("add 1; read nil -> ok [1 1]", 1, "an addition takes effect twice"),
+        ("add 1; add 2 -> fail 2; read nil -> ok [1 2]", 1, "has 2, whose addition failed"),
+        ("add 1; read nil -> ok []; read nil -> ok [1]", 1, "a read lacks 1, acknowledged"),
+        ("add :a; read nil", 1, "1 acknowledged addition is lost"),
+        ("add :a; add :b", 4, "only writes have succeeded"),
+        ("add 0; read nil", 2, "the model is ambiguous"),
+        ("add 1; read nil -> ok [1]; read nil -> ok 1", 2, "line 5: it does not suit a set"),
+        ("add 1; read nil -> ok 1; read nil -> ok [1]", 2, "a counter has only additions"),
+    ],
+)
+def test_a_set(calls, code, text, judge):
+    found, output = judge(calls)
+    assert found == code
+    assert text in output
+
+
 @pytest.mark.parametrize(("initial", "code"), [("10", 0), ("nil", 1), ("ten", 2)])
 def test_a_counter_may_start_elsewhere(initial, code, judge):
     assert judge("add 2; read nil -> ok 12", "--initial", initial)[0] == code

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -14,11 +15,14 @@ from model_check.linearizability.format import (
     AppendLine,
     CompareAndSetLine,
     GetLine,
+    InsertLine,
+    MembersLine,
     ReleaseLine,
     SetLine,
     TransactionLine,
 )
 from model_check.linearizability.jepsen.calls import JepsenCall, event_error
+from model_check.linearizability.jepsen.edn import first_form
 from model_check.linearizability.jepsen.edn_values import as_text, content
 
 _SPELLINGS = {
@@ -42,6 +46,8 @@ _FUNCTIONS = {
 }
 _REFUSABLE = "cas", "acquire", "release"
 """The functions whose ``:ok`` with the value false means that nothing has happened."""
+_SYMBOL_MARK = re.compile(r"""("(?:[^"\\]|\\.)*")|(?<=[ \[{])'""")
+"""A string, or the quote that `as_text` puts before a symbol."""
 _PLAIN = frozenset({int, str, float, type(None)})
 
 
@@ -77,11 +83,11 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
     functions = {f for call in calls if type(f := call[0][2]) is str}
     names = {each: function_of(each) for each in functions}
     has_appends = "append" in names.values()
-    has_lists = has_appends and any(
-        type(ok[4][1] if is_independent and is_pair(ok[4]) else ok[4]) is tuple
-        for _, _, ok, _ in calls
-        if ok and function_of(ok[2]) == "read"
-    )
+    oks = (ok for _, _, ok, _ in calls if ok and function_of(ok[2]) == "read")
+    is_open = has_appends or "add" in names.values()
+    read = [_bare(ok[4], is_independent) for ok in oks] if is_open else []
+    has_lists = tuple in map(type, read)
+    is_set = "add" in names.values() and _is_set(calls, read, is_independent)
     lines = []
     for invocation, invoked, ok, responded in calls:
         client, _, f, key, value, _, _, _ = invocation
@@ -93,7 +99,7 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
                 key = _only_key(key, ok[3])
             if answer == "false" and name in _REFUSABLE and value != answer:
                 continue  # like a :fail
-            if name in ("add", "increment", "decrement"):
+            if name in ("add", "increment", "decrement") and not is_set:
                 name, value = "add", _addition(name, value, answer, bool(ok) and "-get" in f)
             elif ok and answer != value:
                 value = answer if name == "read" else _completed(name, value, answer)
@@ -101,10 +107,46 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
                 value = _appendable(name, value, has_lists)
             client = client if type(client) is int else as_text(client).strip("\"'") or '""'
             key = key if key is None or type(key) is int else _name(key)
-            lines.append(_line(name, client, key, value, invoked, responded))
+            lines.append(
+                (_set_line if is_set else _line)(name, client, key, value, invoked, responded)
+            )
         except _Unfit as error:
             raise event_error(invocation, *error.args) from None
     return lines
+
+
+def _bare(value: Any, is_independent: bool) -> Any:
+    return value[1] if is_independent and is_pair(value) else value
+
+
+def _is_set(calls: Sequence[JepsenCall], read: Sequence[Any], is_independent: bool) -> bool:
+    """Whether additions go to a set, and not to a counter. The first answer of a read shows it."""
+    if answers := [each for each in read if each is not None]:
+        return type(answers[0]) is tuple or str(answers[0]).startswith("#{")
+    for event in (call[0] for call in calls if function_of(call[0][2]) == "add"):
+        if type(value := _bare(event[4], is_independent)) is not int:
+            return True
+        if value <= 0 and read:  # otherwise both models give the same verdict
+            cause = "the model is ambiguous: all reads get nil, from a counter or a set"
+            raise event_error(event, cause, "complete the reads with 0 or #{}")
+    return False
+
+
+def _set_line(
+    name: str | None, client: Any, key: Any, value: Any, invoked: int, responded: int | None
+) -> AnyOperationLine:
+    common = {"client": client, "key": key, "invoked": invoked, "responded": responded}
+    if name == "add":
+        return InsertLine(
+            **common, result=UNSET if responded is None else "OK", value=_plain(value)
+        )
+    if name == "read" and responded is None:
+        return MembersLine(**common)
+    if type(value) is str and value.startswith("#{"):
+        value = first_form(_SYMBOL_MARK.sub(r"\1", f"[{value[2:-1]}]"))
+    if name != "read" or not isinstance(value, tuple | None):
+        raise _Unfit("it does not suit a set", "a set has only :add, and reads of collections")
+    return MembersLine(**common, result=[*map(_plain, value or ())])
 
 
 def _addition(name: str, value: Any, answer: Any, gets: bool) -> tuple[int, Any]:

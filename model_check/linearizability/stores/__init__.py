@@ -6,5 +6,5 @@ which operations only read and which overwrite, and skips the orders that cannot
 `steps` reduces each operation to what it needs and what it leaves. `problem` sorts the operations
 of one key. `search` looks for a linearization, `moves` says what it tries, and `lookahead` what it
 can rule out. `check` does so for each key. `replay` verifies an order or shows where it ends, and
-knows nothing of the search. `counters` has a search of its own.
+knows nothing of the search. `counters` and `sets` have their own algorithms.
 """

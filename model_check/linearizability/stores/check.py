@@ -20,6 +20,8 @@ from model_check.linearizability.check import (
 from model_check.linearizability.format import (
     AddLine,
     AnyOperationLine,
+    InsertLine,
+    MembersLine,
     StoredValue,
     TransactionLine,
 )
@@ -33,6 +35,7 @@ from model_check.linearizability.stores.replay import (
     order_error,
 )
 from model_check.linearizability.stores.search import DeadEnd, StoreSearch
+from model_check.linearizability.stores.sets import set_harms, set_order
 from model_check.linearizability.stores.steps import is_read, steps_of
 from raft_ref.files.text import listed
 
@@ -178,6 +181,8 @@ class _LinesOfKey:
         """Search for an order that explains the first ``count`` responses; by default, all."""
         if not self._responded:
             return []
+        if self._kinds & {InsertLine, MembersLine}:
+            return set_order(self._lines, count or len(self._responded))
         if AddLine in self._kinds:
             count = count or len(self._responded)
             return self._run(CounterSearch(self._lines, count, self._initial), deadline)
@@ -204,6 +209,8 @@ class _LinesOfKey:
 
     def harm(self) -> str:
         """What is wrong with operations that have no order; empty if counting cannot say."""
+        if MembersLine in self._kinds:
+            return "; ".join(set_harms(self._lines))
         harms = counter_harms(self._lines, self._initial) if AddLine in self._kinds else ()
         return next((text for _, text in harms), "")
 

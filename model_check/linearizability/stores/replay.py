@@ -6,7 +6,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
-from model_check.linearizability.format import AnyOperationLine, StoredValue, TransactionLine
+from model_check.linearizability.format import (
+    AnyOperationLine,
+    InsertLine,
+    MembersLine,
+    StoredValue,
+    TransactionLine,
+)
 from model_check.linearizability.history import ClientOperation, Completed, Pending
 from model_check.linearizability.search import Impasse, RejectedOperation
 
@@ -116,7 +122,7 @@ def _impasse(
     latest = {each.action(): each for each in sorted(unknown, key=lambda each: each.invoked)}
     return Impasse(
         tuple(map(as_operation, order)),
-        state,
+        sorted(state, key=str) if isinstance(state, set) else state,
         tuple(
             RejectedOperation(operation, result)
             for line, result in refusals
@@ -129,4 +135,4 @@ def _impasse(
 def _start(lines: Sequence[Any], initial: StoredValue) -> object:
     if isinstance(lines[0], TransactionLine):
         return {register: initial for line in lines for _, register, _ in line.value}
-    return initial
+    return set() if isinstance(lines[0], InsertLine | MembersLine) else initial

@@ -29,6 +29,7 @@ from model_check.linearizability.format import (
     CompareAndSetLine,
     DeleteLine,
     GetLine,
+    MembersLine,
     SetLine,
     StoredValue,
     TransactionLine,
@@ -252,4 +253,4 @@ def is_read(line: AnyOperationLine) -> bool:
     """Whether an operation changes nothing, whatever its outcome."""
     if isinstance(line, TransactionLine):
         return all(kind == "r" for kind, _, _ in line.value)
-    return isinstance(line, GetLine)
+    return isinstance(line, GetLine | MembersLine)

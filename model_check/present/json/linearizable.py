@@ -48,7 +48,7 @@ class ImpassePart(ReportPart, frozen=True, kw_only=True):
     """The lines that users are shown."""
     order: Sequence[AnyOperationLine]
     """The operations that can be explained, in the order in which they took effect."""
-    state: StoredValue | Mapping[str, StoredValue]
+    state: StoredValue | Mapping[str, StoredValue] | Sequence[StoredValue]
     """The value of the key after these operations, or of each register; null for none."""
     refused: Annotated[Sequence[RefusalPart], Meta(min_length=1)]
     unknown: Sequence[AnyOperationLine]

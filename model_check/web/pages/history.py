@@ -143,4 +143,5 @@ def _bars(judged: JudgedHistory, found: RefutedLines) -> Iterator[OperationBar]:
 
 
 def _shown(value: object, most: int) -> str:
+    value = sorted(value, key=str) if isinstance(value, set) else value
     return "nil" if value is None else abridged(repr(value), most)
