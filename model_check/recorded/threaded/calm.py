@@ -1,4 +1,4 @@
-"""Makes runs without faults, which show whether the messages of a Raft are read correctly.
+"""Makes runs without faults, which show how the reports and the messages of a Raft must be read.
 
 A violation that only the messages show in such a run is either a misread field or a gross bug.
 Reporting it could be a false positive. So the rule is set aside while the other judges look for the
@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import start_run
+from model_check.recorded.threaded.runs import RefusedSettings, start_run
 from model_check.recorded.threaded.sources import RunFinding
-from model_check.recorded.threaded.world.judges import judge_run
+from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
 from model_check.recorded.threaded.world.messages import doubted_rules
 
 CALM_RUNS = 4
@@ -27,7 +27,7 @@ class Calibration(NamedTuple):
     """The result of the runs without faults."""
 
     harness: Harness
-    """The harness with the rules that are in doubt."""
+    """The harness with the rules that are in doubt, and with the traits of its adapter."""
     doubt: str = ""
     """The evidence against those rules; empty without any."""
     scenes: int = 0
@@ -45,22 +45,35 @@ def calibrated(
         TargetError: if the world cannot run the adapter.
     """
     seen: dict[str, list[RunFinding]] = {}
-    trusted = Calibration(harness)
     with TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
+
+        def judged(seed: int, control: str = "") -> JudgedRun:
+            spec, settings = RunSpec(seed=seed, is_calm=True), {"OUTPUT": 0, "CONTROL": control}
+            ended = start_run(harness, spec, Path(name), options, settings=settings)
+            return judge_run(ended, harness, Path(name, "history"))
+
         for seed in range(CALM_RUNS):
             on_progress(f"{seed} of {CALM_RUNS} runs without faults")
-            spec = RunSpec(seed=seed, is_calm=True)
-            ended = start_run(harness, spec, Path(name), options, settings={"OUTPUT": 0})
-            judged = judge_run(ended, harness, Path(name, "history"))
-            trusted = Calibration(harness, scenes=judged.world.scenes)
-            if any(finding.judge != "wire" for finding in judged.found):
-                return trusted  # the Raft does fail without faults
-            for finding in judged.found:
+            run = judged(seed)
+            if _fails(run):
+                return Calibration(harness, scenes=run.world.scenes)  # even without faults
+            for finding in run.found:
                 seen.setdefault(finding.rule, []).append(finding)
+        try:
+            harness = replace(harness, takes_long_values=not _fails(judged(0, "long-value")))
+        except RefusedSettings:
+            harness = replace(harness, takes_long_values=False)
+        if "applied entries" in run.world.checks:
+            harness = replace(harness, skips_repetitions=judged(0, "retry").world.skips_repetitions)
     common = [findings[0] for findings in seen.values() if 2 * len(findings) >= CALM_RUNS]
     if not common:
-        return trusted
-    return trusted._replace(
-        harness=replace(harness, doubted=doubted_rules(it.rule for it in common)),
-        doubt=f"even without faults they seem to break {common[0].rule}: {common[0].summary}",
+        return Calibration(harness, scenes=run.world.scenes)
+    return Calibration(
+        replace(harness, doubted=doubted_rules(it.rule for it in common)),
+        f"even without faults they seem to break {common[0].rule}: {common[0].summary}",
+        run.world.scenes,
     )
+
+
+def _fails(run: JudgedRun) -> bool:
+    return any(finding.judge != "wire" for finding in run.found)

@@ -50,6 +50,10 @@ class Harness:
     """The rules for which the messages are probably misread."""
     may_snapshot: bool = True
     """Whether the Raft may have snapshots."""
+    takes_long_values: bool = True
+    """Whether the adapter passes on a value with a padding."""
+    skips_repetitions: bool = False
+    """Whether the adapter also reports the repeated commands that its state machine skips."""
     date: datetime = field(default_factory=coming_date)
     """The servers' date at the start of each run."""
     disk_model: Literal[1, 2] = 2

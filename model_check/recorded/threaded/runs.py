@@ -152,6 +152,7 @@ def start_run(
         variables |= {
             "SERVERS": harness.servers,
             "SNAPSHOTS": int(harness.may_snapshot),
+            "SHORT_VALUES": int(not harness.takes_long_values),
             "SCHEDULE": "",
             "CONTROL": variables.get("CONTROL", ""),
             "DATE": round(harness.date.timestamp() * 1e6),

@@ -9,6 +9,7 @@ import pytest
 
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
+from model_check.recorded.threaded.calm import calibrated
 from model_check.recorded.threaded.examples.saved import read_saved
 from model_check.recorded.threaded.replay import replay_saved
 from model_check.recorded.threaded.runs import RunManner, run_and_check
@@ -76,6 +77,15 @@ def test_servers_are_added_and_removed(harness, tmp_path, monkeypatch):
         assert (run.findings, run.inconclusive_reason, run.reached["recoveries"]) == ([], "", 1)
         changes |= {event.text.partition(" has been ")[2] for event in run.world.events}
     assert {"added", "removed"} <= changes
+
+
+@pytest.mark.parametrize(("bug", "keys"), [("", []), ("own-removal", ["endless-change"])])
+def test_the_scenes_show_only_a_change_that_never_ends(quick, monkeypatch, bug, keys):
+    monkeypatch.setenv("CHANGES_MEMBERS", "1")
+    scenes = calibrated(quick.harness, {}, lambda _: None).scenes
+    search = replace(quick, options={"bug": bug}, runs=scenes, scenes=scenes)
+    causes = search_runs(search, Deadline(None)).causes
+    assert [cause.worst.finding.signature.key for cause in causes] == keys
 
 
 def test_with_the_default_log_it_conforms_and_repeats(quick):

@@ -14,9 +14,13 @@ import (
 const (
 	amnesia   = "amnesia"    // all servers forget their votes and their logs
 	oldAnswer = "old-answer" // a read returns no value for a key that another read has found
-	// longValue does no damage. It shows whether the adapter takes a Value of more than five bytes.
-	longValue = "long-value"
+	// These do no damage, but show how to read the adapter; see calm.py.
+	longValue = "long-value" // whether it takes a Value of longValueSize
+	retry     = "retry"      // whether it reports repeated commands that its state machine skips
 )
+
+// longValueSize is above a length in one byte, as glue may use, and below the limits of any Raft.
+const longValueSize = 300
 
 func control() string { return steering.Setting("CONTROL") }
 

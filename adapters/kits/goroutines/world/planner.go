@@ -44,7 +44,7 @@ type features struct {
 
 func (w *world) drawFeatures() features {
 	d := w.kindDice("features")
-	if w.scene != nil || control() == amnesia {
+	if w.scene != nil || control() != "" && control() != oldAnswer {
 		return features{keys: everyKey, isScripted: true}
 	}
 	if steering.Number("CALM") != 0 {
@@ -116,8 +116,10 @@ func (w *world) plan() {
 	p.skewClocks()
 	switch {
 	case control() == longValue:
-		p.writeLarge(p.leader, 2*protocol.ValueLength)
+		p.writeLarge(p.leader, longValueSize)
 		w.runFor(w.unit)
+	case control() == retry:
+		p.loseReplies()
 	case control() == amnesia:
 		p.forgetAll()
 	case p.isScripted:

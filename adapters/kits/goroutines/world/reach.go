@@ -4,6 +4,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 
 	"raftref/goroutines/protocol"
@@ -78,7 +79,7 @@ func (w *world) goals() []goal {
 	if w.mayPad() || w.Without&protocol.LargeCommands != 0 {
 		switchable("large commands", protocol.LargeCommands, "LargeCommands", largeCommand)
 	} else {
-		add("large commands", "the adapter fails on a Value of ten bytes", "pass on the whole Value")
+		add("large commands", fmt.Sprintf("the adapter fails on a Value of %d bytes", longValueSize), "pass on the whole Value")
 	}
 	if w.AtLeastOnce {
 		add("repeated writes, deletes and compare-and-set", "the adapter sets Config.AtLeastOnce", "")

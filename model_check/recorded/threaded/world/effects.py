@@ -6,7 +6,8 @@ that they hold in the end. `clients` finds the same harm in the answers to reads
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
@@ -58,6 +59,20 @@ def held_findings(notes: Sequence[Note]) -> Iterator[RunFinding]:
         for value in repeated_values(held)[:1]:
             text = f"in the end, {holder} {value} {held.count(value)} times"
             yield repetition(Moment(note.t, note.line, note.server, text))
+
+
+def skips_repetitions(
+    pairs: Iterable[tuple[str, AppliedNote, AppliedNote]],
+    applied: Iterable[tuple[str, AppliedNote]],
+    operations: Sequence[Mapping[str, Any]],
+) -> bool:
+    """Return whether a repeated value has had no effect: it is the last that was applied to its
+    key, and yet the key has another value in the end."""
+    keys = {it["value"]: it["key"] for it in operations if it["operation"] == "set"}
+    last = {keys.get(value): value for value, _ in sorted(applied, key=lambda it: it[1].t)}
+    repeated = {value for value, _, _ in pairs}
+    finals = (it for it in operations if "source" in it and it["result"])
+    return any(last.get(it["key"]) in repeated - {it["result"]} for it in finals)
 
 
 def repeated_applications(

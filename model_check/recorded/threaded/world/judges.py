@@ -21,6 +21,7 @@ from model_check.recorded.threaded.world.effects import (
     REPEATED_WRITE,
     held_findings,
     repeated_applications,
+    skips_repetitions,
 )
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
@@ -84,6 +85,8 @@ class WorldRun:
     """The reason why the messages were not checked."""
     deviations: frozenset[str] = frozenset()
     has_unjudged_gap: bool = False
+    skips_repetitions: bool = False
+    """Whether the adapter has reported a repeated command that has had no effect."""
     is_repeated: bool = False
     """Whether the run was made twice."""
     difference: Difference | None = None
@@ -162,6 +165,9 @@ class _Judges:
             it["operation"] == "get" and it.get("source") != "local" for it in self._answers
         )
         self._repetitions = [*self._applied.repetitions()]
+        self._skips_repetitions = harness.skips_repetitions or skips_repetitions(
+            self._repetitions, self._all_applied, self._operations
+        )
         history: Sequence[Mapping[str, Any]] = self._operations
         if world.at_least_once:
             applied = {
@@ -187,6 +193,7 @@ class _Judges:
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,
             has_unjudged_gap=self._applied.has_unjudged_gap,
+            skips_repetitions=self._skips_repetitions,
             servers=len(world.servers),
             spares=len(world.spares or ()),
             cost=_cost(world, self._notes),
@@ -212,7 +219,8 @@ class _Judges:
         )
         answer = self._history and clients.wrong_answer(self._history, self._operations)
         effects = [*clients.lost_writes(), *held_findings(self._notes), *filter(None, [answer])]
-        if not self._applied.findings:  # otherwise the servers disagree, which says more
+        # If the servers disagree on what they apply, that says more.
+        if not (self._applied.findings or self._skips_repetitions):
             effects += repeated_applications(self._repetitions, self._notes)
         if self._world.at_least_once:
             effects = [it for it in effects if it.signature.key != REPEATED_WRITE or it is answer]

@@ -64,7 +64,11 @@ func start(s *goroutines.Server) (goroutines.Raft, error) {
 		api.AddServer = func(_ context.Context, id int) error {
 			return store.AddVoter(server(id).ID, server(id).Address, 0, timeout).Error()
 		}
-		api.RemoveServer = func(_ context.Context, id int) error {
+		api.RemoveServer = func(ctx context.Context, id int) error {
+			if id == s.ID && store.State() == raft.Leader && s.Options["bug"] == "own-removal" {
+				<-ctx.Done() // the planted bug: it waits for a successor, but hands over to none
+				return ctx.Err()
+			}
 			return store.RemoveServer(server(id).ID, 0, timeout).Error()
 		}
 	}

@@ -1,0 +1,82 @@
+"""The commands and faults of production expose their bugs, and pass the correct twins.
+
+No check here has a random run, unless its bug has no scene.
+"""
+
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.threaded.calm import calibrated
+from model_check.recorded.threaded.search import ThreadedSearch, search_runs
+from tests.support.go_world import WorldBuilder
+
+pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
+STORE = Path(__file__).with_name("store")
+
+
+@pytest.fixture(scope="module")
+def harness(tmp_path_factory):
+    builder = WorldBuilder(tmp_path_factory.mktemp("world"))
+    return builder.example("store", added=STORE.glob("*.go"))
+
+
+@pytest.fixture
+def check(harness, tmp_path, monkeypatch):
+    def check(case, random_runs=0):
+        monkeypatch.setenv("CASE", case)
+        tested, doubt, scenes = calibrated(harness, {}, lambda _: None)
+        assert not doubt
+        search = ThreadedSearch(harness=tested, unusual=frozenset(), runs=scenes + random_runs)
+        search = replace(search, scenes=scenes, stop_at_first=True, shortens=False, keep=tmp_path)
+        return search_runs(search, Deadline(None))
+
+    return check
+
+
+@pytest.mark.parametrize(
+    ("case", "words"),
+    [
+        ("retries no-apply", "a write takes effect twice: a read"),
+        ("retries unindexed no-read", "a write takes effect twice: server"),
+        ("retries read-all no-apply no-read", "a write takes effect twice: in the end"),
+        ("restore-drops-first read-all", "lost: in the end"),
+        ("restore-merges delete", "although a delete was confirmed before"),
+        ("compares-first cas", "succeeds, which fits no order"),
+        ("large-entry", "the largest command"),
+        ("lease wall-clock", "is newer and was confirmed before"),
+        ("lease tight drift no-jumps", "is newer and was confirmed before"),
+        ("keeps-connection", "keeps a dead connection"),
+        ("greets-without-deadline", "but with a healthy majority"),
+        ("inflight-leak", "has not caught up"),
+        ("stands-in-memory no-messages", "before its restart, and now is in term"),
+    ],
+)
+def test_a_bug_is_found(check, case, words):
+    assert words in check(case, 100).causes[0].worst.finding.summary
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        "delete cas local read-all lease drift wall-timer echoes-reads refuses-large",
+        "retries sessions reports-repetitions",
+        "retries at-least-once no-apply",
+    ],
+)
+def test_an_odd_but_correct_store_passes(check, case):
+    result = check(case, 5)
+    assert (result.causes, result.inconclusive_reasons) == ((), [])
+
+
+def test_a_pass_names_the_faults_that_are_off(check):
+    result = check("five-bytes lease wall-clock no-jumps keeps-connection no-dead")
+    assert not result.causes
+    assert {it.what: it.why for it in result.scope.unreached if it.why} == {
+        "clock jumps": "the adapter switches them off",
+        "dead connections": "the adapter switches them off",
+        "large commands": "the adapter fails on a Value of 300 bytes",
+    }
