@@ -316,12 +316,9 @@ func (r *recovery) lastErrors(kinds ...string) (text string) {
 
 // stall notes that the cluster has not recovered, with the goroutines of the servers concerned.
 func (r *recovery) stall(key string, concerned []*server, format string, values ...any) {
-	waited := r.patience()
-	if r.retries != "" {
-		waited = rounded(now() - r.began)
-	}
+	waited := min(r.patience(), rounded(now()-r.began))
 	text := fmt.Sprintf("%v after the faults have ended, ", waited)
-	if !r.hasInjected {
+	if !r.hasFault {
 		text = fmt.Sprintf("in %v without any fault, ", waited)
 	}
 	if lost := r.lost(); len(lost) > 0 {
