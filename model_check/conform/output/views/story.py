@@ -21,7 +21,7 @@ from model_check.present.text.summary import STATEMENTS, count
 from model_check.recorded.threaded.causes import FindingGroup, runs_of
 from model_check.recorded.threaded.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding
 from model_check.recorded.threaded.steps import BrokenStep
-from model_check.recorded.threaded.world.clients import LOST_WRITE, REPEATED_WRITE
+from model_check.recorded.threaded.world.effects import LOST_WRITE, REPEATED_WRITE
 from model_check.recorded.threaded.world.story import EventKind, story_of, time_text
 from model_check.recorded.wire.answer import wire_causes
 from model_check.recorded.wire.report import WireFinding
