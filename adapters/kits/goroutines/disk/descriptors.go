@@ -124,7 +124,7 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		}
 	}
 	d.file.wrote(span{start, end})
-	changed(Change{Write, d.path, start/sector != (end-1)/sector})
+	changed(Change{Kind: Write, File: d.path, IsTearable: start/sector != (end-1)/sector})
 	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Int(0)] == d { // O_SYNC includes this bit
 		if errno := d.file.sync(d, pagesOf(span{start, end})); errno != 0 {
 			if descriptors[c.Int(0)] == d && (c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV) {

@@ -12,6 +12,7 @@
 package disk
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"os"
@@ -57,6 +58,9 @@ const (
 	// Sync is the start of a sync, and Synced is the moment from which it holds.
 	Sync
 	Synced
+	// These change no file. A goroutine passes a lock or an unlock, or is paused there; see scheduler.Pauses.
+	Passed
+	Paused
 )
 
 // These begin a server's messages that are no Change.
@@ -66,9 +70,13 @@ const failedMark, asksMark = 0xff, 0xfe
 // goroutine goes on, so the world can crash the server right there.
 type Change struct {
 	Kind Kind
+	// File has the name of the file, or for Paused the place in words.
 	File string
 	// IsTearable says that a write covers several sectors.
 	IsTearable bool
+	// Site identifies the calls that have led here. For Synced, it also depends on where other goroutines
+	// are paused.
+	Site uint32
 }
 
 // control is what the world tells a server, at its start and later.
@@ -81,7 +89,7 @@ type control struct {
 
 // A Disk is the world's handle of one server's files.
 type Disk struct {
-	// OnChange is called for each change while the disk is watched. It must not block.
+	// OnChange is called for each change while the disk is watched, and always for Paused. It must not block.
 	OnChange func(Change)
 	// OnFailure is called for the first error of each fault in a life. It must not block.
 	OnFailure func(Failure)
@@ -150,6 +158,15 @@ func (d *Disk) SetSync(p *link.Process, mean time.Duration) {
 // Stores returns whether any life has written a file that is no mere log of its work.
 func (d *Disk) Stores() bool { return d.stores }
 
+// Files returns the number of files that have data.
+func (d *Disk) Files() (count int) {
+	d.walk(func(_, _ string, info os.FileInfo) error {
+		count += int(min(info.Size(), 1))
+		return nil
+	})
+	return count
+}
+
 // Kill makes all files durable, after a life has ended without a power loss.
 func (d *Disk) Kill() error {
 	d.hasDropped = false
@@ -181,13 +198,13 @@ func (d *Disk) receive(data []byte) {
 		d.asks = true
 	case data[0] == failedMark:
 		d.receiveFailure(data[1:])
-	case d.control.IsWatched && d.OnChange != nil:
-		d.OnChange(Change{Kind(data[0]), d.shortened(string(data[2:])), data[1] != 0})
+	case (d.control.IsWatched || Kind(data[0]) == Paused) && d.OnChange != nil:
+		d.OnChange(Change{Kind(data[0]), d.shortened(string(data[6:])), data[1] != 0, binary.NativeEndian.Uint32(data[2:])})
 	}
 }
 
 func (c Change) encoded() []byte {
-	data := append([]byte{byte(c.Kind), 0}, c.File...)
+	data := append(binary.NativeEndian.AppendUint32([]byte{byte(c.Kind), 0}, c.Site), c.File...)
 	if c.IsTearable {
 		data[1] = 1
 	}

@@ -26,6 +26,13 @@ var IsStarting bool
 
 func init() {
 	link.Handle(link.Disk, configure)
+	scheduler.OnSite = func(site uint32, pause string) {
+		change := Change{Kind: Passed, File: pause, Site: site}
+		if pause != "" {
+			change.Kind = Paused
+		}
+		link.Send(link.Disk, change.encoded())
+	}
 	link.OnStart(link.Disk, func(data []byte) {
 		if len(data) == 0 { // a world without disks
 			return
@@ -92,6 +99,9 @@ func changed(change Change) { changedFor(change, time.Microsecond) }
 
 func changedFor(change Change, duration time.Duration) {
 	if settings.IsWatched {
+		if change.Site = scheduler.StackHash(); change.Kind == Synced {
+			change.Site += scheduler.Sleepers()
+		}
 		link.Send(link.Disk, change.encoded())
 	}
 	wait(duration)

@@ -20,6 +20,10 @@ type Pauses struct {
 	Sleep float64
 	// Longest bounds one sleep. Short sleeps are likelier.
 	Longest time.Duration
+	// Site, unless 0, identifies a lock or an unlock at which the next goroutine sleeps for Longest.
+	Site uint32 `json:",omitempty"`
+	// ReportsSites calls OnSite at each lock and unlock.
+	ReportsSites bool `json:",omitempty"`
 }
 
 const (
@@ -51,7 +55,7 @@ func SetPauses(pauses Pauses) {
 	*shuffle = uint64(pauses.Shuffle * (1 << 32))
 	sleepBelow = uint64(pauses.Sleep * (1 << 32))
 	yieldBelow = sleepBelow + uint64(pauses.Yield*(1<<32))
-	longest = pauses.Longest
+	longest, awaitedSite, reportsSites = pauses.Longest, pauses.Site, pauses.ReportsSites
 }
 
 // Pause is a point of I/O. The kit calls it at the start of an operation.
@@ -119,6 +123,9 @@ func atPoint(kind int, g *goroutine) {
 			forceSleep(g, frame)
 		}
 	} else if kind == pointSwitch || kind == pointLock {
+		if (awaitedSite != 0 || reportsSites) && inMain {
+			passSite(g)
+		}
 		if drawn := draw(&pauseStream) >> 32; drawn < yieldBelow && inMain && isUsersPoint() {
 			pause(g, drawn)
 		}
@@ -136,7 +143,14 @@ func pause(g *goroutine, drawn uint64) {
 		return
 	}
 	bound := 1 + draw(&pauseStream)%uint64(longest)
-	Hold(time.Duration(1 + draw(&pauseStream)%bound))
+	sleep(g, time.Duration(1+draw(&pauseStream)%bound))
+}
+
+func sleep(g *goroutine, duration time.Duration) {
+	own := StackHash()
+	sleepers ^= own
+	Hold(duration)
+	sleepers ^= own
 	g.Instant = instant // a busy loop stays one
 }
 

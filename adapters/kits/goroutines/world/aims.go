@@ -35,10 +35,11 @@ type aims struct {
 	// A scene may act at each election, and once at a commit.
 	onElection func(*server)
 	onCommit   func()
+	windows
 }
 
 func newAims() aims {
-	return aims{hasOwnEntry: map[*server]bool{}, fileChanges: map[*server]int{}, wasTorn: map[*server]bool{}}
+	return aims{hasOwnEntry: map[*server]bool{}, fileChanges: map[*server]int{}, wasTorn: map[*server]bool{}, windows: newWindows()}
 }
 
 func (p *planner) drawAims() {
@@ -202,6 +203,9 @@ func (p *planner) afterStart(s *server) {
 		return
 	}
 	delete(p.fileChanges, s)
+	if delete(p.unsynced, s); p.mayStrike() { // its recovery has windows, too
+		s.disk.Watch(s.life.process, true)
+	}
 	if !p.wasTorn[s] {
 		p.afterReturn(ids(s))
 		return
@@ -261,16 +265,31 @@ func (p *planner) crashAmidWrites(s *server, mostChanges float64) {
 }
 
 func (p *planner) afterFileChange(s *server, change disk.Change) {
-	if p != nil && p.awaitsTear && change.IsTearable && s != p.leader {
-		p.awaitsTear, p.tearing = false, s
-		p.inject(0, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
+	if change.Kind == disk.Paused {
+		noteEvent(object{"server": s.id}, "server %d has a goroutine paused %s", s.id, change.File)
 	}
-	if p == nil || p.onFileChange != nil && p.onFileChange(s, change) || p.fileChanges[s] == 0 {
+	if p != nil && p.watched == s {
+		p.onWatched(change)
+	}
+	if p == nil || change.Kind >= disk.Passed || p.onFileChange != nil && p.onFileChange(s, change) {
 		return
 	}
-	if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.hasPowerLosses {
-		delete(p.fileChanges, s)
-		p.crashes--
-		p.wasTorn[s] = p.crash(s, 0, p.units(0, 0.5))
+	switch passed := p.pass(s, change); {
+	case p.awaitsTear && change.IsTearable && s != p.leader:
+		p.awaitsTear, p.tearing = false, s
+		p.inject(0, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
+	case p.fileChanges[s] > 0:
+		// A frequent window counts only now and then, or it would crowd the others out.
+		if !p.isRare(passed) && p.Chance(0.5) {
+			return
+		}
+		if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.hasPowerLosses && p.struck[passed] == 0 {
+			delete(p.fileChanges, s)
+			p.struck[passed]++
+			p.crashes--
+			p.wasTorn[s] = p.crash(s, 0, p.units(0, 0.5))
+		}
+	case p.mayStrike() && p.Chance(p.atWindow*p.weight(passed)):
+		p.strike(s, passed)
 	}
 }

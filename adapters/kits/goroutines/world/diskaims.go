@@ -40,7 +40,7 @@ func (p *planner) beginDiskFaults() bool {
 	}
 	p.hasKills = w.Without&protocol.Restarts == 0
 	p.hasPowerLosses = p.hasKills && w.Without&protocol.PowerLosses == 0
-	p.atDisk, p.damages = 0.7, w.DiskFaults&anyDamage != 0 && w.storesState() && p.Chance(0.5)
+	p.atDisk, p.damages = 0.7, w.DiskFaults&anyDamage != 0 && w.storesState() && (w.DiskFaults&anyError == 0 || p.Chance(0.7))
 	p.hasChanges = p.hasChanges && !p.damages && w.mayRestart()
 	return true
 }
@@ -112,6 +112,6 @@ func (p *planner) afterError(s *server) {
 // watchDisks turns the calls of afterFileChange on, or off where no crash waits for them.
 func (p *planner) watchDisks(isWatched bool) {
 	for _, s := range p.w.those((*server).isUp) {
-		s.disk.Watch(s.life.process, isWatched || p.fileChanges[s] > 0)
+		s.disk.Watch(s.life.process, isWatched || p.fileChanges[s] > 0 || p.mayStrike())
 	}
 }

@@ -93,6 +93,11 @@ func (w *world) failed(s *server, failure disk.Failure) {
 
 func (w *world) noteDiskFault(kind string) { w.noteCondition(strings.ReplaceAll(kind, "-", " ")) }
 
+// hasStruck reports whether a kind of error has struck. It is false for damage.
+func (w *world) hasStruck(kind protocol.DiskFaults) bool {
+	return kind&anyError != 0 && w.conditions[strings.ReplaceAll(errorKinds[bits.TrailingZeros(uint(kind))], "-", " ")]
+}
+
 // markError tells the judges that a life can no longer rely on its storage.
 func (w *world) markError(s *server) {
 	l := s.life

@@ -14,12 +14,15 @@ import (
 const scenesPerRun = 3
 
 func (p *planner) failDisks() {
-	w, usual := p.w, p.atDisk
-	defer func() { p.atDisk = usual }()
+	w, usual, atWindow := p.w, p.atDisk, p.atWindow
+	defer func() {
+		p.atDisk, p.atWindow = usual, atWindow
+		p.watchDisks(false)
+	}()
 	holdNotes()
 	defer releaseNotes()
 	for scene := 1; scene <= scenesPerRun; scene++ {
-		if p.atDisk = 0; !p.awaitCalm() {
+		if p.atDisk, p.atWindow = 0, 0; !p.awaitCalm() {
 			return
 		}
 		p.crashes = -len(w.servers) // a scene needs all its crashes
@@ -27,10 +30,10 @@ func (p *planner) failDisks() {
 		case len(p.followers()) < 2 || !w.mayRestart():
 			p.atDisk = usual
 			p.failAmidWrites()
-		case p.damages && scene == scenesPerRun:
-			p.damage()
+		case scene == scenesPerRun && p.missingFaults() != nil:
+			p.addMissingFault()
 		case choice < 3 && w.DiskFaults&changeErrors != 0:
-			p.failEntry()
+			p.failEntry(changeErrors)
 		case choice < 5 && w.DiskFaults&changeErrors != 0:
 			p.failVote()
 		case choice < 7 && w.DiskFaults&anyError != 0:
@@ -41,6 +44,62 @@ func (p *planner) failDisks() {
 		default:
 			p.atDisk = usual
 			p.failAmidWrites()
+		}
+	}
+}
+
+// missingFaults returns the kinds of the adapter's faults that can strike now, and have not yet. Damage
+// comes first, since no other scene has it.
+func (p *planner) missingFaults() (missing []protocol.DiskFaults) {
+	w, asked := p.w, p.w.DiskFaults&anyError
+	if p.damages && !w.conditions[membershipChange] && !w.isAnyDamaged() {
+		asked = w.DiskFaults & anyDamage
+	}
+	for kind := protocol.WriteErrors; kind <= asked; kind <<= 1 {
+		if asked&kind != 0 && !w.hasStruck(kind) {
+			missing = append(missing, kind)
+		}
+	}
+	return missing
+}
+
+// addMissingFault plays the scene for one of the missingFaults.
+func (p *planner) addMissingFault() {
+	missing := p.missingFaults()
+	switch kind, s := missing[p.Intn(len(missing))], p.anyHolder(); kind {
+	case protocol.TornRecords:
+		// A bad repair shows in the entries that the server appends afterwards.
+		if p.tearRecord(s); !p.awaitCalm() || !s.isMember() || len(p.followers()) < 2 {
+			return
+		}
+		if len(missing) > 1 && p.Chance(0.3) {
+			p.damageRecord(s)
+		} else {
+			p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
+		}
+	case protocol.BadRecords:
+		p.damageRecord(s)
+	case protocol.ReadErrors:
+		p.onBareQuorum(s, func(string) {
+			p.injectError(s, kind, p.Intn(2), p.w.unit)
+			p.crash(s, 0, 0)
+		})
+	default:
+		p.failEntry(kind)
+	}
+}
+
+// endWithDiskFault gives most runs without disk faults one at their end, where it disturbs no other plan.
+func (p *planner) endWithDiskFault() {
+	if w := p.w; p.atDisk > 0 || p.phases == 0 || w.DiskFaults&(anyError|anyDamage) == 0 || !w.hasCommitted || !p.Chance(0.5) {
+		return
+	}
+	holdNotes()
+	defer releaseNotes()
+	if p.hasDiskFaults = true; p.beginDiskFaults() && p.w.mayRestart() {
+		p.aims, p.atDisk, p.crashes = newAims(), 0, -len(p.w.servers)
+		if p.awaitCalm() && len(p.followers()) > 1 && p.missingFaults() != nil {
+			p.addMissingFault()
 		}
 	}
 }
@@ -121,9 +180,9 @@ func (p *planner) electWithout(apart *item, servers []*server) {
 }
 
 // failEntry makes the write of an entry fail at a server whose copy the commit needs.
-func (p *planner) failEntry() {
+func (p *planner) failEntry(kinds protocol.DiskFaults) {
 	s := p.anyHolder()
-	p.injectError(s, changeErrors, p.fewCalls(), p.w.unit*3/5)
+	p.injectError(s, kinds, p.fewCalls(), p.w.unit*3/5)
 	p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
 }
 
@@ -143,8 +202,12 @@ func (p *planner) failRecovery() {
 
 // callAny makes one of a server's further calls, and gives it some time.
 func (p *planner) callAny(s *server) {
-	p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
+	p.callAt(s)
 	p.w.runFor(p.w.unit / 5)
+}
+
+func (p *planner) callAt(s *server) {
+	p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
 }
 
 // failVote makes the write of a vote fail in an election that a bare majority hears of. That voter then
@@ -200,17 +263,18 @@ func (p *planner) failOverwrite() {
 	w.runFor(p.units(1, 1.5))
 }
 
-// failAmidWrites keeps the servers busy. It aims at the writes that follow a change of a name or a
-// size, as in a snapshot, and at a few others.
+// failAmidWrites keeps the servers busy. It aims at rare windows, as in a snapshot, and at the writes
+// that follow them.
 func (p *planner) failAmidWrites() {
 	w, left := p.w, 3
 	p.onFileChange = func(s *server, change disk.Change) bool {
-		isUsual := change.Kind == disk.Write || change.Kind == disk.Sync || change.Kind == disk.Synced
-		if left == 0 || p.fileChanges[s] > 0 || !p.Chance(0.3) || isUsual && !p.Chance(0.1) {
+		if left == 0 || p.fileChanges[s] > 0 {
 			return false
 		}
-		left--
-		p.failSoon(s, 3)
+		if p.Chance(0.03 + 0.1*p.weight(p.pass(s, change))) {
+			left--
+			p.failSoon(s, int(p.Pick(1, 3)))
+		}
 		return true
 	}
 	if s := p.anyOf(p.followers()); s != nil && p.Chance(0.5) {
@@ -231,16 +295,9 @@ func (p *planner) failAmidWrites() {
 	p.watchDisks(false)
 }
 
-// damage damages one holder of entries that a bare majority has committed.
-func (p *planner) damage() {
-	w, s := p.w, p.anyHolder()
-	if w.DiskFaults&protocol.TornRecords != 0 && (w.DiskFaults&protocol.BadRecords == 0 || p.Chance(0.3)) {
-		// A bad repair shows in the entries that the server appends afterwards.
-		if p.tearRecord(s); p.awaitCalm() && s.isMember() && len(p.followers()) > 1 {
-			p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
-		}
-		return
-	}
+// damageRecord damages one holder of entries that a bare majority has committed.
+func (p *planner) damageRecord(s *server) {
+	w := p.w
 	p.onBareQuorum(s, func(lastValue string) {
 		if s.offers(protocol.Call) && p.Chance(0.4) {
 			p.callAny(s)

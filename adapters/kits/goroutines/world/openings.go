@@ -11,6 +11,11 @@ import (
 )
 
 func (p *planner) open() {
+	// A store with several files is likelier to have a goroutine that syncs on its own.
+	if p.mayCrash() && (p.Chance(0.15) || (p.w.DurableMachine || p.leader.disk.Files() > 1) && p.Chance(0.6)) {
+		p.crashAmidPauses()
+	}
+	p.aimAtWindows()
 	if p.leader.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
 		p.leaveBehind(8)
 	} else if p.w.mayTakeSnapshots() && p.Chance(0.2) { // the Raft may take them by itself
@@ -27,7 +32,7 @@ func (p *planner) open() {
 	if p.hasPowerLosses && p.w.storesState() && p.Chance(0.3) {
 		p.tearWrite()
 	}
-	if (p.hasKills || p.hasPowerLosses) && p.w.storesState() && p.Chance(0.15) {
+	if p.mayCrash() && p.Chance(0.15) {
 		p.crashCandidate()
 	}
 }
@@ -72,9 +77,7 @@ func (p *planner) hideElection() {
 func (p *planner) tearWrite() {
 	w := p.w
 	for attempts, writes := 0, 0; attempts < 4 && writes < 16; attempts++ {
-		for _, s := range w.those((*server).isUp) {
-			s.disk.Watch(s.life.process, true)
-		}
+		p.watchDisks(true)
 		for p.awaitsTear, p.tearing = true, nil; p.awaitsTear && writes < 16; writes++ {
 			p.write(p.leader, 0)
 			w.runFor(p.electionTime() / 2)

@@ -1,0 +1,76 @@
+// This file identifies places in the user's code, and pauses a goroutine at a chosen lock or unlock.
+
+package scheduler
+
+import (
+	"fmt"
+	"path"
+	"runtime"
+	"strings"
+)
+
+// OnSite is called at each lock and unlock that Pauses names. pause is empty unless the goroutine is
+// about to sleep, and then tells where.
+var OnSite func(site uint32, pause string)
+
+var (
+	awaitedSite, sleepers uint32
+	reportsSites          bool
+)
+
+// mix is a step of the hash FNV-1a.
+func mix(hash, value uint32) uint32 { return (hash ^ value) * 16777619 }
+
+// StackHash returns a hash of the calls that have led to the caller. It differs between builds.
+func StackHash() (hash uint32) {
+	var counters [32]uintptr
+	for _, counter := range counters[:runtime.Callers(2, counters[:])] {
+		hash = mix(hash, uint32(counter))
+	}
+	return hash
+}
+
+// Sleepers returns a hash of the stacks of the goroutines that sleep at a point, or 0 if none does.
+func Sleepers() uint32 { return sleepers }
+
+// passSite handles a point if it is a lock or an unlock in the user's code. The number of a site is
+// the same in every build, since saved runs have it. It includes the caller, as many callers share a
+// small function that locks.
+func passSite(g *goroutine) {
+	var counters [3]uintptr
+	if runtime.Callers(pointDepth-1, counters[:]) < len(counters) {
+		return
+	}
+	operation, place, caller := siteAt(counters[0]), siteAt(counters[1]), siteAt(counters[2])
+	if !place.isUsers || !strings.HasPrefix(operation.Function, "sync.") {
+		return
+	}
+	var number uint32
+	for _, each := range []*site{place, caller} {
+		for _, char := range each.Function {
+			number = mix(number, uint32(char))
+		}
+		if each.isUsers {
+			number = mix(number, uint32(each.Line))
+		}
+	}
+	if number != awaitedSite {
+		if reportsSites {
+			OnSite(number, "")
+		}
+		return
+	}
+	moment := "before a lock"
+	if strings.HasSuffix(operation.Function, "Unlock") {
+		moment = "after an unlock"
+	}
+	pause := fmt.Sprintf("%s in %s", moment, place.short())
+	if caller.isUsers {
+		pause += " < " + caller.short().String()
+	}
+	awaitedSite = 0
+	OnSite(number, pause)
+	sleep(g, longest)
+}
+
+func (s *site) short() Frame { return Frame{path.Base(s.Function), path.Base(s.File), s.Line} }

@@ -1,0 +1,233 @@
+// This file is the part of the planner that crashes servers in narrow windows: at the rare steps of
+// their work on files, and while one goroutine is paused between two locks and another syncs.
+
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"raftref/goroutines/disk"
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
+)
+
+const (
+	// A window is rare if the most frequent one has been passed rareFactor times as often.
+	rareFactor = 3
+	// mostStrikes limits the crashes of a run in rare windows, and mostPauses its pauses at chosen sites.
+	mostStrikes, mostPauses = 6, 8
+	// mostMisses is the number of such pauses in a row during which a server may sync nothing.
+	mostMisses = 3
+)
+
+// A window is the moment after one step of a server's work on its files.
+type window struct {
+	kind disk.Kind
+	site uint32
+	// isOtherUnsynced says that another file has unsynced data, which a power loss may take instead.
+	isTearable, isOtherUnsynced bool
+}
+
+// urgency has a weight for each kind of window. A step that destroys data is the likeliest to come too
+// early. The start of a sync mostly leaves the same files as the step before it.
+var urgency = [...]float64{disk.Write: 1, disk.Truncate: 3, disk.Create: 1, disk.Rename: 3, disk.Remove: 3, disk.Sync: 0.5, disk.Synced: 1}
+
+// windows has the windows that a run has passed while its disks were watched.
+type windows struct {
+	passes, struck map[window]int
+	mostPasses     int
+	unsynced       map[*server][]string
+	// atWindow is the probability of a crash in a rare window.
+	atWindow float64
+	strikes  int
+	// onWatched takes the changes of one server, with its locks and pauses.
+	watched   *server
+	onWatched func(disk.Change)
+}
+
+func newWindows() windows {
+	return windows{passes: map[window]int{}, struck: map[window]int{}, unsynced: map[*server][]string{}}
+}
+
+// pass counts the window of a change, and returns it.
+func (w *windows) pass(s *server, change disk.Change) window {
+	others := slices.DeleteFunc(w.unsynced[s], func(file string) bool { return file == change.File })
+	if w.unsynced[s] = others; change.Kind == disk.Write || change.Kind == disk.Truncate {
+		w.unsynced[s] = append(others, change.File)
+	}
+	passed := window{change.Kind, change.Site, change.IsTearable, len(others) > 0}
+	w.passes[passed]++
+	w.mostPasses = max(w.mostPasses, w.passes[passed])
+	return passed
+}
+
+func (w *windows) isRare(it window) bool { return w.passes[it] <= max(1, w.mostPasses/rareFactor) }
+
+// weight returns how much a crash in a window is worth now: nothing if it is frequent, and less after
+// each such crash.
+func (w *windows) weight(it window) float64 {
+	if !w.isRare(it) {
+		return 0
+	}
+	return urgency[it.kind] / float64(1+2*w.struck[it])
+}
+
+func (w *windows) mayStrike() bool { return w.atWindow > 0 && w.strikes < mostStrikes }
+
+func (p *planner) mayCrash() bool { return (p.hasKills || p.hasPowerLosses) && p.w.storesState() }
+
+// aimAtWindows may let the rest of the run crash servers in rare windows. A few writes come first, so
+// that the windows of a plain append are frequent. An operator's calls, such as for a snapshot, open others.
+func (p *planner) aimAtWindows() {
+	if !p.mayCrash() || !p.Chance(0.6) {
+		return
+	}
+	p.watchDisks(true)
+	for range 4 {
+		p.write(p.leader, 0)
+		p.w.runFor(p.electionTime() / 2)
+	}
+	// A low rate gets to the late steps of a long sequence, and to the late sequences of a run.
+	p.atWindow = p.Pick(0.02, 0.05, 0.1)
+	for calls := p.Pick(0, 8, 8); calls > 0 && p.hasCalls && p.mayStrike(); calls-- {
+		if s := p.anyServer(); s.offers(protocol.Call) {
+			p.Propose(1)
+			p.callAny(s)
+		}
+	}
+}
+
+// strike crashes a server in the current window, and may go on to let the harm show.
+func (p *planner) strike(s *server, it window) {
+	isLoaded := p.w.loading != nil && p.w.loading.clients > 0 // a load would end with its leader
+	if isLoaded && s == p.leader {
+		return
+	}
+	p.strikes++
+	p.struck[it]++
+	crash := item{Kind: kill, Servers: ids(s), Lasts: p.units(0, 0.2)}
+	if p.hasPowerLosses { // which may keep all, as a kill does
+		crash.Kind = power
+	}
+	p.inject(0, crash)
+	switch choice := p.Intn(5); {
+	case choice == 0 || isLoaded:
+		p.wasTorn[s] = true
+	case choice == 1 && s != p.leader: // the next leader needs a bare majority, with this server
+		p.isolate(p.leader, 0, p.units(1.2, 1.5))
+	case choice == 2:
+		p.w.after(crash.Lasts+p.w.unit/2, func() { p.promote(s) }) // see afterAcknowledgement for the reads
+	}
+}
+
+// crashAmidPauses pauses a goroutine at one lock or unlock after another, and crashes its server if
+// another goroutine syncs meanwhile. That one may store half an update, such as the index of an entry
+// without its effect. Each write has a key of its own, so that no later write hides its loss.
+func (p *planner) crashAmidPauses() {
+	w, s := p.w, p.anyHolder()
+	if s == nil || !w.hasCommitted {
+		return
+	}
+	var keys []string
+	write := func() {
+		keys = append(keys, fmt.Sprint("p", len(keys)))
+		p.writeAt(p.leader, 0, keys[len(keys)-1])
+	}
+	sites, longest, before := p.sitesOfWrites(s, write), w.unit/3, s.lives
+	limit := 2 * w.unit
+	if w.Without&protocol.LongPauses != 0 {
+		longest, limit = w.unit/50, w.unit/50
+	}
+	for tries, misses := 0, 0; tries < min(mostPauses, len(sites)) && misses < mostMisses && w.await(2*w.unit, s.isReady); tries++ {
+		write() // a store may sync only if it has changes
+		w.runFor(p.electionTime() / 2)
+		p.pauseGoroutines(s, scheduler.Pauses{Site: sites[tries], Longest: longest})
+		write()
+		if isPaused, hasSynced := p.awaitSyncInPause(s, longest); hasSynced {
+			p.crashes--
+			p.crash(s, 0, w.unit/10)
+			w.runFor(w.unit / 3)
+			misses = 0
+		} else if misses++; isPaused { // its syncs may be rare
+			longest = min(2*longest, limit)
+		}
+	}
+	if s.lives > before {
+		p.readAt(s, keys)
+	}
+}
+
+// pauseGoroutines injects pauses that last for a little more than the usual time between heartbeats.
+func (p *planner) pauseGoroutines(s *server, chosen scheduler.Pauses) {
+	chosen.Shuffle = 0.2
+	p.inject(0, item{Kind: pauses, Servers: ids(s), Lasts: p.w.unit / 3, Pauses: &chosen})
+}
+
+// watch shows the changes of one server until a time, which see may move.
+func (p *planner) watch(s *server, end *time.Duration, see func(disk.Change)) {
+	p.watched, p.onWatched = s, see
+	s.disk.Watch(s.process(), true)
+	for now() < *end {
+		p.w.runFor(min(p.w.unit/100, *end-now()))
+	}
+	p.watched = nil
+	s.disk.Watch(s.process(), p.fileChanges[s] > 0 || p.mayStrike())
+}
+
+// sitesOfWrites returns the locks and unlocks that a server passes for a write, but not while it is
+// idle, in a random order.
+func (p *planner) sitesOfWrites(s *server, write func()) (sites []uint32) {
+	seen := map[uint32]bool{}
+	for _, isIdle := range []bool{true, false} {
+		if p.pauseGoroutines(s, scheduler.Pauses{ReportsSites: true}); !isIdle {
+			write()
+		}
+		p.watch(s, new(now()+p.w.unit/3), func(change disk.Change) {
+			if change.Kind == disk.Passed && !seen[change.Site] {
+				if seen[change.Site] = true; !isIdle {
+					sites = slices.Insert(sites, p.Intn(len(sites)+1), change.Site)
+				}
+			}
+		})
+	}
+	return sites
+}
+
+// awaitSyncInPause waits until the pause of a goroutine is nearly over, since a store may need several
+// syncs. An operator's call may cause them, too.
+func (p *planner) awaitSyncInPause(s *server, lasts time.Duration) (isPaused, hasSynced bool) {
+	end := now() + p.w.unit/3
+	p.watch(s, &end, func(change disk.Change) {
+		hasSynced = hasSynced || isPaused && change.Kind == disk.Synced
+		if change.Kind == disk.Paused && !isPaused {
+			isPaused, end = true, now()+lasts*9/10
+			if s.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
+				p.callAt(s)
+			}
+		}
+	})
+	return isPaused, hasSynced
+}
+
+// readAt compares a server's state machine with that of the leader, by reads. It may have to lead for that.
+func (p *planner) readAt(s *server, keys []string) {
+	read := func(at *server) {
+		for some := range slices.Chunk(keys, mostOpenCalls/2) {
+			for _, key := range some {
+				p.call(at, 0, item{Kind: protocol.Read, Key: key})
+			}
+			p.w.runFor(p.electionTime())
+		}
+	}
+	// With Local, the end of the run compares them.
+	if p.w.has[protocol.Local] || !p.w.has[protocol.Read] || !p.awaitCalm() {
+		return
+	}
+	if read(p.leader); s != p.leader {
+		p.promote(s)
+		p.awaitElection(p.w.unit*3/2, s)
+		read(s)
+	}
+}
