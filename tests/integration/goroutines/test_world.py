@@ -9,7 +9,13 @@ from pathlib import Path
 import pytest
 
 from model_check.recorded.runner.process import RunSpec
-from model_check.recorded.threaded.runs import RefusedSettings, RunManner, run_and_check, start_run
+from model_check.recorded.threaded.runs import (
+    RefusedSettings,
+    RunManner,
+    run_and_check,
+    start_run,
+    varied,
+)
 from model_check.recorded.threaded.world.notes import RunSchedule
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
@@ -85,7 +91,11 @@ def test_a_load_makes_a_long_log_and_repeats(run, case):
 
 def test_a_load_never_overwrites_its_first_values(run):
     """Later writes would hide a state machine that has missed a snapshot."""
-    texts = (event.text for event in run("restores", LOADED_SEED).world.events)
+    # A crash of the leader ends a load early.
+    runs = (run("restores", varied(LOADED_SEED, it)) for it in range(10))
+    texts = (
+        it.text for it in next(it for it in runs if it.world.schedule.commands > 130).world.events
+    )
     keys = [found[1] for text in texts if (found := re.search(r"writes (\w+)=v[1-8]", text))]
     assert keys.count(keys[0]) == 1
     assert keys.count(keys[-1]) > 1
