@@ -18,12 +18,14 @@ from model_check.findings.cause import Cause
 from model_check.findings.known import known_text
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
+from model_check.findings.stall import Stall
 from model_check.present.text.answer import Caveat
 from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line
 from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.severity import risk_of
+from model_check.present.text.stalls import stall_rows
 from model_check.present.text.summary import (
     as_rows,
     count,
@@ -110,6 +112,8 @@ def finding_details(finding: Finding, cause: Cause[Finding], blamed: RuleViolati
         lines = [describe_violation(violation, actions)]
         if cause.consequence is None and severity_of(finding.labels) == "minor":
             lines += as_rows([("safe", risk_of(finding.labels))])
+    if isinstance(violation, Stall):  # the first line has the evidence
+        lines += as_rows(row for row in stall_rows(finding.run, violation) if row[0] != "evidence")
     lines += describe_cause(cause)
     lines += as_rows([("run", settings_phrase(settings_of(finding.run.initial)))])
     if blamed is not None and blamed.rule.id not in finding.labels:
