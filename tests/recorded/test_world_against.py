@@ -98,6 +98,17 @@ def test_a_comparison_that_the_budget_ends_loses_no_finding(world, report, answe
     assert "acts differently" not in flat(answer(1, "", *cause["replay"][1:]))
 
 
+def test_a_new_finding_fails_the_check_before_one_that_may_be_old(world, base, report, monkeypatch):
+    monkeypatch.setattr("model_check.recorded.threaded.against.MOST_PAIRS", 2)
+    panic = healthy().note("condition", name="lost write")
+    panic.note("failure", server=1, kind="panic", message="nil map")
+    world(forgetting().note("condition", name="lost write").given(), panic.given())
+    base({SEEDS[0]: healthy().note("failure", server=2, kind="unsure").given()})
+    causes = report(1, AGAINST)["causes"]
+    found = [(it["violates"], "not compared" in it["why_new"]) for it in causes]
+    assert found == [("Totality", False), ("LeaderCompleteness", True)]
+
+
 def test_a_finding_whose_run_of_the_base_cannot_be_judged_is_shown(
     world, base, report, monkeypatch
 ):
@@ -112,7 +123,7 @@ def test_a_finding_whose_run_of_the_base_cannot_be_judged_is_shown(
     ("condition", "notes", "code", "words"),
     [
         ("[ $RAFT_REF_LAB_CALM = 1 ]", healthy, 4, "while making runs without faults"),
-        ("[ $RAFT_REF_LAB_CONTROL ]", healthy, 4, "while making control runs"),
+        ("[ x$RAFT_REF_LAB_CONTROL = xamnesia ]", healthy, 4, "while making control runs"),
         (f"[ $RAFT_REF_LAB_SEED = {SEEDS[1]} ]", forgetting, 1, "loses a committed entry"),
         ("[ $RAFT_REF_LAB_OUTPUT = 1 ]", forgetting, 1, "loses a committed entry"),
     ],
@@ -199,6 +210,7 @@ def test_a_finding_of_the_new_code_alone_needs_no_upgrade(upgrades, report):
 
 def test_one_upgrade_with_a_finding_may_be_chance(upgrades, world, report, monkeypatch):
     monkeypatch.setattr("model_check.recorded.threaded.against.MOST_PAIRS", 2)
+    monkeypatch.setattr("model_check.recorded.threaded.upgrades.MOST_TIMINGS", 5)
     upgrades(upgraded(forgetting()))
     prefix(Path("world/program"), "[ $((RAFT_REF_LAB_SEED >> 40 & 15)) = 0 ] || RAFT_REF_LAB_BASE=")
     assert "may need both versions" in report(1, AGAINST)["causes"][0]["why_new"]

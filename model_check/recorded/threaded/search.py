@@ -15,6 +15,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from contextlib import ExitStack, suppress
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, count, islice, repeat
@@ -196,11 +197,15 @@ def search_runs(
         is_replay = batch.runs == 1 and not (
             search.base or search.baseline or search.harness.is_world
         )
+        spare = _SHARE_TO_LOCATE * (deadline.seconds or 0) * search.harness.is_world
         if search.shortens and not (batch.stopped_by or is_replay):
             # This only simplifies the examples, so an interrupt here loses no finding.
-            spare = _SHARE_TO_LOCATE * (deadline.seconds or 0) * search.harness.is_world
             with suppress(KeyboardInterrupt), deadline.sparing(spare), enforced(deadline):
                 _simplify(groups, search, Path(name), deadline, on_progress)
+        if search.base:
+            others = search.harness, search.base, Path(name), deadline, on_progress
+            with deadline.sparing(spare / 2):
+                groups = [with_versions(group, *others) for group in groups]
         with deadline.finishing():
             return batch.result(groups, why_new)
 
@@ -306,31 +311,27 @@ class _Batch:
     def new_groups(self) -> tuple[list[FindingGroup], list[str]]:
         """Return the groups that are not old, those that are new first, and for each the result of
         its comparison."""
-        if comparison := self._comparison:
+        comparison, undecided = self._comparison, []
+        if comparison:
             comparison.end()
-            self._tally.keep_only(self._compared)
+            # Apart, or an undecided kind could become the example of a new kind's group.
+            (rest := copy(self._tally)).keep_only(comparison.why_undecided)
+            undecided = [replace(it, is_undecided=True) for it in rest.groups() if not it.exceeded]
+            self._tally.keep_only(comparison.why_new)
         groups = self._tally.groups()
         if self._search.harness.is_world:
             groups = without_foreign_harm(groups)
-        groups = [replace(it, is_undecided=self._is_undecided(it)) for it in groups]
-        groups.sort(key=lambda group: group.is_undecided)
-        return groups, [self._compared(group.finding.signature) for group in groups]
-
-    def _compared(self, found: Signature) -> str:
-        comparison = self._comparison
-        return comparison.why_new(found) or comparison.why_undecided(found) if comparison else ""
-
-    def _is_undecided(self, group: FindingGroup) -> bool:
-        return bool(self._comparison and self._comparison.why_undecided(group.finding.signature))
+        groups += undecided
+        if not comparison:
+            return groups, [""] * len(groups)
+        found = (group.finding.signature for group in groups)
+        return groups, [comparison.why_new(it) or comparison.why_undecided(it) for it in found]
 
     def result(self, groups: list[FindingGroup], why_new: Sequence[str]) -> ThreadedResult:
         """Keep the files of the examples, and return the result with them."""
         search = self._search
-        late = self._deadline.with_overtime()
-        if search.base:
-            others = search.harness, search.base, self._directory, late, self._on_progress
-            groups = [with_versions(group, *others) for group in groups]
         self._on_progress(f"saving the runs of {len(groups)} findings")
+        late = self._deadline.with_overtime()
         groups, unrepeated = _kept_and_repeated(groups, search, self._directory, late)
         new = {group.finding.limit.name for group in groups if group.finding.limit}
         return ThreadedResult(

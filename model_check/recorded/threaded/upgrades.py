@@ -20,7 +20,7 @@ from model_check.recorded.threaded.harness import UPGRADE, UPGRADE_SEED, Harness
 from model_check.recorded.threaded.runs import RunManner, varied
 
 _ONE_IN = 4
-ENOUGH_RUNS, MOST_TIMINGS = 4, 12
+ENOUGH_RUNS, MOST_TIMINGS = 4, 40
 """The upgrades that must show a finding while neither version does alone, and the timings that are
 tried for that. One run could be the chance of a race."""
 
@@ -47,11 +47,11 @@ def with_versions(
     deadline: Deadline,
     on_progress: Callable[[str], None],
 ) -> FindingGroup:
-    """Return ``group`` with the versions that it needs, if only upgrades have shown it. The faults
-    and commands of its example are played on each version alone."""
+    """Return ``group`` with the versions that it needs, if only upgrades have shown it. Each
+    version alone gets the schedule of its example, and then its seed with other timings."""
     if not (harness.upgrades(group.run.seed) and group.run.world and UPGRADE in group.needs):
         return group
-    manner, hits = RunManner(group.run.world.schedule), group.runs
+    hits, schedule = group.runs, group.run.world.schedule
     wanted = kind_of(group.finding.signature_without(base.unshared))
     words, is_judged = "only upgrades have shown it, so it may need both versions", True
 
@@ -59,7 +59,8 @@ def with_versions(
         nonlocal is_judged
         with enforced(deadline), deadline.phase("trying each version alone"):
             varied_run = replace(group.run, seed=varied(group.run.seed, timing))
-            run = played(varied_run, build, directory, manner)
+            # A short schedule seldom fits another timing, but the seed's faults adapt to that.
+            run = played(varied_run, build, directory, RunManner(None if timing else schedule))
         run.discard()
         is_judged &= not run.inconclusive_reason
         return any(kind_of(it.signature_without(base.unshared)) == wanted for it in run.findings)
@@ -70,12 +71,12 @@ def with_versions(
             if shows(replace(harness, base_adapter=()), timing):
                 return replace(group, versions="it needs no upgrade: the new code alone shows it")
             if shows(base.harness, timing):
-                words = f"it may be old: {base.name} alone shows it with the same faults"
+                words = f"it may be old: {base.name} alone shows it in a similar run"
                 return replace(group, versions=words, is_undecided=True)
             hits += bool(timing) and shows(harness, timing)
             if hits >= ENOUGH_RUNS and is_judged:
                 alone = f"with {base.name} alone and with the new code alone"
-                words = f"it needs both versions: the same faults do not show it {alone}"
+                words = f"it needs both versions: the same runs do not show it {alone}"
                 return replace(group, versions=words, needs_both_versions=True)
     except KeyboardInterrupt as interrupt:  # the finding must not be lost
         deadline.interrupted(interrupt)
