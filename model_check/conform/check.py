@@ -154,6 +154,7 @@ def _run_plan(
             progress = observer.searching()
             if options.sightings:
                 show = partial(_show_finding, options.sightings, locator.adapter)
+                subject.on_sight = None if options.plan.uses_ray else show
                 progress = _showing_findings(progress, show, subject)
             result = check_by_plan(
                 subject, options.plan, deadline, progress, limit=limit, locate=place_of_first

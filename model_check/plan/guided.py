@@ -149,6 +149,8 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
                 break
             if subject.claims:
                 subject.claims.add(labels)
+            for run in (search.witnesses[label] for label in labels):
+                subject.show_early(partial(self._finding_of, run, shortens=False))
             if deadline.seconds and (deadline.left or 0) < SHORTEN_AT_ONCE_SHARE * deadline.seconds:
                 self._add_witnesses(search)
         return False

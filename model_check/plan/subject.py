@@ -268,6 +268,10 @@ class Subject(ABC, Generic[CounterexampleT]):
         with deadline.finishing():
             return replace(confirmed(shortest), is_shortened=is_minimal)
 
+    def show_early(self, confirm: Callable[[], SearchFinding[CounterexampleT]]) -> None:
+        """Note a violation that a search has just met. ``confirm`` returns it, unshortened."""
+        return
+
     def is_known(self, finding: SearchFinding[CounterexampleT], deadline: Deadline) -> bool:
         """Whether ``finding`` is a known bug, and this check gives such bugs less time."""
         return False

@@ -94,15 +94,22 @@ def test_a_self_test_that_is_too_slow_for_the_budget_is_cut_short_and_allows_no_
 
 @pytest.mark.expensive
 @pytest.mark.usefixtures("repository")
-def test_a_kill_after_a_search_leaves_the_run_of_its_finding(raft_ref, monkeypatch, capsys):
+@pytest.mark.parametrize(
+    ("name", "phase"),
+    [
+        ("known-runs", "consequences._ConsequenceAnalysis.search_all"),
+        ("random-1", "guided.GuidedSearchRunner._add_findings"),
+    ],
+)
+def test_a_kill_leaves_the_run_of_a_finding(name, phase, raft_ref, monkeypatch, capsys):
     def killed(*_):
         raise SystemExit
 
-    use_only(monkeypatch, lambda plan: [search for search in plan if search.name == "known-runs"])
+    use_only(monkeypatch, lambda plan: [search for search in plan if search.name == name])
     monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
-    monkeypatch.setattr(_ConsequenceAnalysis, "search_all", killed)
+    monkeypatch.setattr(f"model_check.plan.{phase}", killed)
     projects.write({"adapter.py": projects.VOTES_TWICE})
-    flags = "--depth=quick", "--stop-at-first", "--workers=1", "--save-schedule=found/"
+    flags = "--depth=quick", "--workers=1", "--save-schedule=found/"
     with pytest.raises(SystemExit):
         raft_ref("conform", *flags, "--", sys.executable, "adapter.py")
     command = re.search("saved for now: raft-ref (.*)", capsys.readouterr().err)[1]

@@ -195,6 +195,7 @@ def test_a_finding_that_needs_both_versions_says_so_and_replays(upgrades, report
     upgrades(upgraded(forgetting()))
     (cause,) = report(1, AGAINST)["causes"]
     assert cause["why_new"].startswith("it needs both versions")
+    assert cause["needs_both_versions"]
     assert run(cause["replay"][1:]) == 1
     saved = Path(cause["saved_run"])
     assert json.loads(saved.read_text())["base"] == COMMIT

@@ -80,6 +80,8 @@ class AdapterSubject(DeclaredSubject):
     seed: int = 0
     known_bugs: KnownBugs | None = None
     """The documented bugs, if the check gives them less time."""
+    on_sight: Callable[[AdapterSetup, SearchFinding[Finding]], None] | None = None
+    """Gets the first violation of the random runs at once, also on a worker."""
     _has_old_crash_in_self_test = False
     """Whether a server crashed in the self-test, and a search has met that crash in the base too.
     """
@@ -94,6 +96,7 @@ class AdapterSubject(DeclaredSubject):
     def learn_from(self, other: Self) -> None:
         """Merge what a worker's copy has learnt, including an error of the adapter."""
         super().learn_from(other)
+        self.on_sight = other.on_sight and self.on_sight
         if self.is_deterministic and not other.is_deterministic:
             self.failure, self.is_deterministic = other.failure, False
         self.failure = self.failure or other.failure
@@ -272,6 +275,12 @@ class AdapterSubject(DeclaredSubject):
             except KeyboardInterrupt as interrupt:  # the finding must not be lost
                 deadline.interrupted(interrupt)
         return super().shortened_finding(run, deadline, confirmed, is_hasty=is_hasty)
+
+    def show_early(self, confirm: Callable[[], SearchFinding[Finding]]) -> None:
+        """Give the first violation to `on_sight`. Each further one would cost a new process."""
+        on_sight, self.on_sight = self.on_sight, None
+        if on_sight:
+            on_sight(self.setup, confirm())
 
     def is_known(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
         """Whether ``finding`` is confirmed as one of the `known_bugs`."""

@@ -45,6 +45,7 @@ def calibrated(
         TargetError: if the world cannot run the adapter.
     """
     seen: dict[str, list[RunFinding]] = {}
+    scenes, checks = 0, set[str]()
     with TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
 
         def judged(seed: int, control: str = "") -> JudgedRun:
@@ -55,23 +56,24 @@ def calibrated(
         for seed in range(CALM_RUNS):
             on_progress(f"{seed} of {CALM_RUNS} runs without faults")
             run = judged(seed)
+            scenes, checks = run.world.scenes, checks | run.world.checks
             if _fails(run):
-                return Calibration(harness, scenes=run.world.scenes)  # even without faults
+                return Calibration(harness, scenes=scenes)  # even without faults
             for finding in run.found:
                 seen.setdefault(finding.rule, []).append(finding)
         try:
             harness = replace(harness, takes_long_values=not _fails(judged(0, "long-value")))
         except RefusedSettings:
             harness = replace(harness, takes_long_values=False)
-        if "applied entries" in run.world.checks:
+        if "applied entries" in checks:
             harness = replace(harness, skips_repetitions=judged(0, "retry").world.skips_repetitions)
     common = [findings[0] for findings in seen.values() if 2 * len(findings) >= CALM_RUNS]
     if not common:
-        return Calibration(harness, scenes=run.world.scenes)
+        return Calibration(harness, scenes=scenes)
     return Calibration(
         replace(harness, doubted=doubted_rules(it.rule for it in common)),
         f"even without faults they seem to break {common[0].rule}: {common[0].summary}",
-        run.world.scenes,
+        scenes,
     )
 
 

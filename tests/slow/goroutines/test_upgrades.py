@@ -19,6 +19,15 @@ STOPS_AT_AN_OLD_RECORD = {
     "\t\tn.term, n.votedFor, n.log =": "if r.Version != 2 { break }\nn.term, n.votedFor, n.log =",
 }
 """As in nomad#24412, the restore ends without an error."""
+MARKS_READS = {
+    "struct{ Key, Value string }": "struct{ Key, Value string; IsRead bool }",
+    "\tindex, term, done :=": (
+        'if operation.Value == "" { operation.Value, operation.IsRead = "linearizable", true }\n'
+        "index, term, done :="
+    ),
+    'if entry.Command.Value != "" {': "if !entry.Command.IsRead {",
+}
+"""The old version takes such an entry for a write."""
 PREFIXES_KEYS = {
     "\tindex, term, done :=": 'operation.Key = "kv/" + operation.Key\nindex, term, done :=',
     "entry := n.log[index]\n": (
@@ -50,7 +59,9 @@ def report_of(code, *flags):
     return json.loads(Path("report.json").read_text())
 
 
-@pytest.mark.parametrize("edits", [STOPS_AT_AN_OLD_RECORD, PREFIXES_KEYS], ids=["record", "key"])
+@pytest.mark.parametrize(
+    "edits", [STOPS_AT_AN_OLD_RECORD, PREFIXES_KEYS, MARKS_READS], ids=["record", "key", "read"]
+)
 def test_an_incompatible_change_needs_both_versions(edits):
     change(edits)
     report = report_of(1, "--stop-at-first")

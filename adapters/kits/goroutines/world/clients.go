@@ -202,7 +202,7 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 // valueIn returns the value in the result of a read, which may have quotes or a line break, too.
 func (w *world) valueIn(result, function string, op *operation) string {
 	value := inspect.Values(result)
-	if value == "" && result != "" && w.isAnyDamaged() { // the judges report it
+	if value == "" && result != "" && (w.isAnyDamaged() || w.seed&isUpgrade != 0) { // the judges report it
 		return strconv.Quote(result[:min(len(result), 80)])
 	}
 	if value == "" && result != "" || strings.Contains(value, ",") {

@@ -73,7 +73,9 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     """The names of the known races whose conditions the run had met, if the runs do not tell which
     one is at fault, if any. `known` is then empty."""
     why_new: str | None = None
-    """With `--against`, the runs of both builds by which it counts as new."""
+    """With `--against`, the runs of both builds by which it counts as new, or why it may be old."""
+    needs_both_versions: bool = False
+    """Whether rolling upgrades show it, but neither the base nor the new code alone."""
     saved_run: str | None = None
     """For a project: the path of the file that `raft-ref conform replay` repeats."""
     fails: bool = True
@@ -184,6 +186,7 @@ def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> Threade
         known=cause.known,
         candidates=cause.candidates,
         why_new=cause.why_new or None,
+        needs_both_versions=group.needs_both_versions,
         judge=finding.judge,
         line=finding.line,
         steps=[f"{step.place}: {step.text}" for step in steps_of(group)],

@@ -88,6 +88,8 @@ class ThreadedView:
 
     def advice(self, worst: AnswerCause) -> str:
         """Return how to accept old findings, unless the user has asked for these findings."""
+        if self._outcome.status == "inconclusive":
+            return _advice_without_failure(self._outcome)
         if self._outcome.replay or self._outcome.against or self._outcome.result.search.wanted:
             return ""
         return "to fail only on new findings, add --against REVISION, or --baseline FILE"
