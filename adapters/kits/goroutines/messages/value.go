@@ -119,85 +119,46 @@ func isText(text string) bool {
 // A jsonDecoder reads JSON values, and keeps the order of their fields.
 type jsonDecoder struct{ *json.Decoder }
 
-func newJSONDecoder(r io.Reader) jsonDecoder { return jsonDecoder{json.NewDecoder(r)} }
+func newJSONDecoder(r io.Reader) jsonDecoder {
+	d := json.NewDecoder(r)
+	d.UseNumber()
+	return jsonDecoder{d}
+}
 
 // next returns a value as soon as its last byte is there.
 func (d jsonDecoder) next() (value any, err error) {
 	defer catch(&err)
-	var valid json.RawMessage
-	require(d.Decode(&valid) == nil)
-	text := jsonText(valid)
-	return text.value(0), nil
+	return d.value(0), nil
 }
 
-// A jsonText is the unread rest of valid JSON. Decoder.Token would read it several times slower.
-type jsonText string
-
-// peek skips white space and separators, and returns the next byte.
-func (t *jsonText) peek() byte {
-	for first := (*t)[0]; first <= ' ' || first == ',' || first == ':'; first = (*t)[0] {
-		t.take(1)
-	}
-	return (*t)[0]
-}
-
-func (t *jsonText) take(length int) (taken string) {
-	taken, *t = string((*t)[:length]), (*t)[length:]
-	return taken
-}
-
-func (t *jsonText) value(depth int) any {
-	require(depth < maxDepth)
-	switch t.peek() {
-	case '[':
+func (d jsonDecoder) value(depth int) any {
+	token, err := d.Token()
+	require(err == nil && depth < maxDepth)
+	switch token {
+	case json.Delim('['):
 		list := []any{}
-		for t.take(1); t.peek() != ']'; {
-			list = append(list, t.value(depth+1))
+		for d.More() {
+			list = append(list, d.value(depth+1))
 		}
-		t.take(1)
+		d.end()
 		return list
-	case '{':
+	case json.Delim('{'):
 		o := object{}
-		for t.take(1); t.peek() != '}'; {
-			o = append(o, field{t.text(), t.value(depth + 1)})
+		for d.More() {
+			o = append(o, field{keyText(d.value(depth)), d.value(depth + 1)})
 		}
-		t.take(1)
+		d.end()
 		return o
-	case '"':
-		return t.text()
-	case 't', 'f':
-		return t.word() == "true"
-	case 'n':
-		t.word()
-		return nil
 	}
-	return parseNumber(t.word())
+	if number, ok := token.(json.Number); ok {
+		return parseNumber(string(number))
+	}
+	return token
 }
 
-// word reads a number, or a literal such as null.
-func (t *jsonText) word() string {
-	length := strings.IndexAny(string(*t), ",]} \t\r\n")
-	if length < 0 {
-		length = len(*t)
-	}
-	return t.take(length)
-}
-
-func (t *jsonText) text() string {
-	end, isPlain := 1, true
-	for ; (*t)[end] != '"'; end++ {
-		isPlain = isPlain && (*t)[end] != '\\' && (*t)[end] < utf8.RuneSelf
-		if (*t)[end] == '\\' {
-			end++
-		}
-	}
-	quoted := t.take(end + 1)
-	if isPlain {
-		return quoted[1:end]
-	}
-	var text string
-	json.Unmarshal([]byte(quoted), &text)
-	return text
+func (d jsonDecoder) end() {
+	_, err := d.Token()
+	require(err == nil)
 }
 
 func parseNumber(text string) any {

@@ -1,9 +1,10 @@
 package main
 
 import (
-	"container/heap"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
+	"sort"
 	"time"
 
 	"raftref/goroutines/scheduler"
@@ -18,32 +19,12 @@ type action struct {
 	// isItem puts it before the other actions of its time. A replay adds its items at the start, and
 	// the planner as it goes, so the order of adding must not decide that.
 	isItem bool
-	// number counts the actions that were added before it.
-	number int
 	do     func()
-}
-
-// actions is a heap, since each connection leaves a timeout in it for minutes.
-type actions []*action
-
-func (a actions) Len() int      { return len(a) }
-func (a actions) Swap(i, j int) { a[i], a[j] = a[j], a[i] }
-func (a actions) Less(i, j int) bool {
-	if a[i].at == a[j].at && a[i].isItem != a[j].isItem {
-		return a[i].isItem
-	}
-	return a[i].at < a[j].at || a[i].at == a[j].at && a[i].number < a[j].number
-}
-func (a *actions) Push(next any) { *a = append(*a, next.(*action)) }
-func (a *actions) Pop() (last any) {
-	*a, last = (*a)[:len(*a)-1], (*a)[len(*a)-1]
-	return last
 }
 
 // A clock runs actions in the order of their times, and else in the order in which they were added.
 type clock struct {
-	actions actions
-	added   int
+	actions []action // the next one is last
 	timer   *time.Timer
 	wakeAt  time.Duration
 }
@@ -53,8 +34,12 @@ func newClock() clock { return clock{timer: time.NewTimer(time.Hour)} }
 func (c *clock) after(delay time.Duration, do func()) { c.add(action{at: now() + delay, do: do}) }
 
 func (c *clock) add(next action) {
-	next.number, c.added = c.added, c.added+1
-	heap.Push(&c.actions, &next)
+	// Each connection leaves a timeout for minutes, so there may be many actions.
+	place := sort.Search(len(c.actions), func(index int) bool {
+		other := c.actions[index]
+		return other.at < next.at || other.at == next.at && (other.isItem || !next.isItem)
+	})
+	c.actions = slices.Insert(c.actions, place, next)
 	if next.at < c.wakeAt {
 		c.setTimer(next.at)
 	}
@@ -70,12 +55,14 @@ func (w *world) runFor(duration time.Duration) {
 	c := &w.clock
 	for end := now() + duration; now() < end; {
 		wakeAt := end
-		if len(c.actions) > 0 {
-			if c.actions[0].at <= now() {
-				heap.Pop(&c.actions).(*action).do()
+		if last := len(c.actions) - 1; last >= 0 {
+			next := c.actions[last]
+			if next.at <= now() {
+				c.actions = c.actions[:last]
+				next.do()
 				continue
 			}
-			wakeAt = min(end, c.actions[0].at)
+			wakeAt = min(end, next.at)
 		}
 		c.setTimer(wakeAt)
 		<-c.timer.C
