@@ -269,10 +269,28 @@ def test_a_violation_that_also_occurs_alone_is_no_consequence(with_harm, world, 
     assert [(it["runs"], it["also"]) for it in report(1)["causes"]] == [(1, []), (1, [])]
 
 
-def test_a_failed_check_does_not_wait_for_every_stall(world, report):
+@pytest.mark.parametrize("workers", [1, 2])
+def test_a_failed_check_does_not_wait_for_every_stall(workers, world, report):
     stalled = healthy().note("stall", key="no-commit", text="nothing commits")
     world(*[stalled.given(t=150_000, election_timeout_ms=500)] * 3)
+    found = report(1, f"{CONFORM} --workers {workers}")
+    assert (found["runs"], found["causes"][0]["runs"]) == (3, 1)  # hasty runs have other seeds
+
+
+def test_a_failed_check_ends_if_its_hasty_runs_are_slow_too(world, report):
+    world(other=forgetting().given(work=50_000))
+    assert report(1)["runs"] == 2
+
+
+def test_a_failed_check_ends_at_an_endless_loop(world, report):
+    failure = {"server": 1, "life": 1, "kind": "spin", "message": "", "stack": "", "output": ""}
+    world(healthy().note("failure", **failure).given())
     assert report(1)["runs"] == 1
+
+
+def test_a_check_that_may_pass_waits_for_every_stall(world, report):
+    stalled = healthy().note("stall", key="no-commit", text="nothing commits")
+    world(*[stalled.given(t=150_000, election_timeout_ms=500)] * 3)
     assert report(0, f"{CONFORM} --baseline known.toml --update-baseline")["runs"] == 3
     assert report(0, f"{CONFORM} --baseline known.toml")["runs"] == 3
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import RefusedSettings, start_run
@@ -46,7 +47,10 @@ def calibrated(
     """
     seen: dict[str, list[RunFinding]] = {}
     scenes, checks = 0, set[str]()
-    with TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
+    with (
+        TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name,
+        naming_long_runs(Path(name), on_progress) as show,
+    ):
 
         def judged(seed: int, control: str = "") -> JudgedRun:
             spec, settings = RunSpec(seed=seed, is_calm=True), {"OUTPUT": 0, "CONTROL": control}
@@ -54,7 +58,7 @@ def calibrated(
             return judge_run(ended, harness, Path(name, "history"))
 
         for seed in range(CALM_RUNS):
-            on_progress(f"{seed} of {CALM_RUNS} runs without faults")
+            show(f"{seed} of {CALM_RUNS} runs without faults")
             run = judged(seed)
             scenes, checks = run.world.scenes, checks | run.world.checks
             if _fails(run):

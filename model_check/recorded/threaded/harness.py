@@ -54,6 +54,8 @@ class Harness:
     """Whether the adapter passes on a value with a padding."""
     skips_repetitions: bool = False
     """Whether the adapter also reports the repeated commands that its state machine skips."""
+    takes_any_work: bool = False
+    """Whether only packets limit the work of a run, as when a stall is repeated."""
     date: datetime = field(default_factory=coming_date)
     """The servers' date at the start of each run."""
     disk_model: Literal[1, 2] = 2

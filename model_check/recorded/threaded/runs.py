@@ -153,6 +153,7 @@ def start_run(
             "SERVERS": harness.servers,
             "SNAPSHOTS": int(harness.may_snapshot),
             "SHORT_VALUES": int(not harness.takes_long_values),
+            "ANY_WORK": int(harness.takes_any_work),
             "SCHEDULE": "",
             "CONTROL": variables.get("CONTROL", ""),
             "DATE": round(harness.date.timestamp() * 1e6),

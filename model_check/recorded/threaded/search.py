@@ -31,6 +31,7 @@ from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline, enforced, interrupts_deferred
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.runner.series import RunProgress, results_in_order
 from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
 from model_check.recorded.threaded.causes import (
@@ -48,8 +49,9 @@ from model_check.recorded.threaded.examples.merging import merged, without_forei
 from model_check.recorded.threaded.harness import UPGRADE, Harness
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
-from model_check.recorded.threaded.scenes import patient_seed, scene_seeds
+from model_check.recorded.threaded.scenes import HASTY, patient_seed, scene_seeds
 from model_check.recorded.threaded.upgrades import with_upgrades, with_versions
+from model_check.recorded.threaded.world.failures import LIMITS
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.scope import CheckScope
 
@@ -104,8 +106,9 @@ class ThreadedSearch:
     fail_on: FailOn = "any"
     """The mildest consequence that fails the check."""
     may_end_early: bool = False
-    """Whether to stop at a finding, or at a run without a verdict, once stalls and limits have made
-    the world's runs much longer. Also whether to leave a part of the budget for the examples."""
+    """Whether to hurry or stop at a finding, or stop at a run without a verdict, once stalls and
+    limits have made the world's runs much longer. Also whether to leave a part of the budget for
+    the examples."""
     shortens: bool = True
     """Whether to look for simpler examples."""
     scenes: int = 0
@@ -187,8 +190,11 @@ def search_runs(
         TargetError: if the harness cannot work.
         OSError: if a file cannot be written.
     """
-    with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
-        batch = _Batch(search, Path(name), deadline, on_progress)
+    with (
+        tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name,
+        naming_long_runs(Path(name), on_progress) as show,
+    ):
+        batch = _Batch(search, Path(name), deadline, show)
         batch.make_runs()
         with deadline.finishing():
             groups, why_new = batch.new_groups()
@@ -201,9 +207,9 @@ def search_runs(
         if search.shortens and not (batch.stopped_by or is_replay):
             # This only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), deadline.sparing(spare), enforced(deadline):
-                _simplify(groups, search, Path(name), deadline, on_progress)
+                _simplify(groups, search, Path(name), deadline, show)
         if search.base:
-            others = search.harness, search.base, Path(name), deadline, on_progress
+            others = search.harness, search.base, Path(name), deadline, show
             with deadline.sparing(spare / 2):
                 groups = [with_versions(group, *others) for group in groups]
         with deadline.finishing():
@@ -228,6 +234,8 @@ class _Batch:
         self._limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
         self._unjudged: list[str] = []
         self._shown: set[Signature] = set()
+        self._excess_before_haste = 0
+        """The excess cost at which the runs have become hasty, if they have."""
         self.stopped_by = ""
         """The interrupt or the limit that has ended the runs early."""
 
@@ -251,7 +259,7 @@ class _Batch:
                         self._on_progress,
                         tolerates_some=search.fail_on != "any",
                     )
-                runs = runner.planned(untaken)
+                runs = self._planned(runner, untaken)
                 for run in self._progress.track(runs, deadline, self._on_progress):
                     with interrupts_deferred():
                         run = self._take(run)
@@ -265,6 +273,19 @@ class _Batch:
                 if future.done() and not (future.cancelled() or future.exception()):
                     self._progress.done += 1
                     self._take(future.result())
+
+    def _planned(
+        self, runner: _Runner, untaken: dict[int, Future[HarnessRun]]
+    ) -> Iterator[HarnessRun]:
+        """Yield the runs. Those that were begun before the haste are dropped, so that the result
+        does not depend on the number of workers."""
+        for run in runner.planned(untaken):
+            yield run
+            if self._excess_before_haste:
+                while untaken:
+                    untaken.popitem()[1].cancel()
+                yield from runner.planned(untaken, hasty_from=self.runs)
+                return
 
     def _take(self, run: HarnessRun) -> HarnessRun:
         """Count a run, and show its findings of new kinds. Return it with the wanted findings."""
@@ -286,14 +307,26 @@ class _Batch:
         return run
 
     def _may_stop_after(self, run: HarnessRun) -> bool:
-        """Return whether to make no further run, as a slow search does once it has failed."""
-        search, comparison = self._search, self._comparison
-        is_slow = search.may_end_early and 2 * self._scope.excess_cost > search.runs
+        """Return whether to make no further run. A slow search that has failed first goes on with
+        hasty runs, and stops if those are slow too."""
+        search, comparison, excess = self._search, self._comparison, self._scope.excess_cost
+        is_slow = search.may_end_early and 2 * (excess - self._excess_before_haste) > search.runs
+        if is_slow and self._would_haste_help():
+            self._excess_before_haste, is_slow = excess, False
         must_stop = is_slow and bool(run.inconclusive_reason)
         fails = consequence_of(run.findings, search.fail_on).fails
         if must_stop or (fails and (search.stop_at_first or is_slow)):
             must_stop |= comparison.has_new_kind() if comparison else self._tally.has_new_finding
         return must_stop or self._must_explain()
+
+    def _would_haste_help(self) -> bool:
+        """Return whether the search has failed, so that it needs no verdict on further stalls. An
+        endless loop takes as long in a hasty run, and a base must get the same runs."""
+        if self._excess_before_haste or self._comparison:
+            return False
+        found = [group.finding for group in self._tally.groups()]
+        has_failed = bool(found) and consequence_of(found, self._search.fail_on).fails
+        return has_failed and not any(it.signature.key in LIMITS for it in found)
 
     def _must_explain(self) -> bool:
         """Return whether the search has failed, and the rest of the budget is for its examples."""
@@ -484,9 +517,12 @@ class _Runner:
     pool: Executor | None
     deadline: Deadline
 
-    def planned(self, untaken: dict[int, Future[HarnessRun]]) -> Iterator[HarnessRun]:
+    def planned(
+        self, untaken: dict[int, Future[HarnessRun]], hasty_from: int = 0
+    ) -> Iterator[HarnessRun]:
         """Yield the checked runs of the search, in the order of their seeds. ``untaken`` has those
-        that were begun, but not yet yielded."""
+        that were begun, but not yet yielded. With ``hasty_from``, skip that many runs, and make the
+        others hasty."""
         harness, twice = self.search.harness, frozenset[int]()
         chain_of_seeds = seeds_from(self.search.seed)
         if harness.is_world:
@@ -499,7 +535,8 @@ class _Runner:
             twice = frozenset(islice(seeds_from(self.search.seed), 0, self.search.runs, step))
         else:
             chain_of_seeds = with_disk_faults(chain_of_seeds)
-        seeds = islice(chain_of_seeds, self.search.runs)
+        haste = HASTY if hasty_from else 0
+        seeds = (seed | haste for seed in islice(chain_of_seeds, hasty_from, self.search.runs))
         make = partial(_planned_run, twice=twice, is_calm=self.search.is_calm)
         runs = self._results(make, ((harness, seed) for seed in seeds), untaken)
         for number, run in enumerate(runs):
@@ -543,11 +580,13 @@ def _planned_run(
     is_calm: bool,
 ) -> HarnessRun:
     """Return the checked run of a seed, which is made twice if it is among those seeds."""
-    manner = RunManner(is_calm=is_calm, is_repeated=seed in twice)
+    manner = RunManner(is_calm=is_calm, is_repeated=seed & ~HASTY in twice)
     run = run_and_check(harness, seed, directory, unusual, options, manner)
     if patient := patient_seed(seed, run.findings):
         run.discard()
-        run = run_and_check(harness, patient, directory, unusual, options, manner)
+        first, run = run, run_and_check(harness, patient, directory, unusual, options, manner)
+        if first.world and run.world:
+            run = replace(run, world=replace(run.world, cost=first.world.cost + run.world.cost))
     return run
 
 

@@ -25,6 +25,8 @@
 //	OUTPUT       0 drops what the servers print
 //	SPECTRA      1 notes the blocks of code that each step has executed
 //	BRIEF        1 ends the run with its faults, if only its spectra are wanted
+//	ACTIVITY     a file for what the run is doing
+//	ANY_WORK     1 leaves only the limit on packets; see work.go
 //	HELLO        1 only checks that the adapter starts, and that its Config is valid
 //
 // The files:
@@ -38,6 +40,7 @@
 //	scenes.go    scripted runs; majority.go judges their lasting faults
 //	disks.go     errors, damage and stops; diskaims.go and diskscenes.go plan them
 //	recovery.go  the fault-free phase, with reads.go; traffic.go ends a costly one early
+//	work.go      the limits on work; activity.go tells what a long run is doing
 //	notes.go     the notes, with reach.go; output.go has the servers' output, and spectra.go their executed code
 package main
 
@@ -84,9 +87,8 @@ type world struct {
 	lateSnapshots
 	// firstProbe is the number of the first write that shows the current recovery.
 	firstProbe int
-	// latePackets counts the packets of the fault-free phase, and traffic those of its current step.
-	latePackets int
-	traffic     traffic
+	// traffic counts the packets of the current step of the fault-free phase.
+	traffic traffic
 	// pendingChange is the change of the members whose outcome is not known, if any.
 	pendingChange *item
 	// planner is nil in a replay, and once the faults have ended.
@@ -121,12 +123,7 @@ func main() {
 	} else {
 		w.plan()
 	}
-	if steering.Number("BRIEF") == 0 {
-		if w.endFaults(); w.awaitMajority() {
-			w.awaitRecovery()
-		}
-	}
-	w.finish()
+	w.conclude()
 }
 
 func (w *world) mayTakeSnapshots() bool {

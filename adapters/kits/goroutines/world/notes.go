@@ -103,7 +103,7 @@ func (w *world) noteWorld() {
 	note("world", object{
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
-		"late_packets": w.latePackets, "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
+		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
 		"scenes": w.sceneCount, "at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages,
 	})
 }

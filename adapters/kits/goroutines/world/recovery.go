@@ -68,11 +68,7 @@ func (r *recovery) await(patience time.Duration, holds func() bool) bool {
 		if holds() {
 			return true
 		}
-		if r.latePackets > mostPackets {
-			const format = "its progress is not judged: the cluster has sent over %d packets in the %v after the faults, and may yet recover"
-			steering.Note("cut", fmt.Sprintf(format, mostPackets, rounded(now()-r.began)))
-			r.finish()
-		}
+		r.limitWork()
 		return false
 	})
 }

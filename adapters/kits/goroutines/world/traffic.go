@@ -37,7 +37,6 @@ func (w *world) countPacket(packet network.Packet) {
 	if w.traffic.packets == nil {
 		return
 	}
-	w.latePackets++
 	w.traffic.packets[route{packet.From, packet.To}]++
 	if !packet.IsReply {
 		w.traffic.requests[route{packet.From, packet.To}]++

@@ -14,8 +14,9 @@ const (
 	mostPackets, mostBytes, mostSteps = 200_000, 1 << 30, 100_000_000
 	// The faults get only a share, which each write of a load raises. The wire needs room for the recovery.
 	shareOfFaults, shareOfWrite = 0.25, 0.0002
-	// With the bit isHasty in its seed, a run waits only hastyPatience election timeouts for its recovery.
-	isHasty, hastyPatience = 1 << 53, 30
+	// With the bit isHasty in its seed, a run waits only hastyPatience election timeouts for its recovery,
+	// and each phase after its start gets only hastyShare.
+	isHasty, hastyPatience, hastyShare = 1 << 53, 30, 0.05
 	// The phases have the names that the progress line shows. The start lasts until the first fault.
 	startPhase, faultsPhase, recoveryPhase = "start", "faults", "recovery"
 )
@@ -69,6 +70,17 @@ func (w *world) lateWork() int {
 	return 0
 }
 
+// isAtLimit reports whether the current phase has had its work.
+func (w *world) isAtLimit() bool {
+	k, allowed := w.work(), 1.0
+	if k.phase != startPhase && w.seed&isHasty != 0 {
+		allowed = hastyShare
+	} else if k.phase == faultsPhase {
+		allowed = min(1, shareOfFaults+shareOfWrite*float64(w.loaded))
+	}
+	return k.share() > allowed
+}
+
 // checkWork is called whenever time has passed. If the planner's phase has had its work, the run goes on
 // with its recovery, as a replay that ends here does, and checkWork does not return.
 func (w *world) checkWork() {
@@ -84,11 +96,7 @@ func (w *world) checkWork() {
 	if now() >= activity.writtenAt+w.unit || activity.steps > mostSteps/200 {
 		activity.write(k.phase)
 	}
-	allowed := 1.0
-	if k.phase == faultsPhase {
-		allowed = min(1, shareOfFaults+shareOfWrite*float64(w.loaded))
-	}
-	if w.planner == nil || k.share() <= allowed {
+	if w.planner == nil || !w.isAtLimit() {
 		return
 	}
 	overrun = k.share()
@@ -116,7 +124,7 @@ func (w *world) conclude() {
 // limitWork ends the run without a verdict on its recovery, if that has had its work.
 func (r *recovery) limitWork() {
 	waited, reason := now()-r.began, ""
-	if r.work().share() > 1 {
+	if r.isAtLimit() {
 		reason = fmt.Sprintf("it has reached the limit on work, with %v", r.work())
 	} else if r.seed&isHasty != 0 && waited > hastyPatience*r.unit {
 		reason = "a check that has failed does not wait out every stall"

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal, NamedTuple
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import FIRST_DATE, Harness
 from model_check.recorded.threaded.runs import HarnessRun
@@ -64,6 +65,7 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return replace(
             harness,
             servers=self.servers,
+            takes_any_work=self.finding.violates == PROGRESS,
             doubted=frozenset(self.unchecked),
             date=self.date,
             disk_model=self.disk_model,

@@ -295,7 +295,7 @@ def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
         return _COST_OF_LIMIT
     least = _COST_OF_STALL if any(notes_of(StallNote, notes)) else 1
     length = int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH)
-    return max(length, world.late_packets // _USUAL_PACKETS, world.loaded // _USUAL_LOAD, least)
+    return max(length, world.work // _USUAL_PACKETS, world.loaded // _USUAL_LOAD, least)
 
 
 def _decoded(text: str) -> Any:

@@ -57,8 +57,8 @@ class WorldNote(Note, kw_only=True):
     """The reason why some connections were not recorded."""
     warnings: dict[str, str] = {}
     """By kind, an oddity that is no violation, such as a busy loop."""
-    late_packets: int = 0
-    """The number of packets after the faults have ended."""
+    work: int = 0
+    """The work of the recovery, and of faults that have reached their limit, in packets."""
     loaded: int = 0
     """The number of writes that items of the kind ``load`` have made."""
     disk_faults: list[str] | None = None
