@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"raftref/goroutines"
@@ -48,8 +50,11 @@ func configured(config goroutines.Config) goroutines.Config {
 	if has("no-faults") {
 		config.DiskFaults = 0
 	}
+	if has("short-pauses") {
+		config.Without |= goroutines.LongPauses
+	}
 	config.BarePOSIX = has("posix")
-	config.DurableMachine, config.RecoversFromErrors, config.RepairsDamage = has("machine"), has("recovers"), has("repairs")
+	config.DurableMachine, config.RecoversFromErrors, config.RepairsDamage = has("machine") || has("background"), has("recovers"), has("repairs")
 	return config
 }
 
@@ -104,6 +109,8 @@ func (n *Node) save(from int) (err error) {
 		return server.TrySync(func() { n.file.Sync() })
 	case has("keys"):
 		return n.saveKeys(from)
+	case has("segments"):
+		return n.saveSegments(from)
 	case has("one-file"):
 		return replace("snapshot", record{n.term, n.votedFor, 1, n.log[1:]})
 	case has("rewrites"), has("refuses"):
@@ -130,11 +137,17 @@ func replace(name string, value any) error {
 		return err
 	}
 	defer file.Close()
-	if err = json.NewEncoder(file).Encode(value); err == nil && !has("renames-unsynced") {
+	if err = json.NewEncoder(file).Encode(value); err == nil && !has("renames-unsynced") && !has("renames-first") {
 		err = file.Sync()
+	}
+	if err == nil && has("removes-first") {
+		os.Remove(at(name))
 	}
 	if err == nil {
 		err = os.Rename(file.Name(), at(name))
+	}
+	if err == nil && has("renames-first") {
+		err = file.Sync()
 	}
 	if err == nil {
 		err = syncDir()
@@ -183,6 +196,41 @@ func (n *Node) compact(context.Context) error {
 	return nil
 }
 
+func segments() []string {
+	files, err := os.ReadDir(server.Dir)
+	must(err)
+	var names []string
+	for _, file := range files {
+		if strings.HasPrefix(file.Name(), "segment-") {
+			names = append(names, file.Name())
+		}
+	}
+	return names
+}
+
+// saveSegments writes a record for each entry, and syncs once. A full log file becomes a segment.
+func (n *Node) saveSegments(from int) (err error) {
+	const segmentSize = 1500
+	for index := from; index == from || index < len(n.log); index++ {
+		if size > segmentSize {
+			if !has("rolls-unsynced") {
+				must(n.file.Sync())
+			}
+			n.file.Close()
+			must(os.Rename(at("raft.log"), at(fmt.Sprintf("segment-%04d", len(segments())))))
+			n.file, err = os.OpenFile(at("raft.log"), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
+			must(err)
+			must(syncDir())
+			size = 0
+		}
+		data, _ := json.Marshal(record{n.term, n.votedFor, index, n.log[index:min(index+1, len(n.log))]})
+		count, err := n.file.Write(append(data, '\n'))
+		must(err)
+		size += int64(count)
+	}
+	return n.file.Sync()
+}
+
 // saveKeys stores each entry under a key of its own.
 func (n *Node) saveKeys(from int) (err error) {
 	key := func(index int) string { return fmt.Sprint("entry-", index) }
@@ -223,6 +271,18 @@ func (n *Node) take(r record) {
 	n.term, n.votedFor, n.log = r.Term, r.VotedFor, append(n.log[:r.From], r.Entries...)
 }
 
+func (n *Node) loadSegments() {
+	for _, name := range segments() {
+		data, err := os.ReadFile(at(name))
+		must(err)
+		for line := range bytes.Lines(data) {
+			if r := (record{}); json.Unmarshal(line, &r) == nil {
+				n.take(r)
+			}
+		}
+	}
+}
+
 func (n *Node) load(string) (err error) {
 	if has("in-memory") {
 		return nil
@@ -236,6 +296,9 @@ func (n *Node) load(string) (err error) {
 	}
 	for entry := (Entry{}); has("keys") && read(fmt.Sprint("entry-", len(n.log)), &entry); {
 		n.log = append(n.log, entry)
+	}
+	if has("segments") {
+		n.loadSegments()
 	}
 	n.file, err = os.OpenFile(at("raft.log"), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	must(err)
@@ -263,6 +326,11 @@ func (n *Node) load(string) (err error) {
 	if has("keeps-torn-record") {
 		size = int64(len(data))
 	}
+	if has("repairs-in-place") {
+		must(n.file.Truncate(0))
+		_, err = n.file.Write(data[:size])
+		must(err)
+	}
 	must(n.file.Truncate(size))
 	for !n.store("start", len(n.log)) {
 		time.Sleep(heartbeatInterval)
@@ -278,7 +346,49 @@ type machine struct {
 	Values map[string]string
 }
 
+// background is a state machine that a goroutine of its own stores now and then.
+var background struct {
+	sync.Mutex
+	machine
+}
+
+func (n *Node) resumeInBackground() {
+	background.Values = map[string]string{}
+	read("machine", &background.machine)
+	resumed, n.values = background.Index, maps.Clone(background.Values)
+	server.Resume(resumed)
+	go func() {
+		for stored := resumed; ; time.Sleep(heartbeatInterval * 3 / 2) {
+			background.Lock()
+			if background.Index > stored {
+				stored = background.Index
+				must(replace("machine", background.machine))
+			}
+			background.Unlock()
+		}
+	}()
+}
+
+// applyInBackground applies an entry in two steps. After a crash between them, applying it again is
+// harmless, but skipping it is not.
+func applyInBackground(index int, operation Operation) {
+	steps := []func(){func() { background.Values[operation.Key] = operation.Value }, func() { background.Index = index }}
+	if operation.Value == "" {
+		steps = steps[1:]
+	} else if has("index-first") {
+		slices.Reverse(steps)
+	}
+	for _, step := range steps {
+		background.Lock()
+		step()
+		background.Unlock()
+	}
+}
+
 func (n *Node) resume() {
+	if has("background") {
+		n.resumeInBackground()
+	}
 	if !has("machine") {
 		return
 	}
@@ -295,6 +405,9 @@ func (n *Node) resume() {
 func (n *Node) storeMachine(index int) {
 	for abstains && has("never-applies") {
 		n.committed.Wait()
+	}
+	if has("background") {
+		applyInBackground(index, n.log[index].Command)
 	}
 	if has("machine") {
 		must(replace("machine", machine{index, n.values}))

@@ -1,5 +1,6 @@
 """Bugs in the storage of the example for goroutines are found, and their corrections pass."""
 
+from collections import Counter
 from itertools import islice
 from pathlib import Path
 
@@ -40,12 +41,17 @@ FAULTY = {
     "damage keeps-torn-record cuts-at-bad-record": "raft.log",
     "machine repeats-last": "after its state machine has resumed",
     "machine stores-commit resumes-at-commit": "and skips",
+    "background index-first": " in main.applyInBackground (storage.go:",
+    "segments rolls-unsynced": "unsynced bytes of segment-",
+    "snapshots renames-first": "unsynced bytes of snapshot",
+    "snapshots removes-first": "calls compact",
+    "repairs-in-place": "restarts",
 }
 """By the words that choose a bug in ``storage.go``, a part of its story."""
 CORRECT = [
     *("panics stores-commit machine", "stays-silent", "rewrites", "refuses recovers", "keys"),
     *("interface", "interface in-memory", "damage snapshots", "damage abstains", "damage one-file"),
-    *("posix", "no-dir-sync"),
+    *("posix", "no-dir-sync", "background snapshots", "segments"),
 ]
 
 
@@ -99,3 +105,20 @@ def test_a_correction_passes(run, case, first):
 @pytest.mark.parametrize("case", ["ignores-writes", "no-dir-sync", "cuts-at-bad-record"])
 def test_an_adapter_gets_no_fault_that_it_has_not_asked_for(run, case):
     assert not any(run(f"no-faults {case}", seed).findings for seed in range(25))
+
+
+def test_each_fault_that_an_adapter_asks_for_strikes_often_and_some_fault_in_most_runs(run):
+    kinds = "write error", "sync error", "read error", "torn record", "bad record"
+    struck = [
+        [kind for kind in kinds if f"runs with {kind}" in reached]
+        for reached in (run("damage abstains", seed).reached for seed in quick(0))
+    ]
+    counts = Counter(kind for each in struck for kind in each)
+    assert min(counts[kind] for kind in kinds) > len(struck) / 8, counts
+    assert sum(map(bool, struck)) > len(struck) / 2
+
+
+def test_an_adapter_without_long_pauses_gets_none_at_a_lock(run):
+    runs = (run("background short-pauses", seed, is_detailed=True) for seed in range(20))
+    chosen = (item.get("pauses", {}) for made in runs for item in made.world.schedule.items)
+    assert {pauses["Longest"] for pauses in chosen if "Site" in pauses} == {10_000_000}
