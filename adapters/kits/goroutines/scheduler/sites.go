@@ -38,9 +38,7 @@ func Sleepers() uint32 { return sleepers }
 // small function that locks.
 func passSite(g *goroutine) {
 	var counters [3]uintptr
-	if runtime.Callers(pointDepth-1, counters[:]) < len(counters) {
-		return
-	}
+	runtime.Callers(pointDepth-1, counters[:]) // the runtime is the caller of a goroutine's first function
 	operation, place, caller := siteAt(counters[0]), siteAt(counters[1]), siteAt(counters[2])
 	if !place.isUsers || !strings.HasPrefix(operation.Function, "sync.") {
 		return
@@ -54,23 +52,17 @@ func passSite(g *goroutine) {
 			number = mix(number, uint32(each.Line))
 		}
 	}
-	if number != awaitedSite {
-		if reportsSites {
-			OnSite(number, "")
+	if number == awaitedSite {
+		moment := "before a lock"
+		if strings.HasSuffix(operation.Function, "Unlock") {
+			moment = "after an unlock"
 		}
-		return
+		awaitedSite = 0
+		OnSite(number, fmt.Sprintf("%s in %s < %s", moment, place.short(), caller.short()))
+		sleep(g, longest)
+	} else if reportsSites {
+		OnSite(number, "")
 	}
-	moment := "before a lock"
-	if strings.HasSuffix(operation.Function, "Unlock") {
-		moment = "after an unlock"
-	}
-	pause := fmt.Sprintf("%s in %s", moment, place.short())
-	if caller.isUsers {
-		pause += " < " + caller.short().String()
-	}
-	awaitedSite = 0
-	OnSite(number, pause)
-	sleep(g, longest)
 }
 
 func (s *site) short() Frame { return Frame{path.Base(s.Function), path.Base(s.File), s.Line} }

@@ -39,7 +39,8 @@ type aims struct {
 }
 
 func newAims() aims {
-	return aims{hasOwnEntry: map[*server]bool{}, fileChanges: map[*server]int{}, wasTorn: map[*server]bool{}, windows: newWindows()}
+	unseen := windows{passes: map[window]int{}, struck: map[window]int{}, unsynced: map[*server][]string{}}
+	return aims{hasOwnEntry: map[*server]bool{}, fileChanges: map[*server]int{}, wasTorn: map[*server]bool{}, windows: unseen}
 }
 
 func (p *planner) drawAims() {
@@ -268,8 +269,8 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 	if change.Kind == disk.Paused {
 		noteEvent(object{"server": s.id}, "server %d has a goroutine paused %s", s.id, change.File)
 	}
-	if p != nil && p.watched == s {
-		p.onWatched(change)
+	if p != nil && p.onWatched != nil {
+		p.onWatched(s, change)
 	}
 	if p == nil || change.Kind >= disk.Passed || p.onFileChange != nil && p.onFileChange(s, change) {
 		return
@@ -280,7 +281,7 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 		p.inject(0, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
 	case p.fileChanges[s] > 0:
 		// A frequent window counts only now and then, or it would crowd the others out.
-		if !p.isRare(passed) && p.Chance(0.5) {
+		if p.weight(passed) == 0 && p.Chance(0.5) {
 			return
 		}
 		if p.fileChanges[s]--; p.fileChanges[s] == 0 || change.IsTearable && p.hasPowerLosses && p.struck[passed] == 0 {

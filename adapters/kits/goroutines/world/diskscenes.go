@@ -15,10 +15,8 @@ const scenesPerRun = 3
 
 func (p *planner) failDisks() {
 	w, usual, atWindow := p.w, p.atDisk, p.atWindow
-	defer func() {
-		p.atDisk, p.atWindow = usual, atWindow
-		p.watchDisks(false)
-	}()
+	defer p.watchDisks(false)
+	defer func() { p.atDisk, p.atWindow = usual, atWindow }()
 	holdNotes()
 	defer releaseNotes()
 	for scene := 1; scene <= scenesPerRun; scene++ {
@@ -96,11 +94,10 @@ func (p *planner) endWithDiskFault() {
 	}
 	holdNotes()
 	defer releaseNotes()
-	if p.hasDiskFaults = true; p.beginDiskFaults() && p.w.mayRestart() {
-		p.aims, p.atDisk, p.crashes = newAims(), 0, -len(p.w.servers)
-		if p.awaitCalm() && len(p.followers()) > 1 && p.missingFaults() != nil {
-			p.addMissingFault()
-		}
+	p.hasDiskFaults, p.aims, p.crashes = true, newAims(), -len(p.w.servers)
+	hasBegun := p.beginDiskFaults() && p.w.mayRestart()
+	if p.atDisk = 0; hasBegun && p.awaitCalm() && len(p.followers()) > 1 && p.missingFaults() != nil {
+		p.addMissingFault()
 	}
 }
 

@@ -6,7 +6,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"raftref/goroutines/disk"
 	"raftref/goroutines/protocol"
@@ -14,12 +13,10 @@ import (
 )
 
 const (
-	// A window is rare if the most frequent one has been passed rareFactor times as often.
-	rareFactor = 3
-	// mostStrikes limits the crashes of a run in rare windows, and mostPauses its pauses at chosen sites.
-	mostStrikes, mostPauses = 6, 8
-	// mostMisses is the number of such pauses in a row during which a server may sync nothing.
-	mostMisses = 3
+	rareFactor  = 3 // a window is rare if the most frequent one has been passed this many times as often
+	mostStrikes = 6 // the crashes of a run in rare windows
+	mostPauses  = 8 // its pauses at chosen locks
+	mostMisses  = 3 // such pauses in a row, during which the server syncs nothing
 )
 
 // A window is the moment after one step of a server's work on its files.
@@ -36,19 +33,11 @@ var urgency = [...]float64{disk.Write: 1, disk.Truncate: 3, disk.Create: 1, disk
 
 // windows has the windows that a run has passed while its disks were watched.
 type windows struct {
-	passes, struck map[window]int
-	mostPasses     int
-	unsynced       map[*server][]string
-	// atWindow is the probability of a crash in a rare window.
-	atWindow float64
-	strikes  int
-	// onWatched takes the changes of one server, with its locks and pauses.
-	watched   *server
-	onWatched func(disk.Change)
-}
-
-func newWindows() windows {
-	return windows{passes: map[window]int{}, struck: map[window]int{}, unsynced: map[*server][]string{}}
+	passes, struck      map[window]int
+	mostPasses, strikes int
+	unsynced            map[*server][]string
+	atWindow            float64                    // the probability of a crash in a rare window
+	onWatched           func(*server, disk.Change) // also takes the locks and pauses
 }
 
 // pass counts the window of a change, and returns it.
@@ -63,12 +52,9 @@ func (w *windows) pass(s *server, change disk.Change) window {
 	return passed
 }
 
-func (w *windows) isRare(it window) bool { return w.passes[it] <= max(1, w.mostPasses/rareFactor) }
-
-// weight returns how much a crash in a window is worth now: nothing if it is frequent, and less after
-// each such crash.
+// weight returns the worth of a crash in a window: nothing if it is frequent, and less after each crash.
 func (w *windows) weight(it window) float64 {
-	if !w.isRare(it) {
+	if w.passes[it] > max(1, w.mostPasses/rareFactor) {
 		return 0
 	}
 	return urgency[it.kind] / float64(1+2*w.struck[it])
@@ -105,8 +91,7 @@ func (p *planner) strike(s *server, it window) {
 	if isLoaded && s == p.leader {
 		return
 	}
-	p.strikes++
-	p.struck[it]++
+	p.strikes, p.struck[it] = p.strikes+1, p.struck[it]+1
 	crash := item{Kind: kill, Servers: ids(s), Lasts: p.units(0, 0.2)}
 	if p.hasPowerLosses { // which may keep all, as a kill does
 		crash.Kind = power
@@ -135,22 +120,36 @@ func (p *planner) crashAmidPauses() {
 		keys = append(keys, fmt.Sprint("p", len(keys)))
 		p.writeAt(p.leader, 0, keys[len(keys)-1])
 	}
-	sites, longest, before := p.sitesOfWrites(s, write), w.unit/3, s.lives
-	limit := 2 * w.unit
+	// The sites are those that the server passes for a write, but not while it is idle, in a random order.
+	var sites []uint32
+	seen := map[uint32]bool{}
+	for _, isIdle := range []bool{true, false} {
+		p.watchLocks(s, scheduler.Pauses{ReportsSites: true}, !isIdle, write, func(change disk.Change) {
+			if change.Kind == disk.Passed && !seen[change.Site] && !isIdle {
+				sites = slices.Insert(sites, p.Intn(len(sites)+1), change.Site)
+			}
+			seen[change.Site] = true
+		})
+	}
+	longest, limit, before := w.unit/3, 2*w.unit, s.lives
 	if w.Without&protocol.LongPauses != 0 {
 		longest, limit = w.unit/50, w.unit/50
 	}
 	for tries, misses := 0, 0; tries < min(mostPauses, len(sites)) && misses < mostMisses && w.await(2*w.unit, s.isReady); tries++ {
 		write() // a store may sync only if it has changes
 		w.runFor(p.electionTime() / 2)
-		p.pauseGoroutines(s, scheduler.Pauses{Site: sites[tries], Longest: longest})
-		write()
-		if isPaused, hasSynced := p.awaitSyncInPause(s, longest); hasSynced {
-			p.crashes--
+		var isPaused, hasSynced bool
+		p.watchLocks(s, scheduler.Pauses{Site: sites[tries], Longest: longest}, true, write, func(change disk.Change) {
+			isPaused, hasSynced = isPaused || change.Kind == disk.Paused, hasSynced || isPaused && change.Kind == disk.Synced
+			if change.Kind == disk.Paused && s.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
+				p.callAt(s) // which may sync, too
+			}
+		})
+		if misses++; hasSynced {
+			p.crashes, misses = p.crashes-1, 0
 			p.crash(s, 0, w.unit/10)
 			w.runFor(w.unit / 3)
-			misses = 0
-		} else if misses++; isPaused { // its syncs may be rare
+		} else if isPaused { // its syncs may be rare
 			longest = min(2*longest, limit)
 		}
 	}
@@ -159,56 +158,27 @@ func (p *planner) crashAmidPauses() {
 	}
 }
 
-// pauseGoroutines injects pauses that last for a little more than the usual time between heartbeats.
-func (p *planner) pauseGoroutines(s *server, chosen scheduler.Pauses) {
+// watchLocks injects pauses for about a heartbeat, perhaps with a write, and shows a server's changes
+// meanwhile. It returns only when a pause is nearly over, since a store may need several syncs.
+func (p *planner) watchLocks(s *server, chosen scheduler.Pauses, writes bool, write func(), see func(disk.Change)) {
 	chosen.Shuffle = 0.2
-	p.inject(0, item{Kind: pauses, Servers: ids(s), Lasts: p.w.unit / 3, Pauses: &chosen})
-}
-
-// watch shows the changes of one server until a time, which see may move.
-func (p *planner) watch(s *server, end *time.Duration, see func(disk.Change)) {
-	p.watched, p.onWatched = s, see
-	s.disk.Watch(s.process(), true)
-	for now() < *end {
-		p.w.runFor(min(p.w.unit/100, *end-now()))
+	end := now() + p.inject(0, item{Kind: pauses, Servers: ids(s), Lasts: p.w.unit / 3, Pauses: &chosen}).Lasts
+	if writes {
+		write()
 	}
-	p.watched = nil
-	s.disk.Watch(s.process(), p.fileChanges[s] > 0 || p.mayStrike())
-}
-
-// sitesOfWrites returns the locks and unlocks that a server passes for a write, but not while it is
-// idle, in a random order.
-func (p *planner) sitesOfWrites(s *server, write func()) (sites []uint32) {
-	seen := map[uint32]bool{}
-	for _, isIdle := range []bool{true, false} {
-		if p.pauseGoroutines(s, scheduler.Pauses{ReportsSites: true}); !isIdle {
-			write()
+	p.onWatched = func(other *server, change disk.Change) {
+		if other != s {
+			return
 		}
-		p.watch(s, new(now()+p.w.unit/3), func(change disk.Change) {
-			if change.Kind == disk.Passed && !seen[change.Site] {
-				if seen[change.Site] = true; !isIdle {
-					sites = slices.Insert(sites, p.Intn(len(sites)+1), change.Site)
-				}
-			}
-		})
+		if see(change); change.Kind == disk.Paused {
+			end = now() + chosen.Longest*9/10
+		}
 	}
-	return sites
-}
-
-// awaitSyncInPause waits until the pause of a goroutine is nearly over, since a store may need several
-// syncs. An operator's call may cause them, too.
-func (p *planner) awaitSyncInPause(s *server, lasts time.Duration) (isPaused, hasSynced bool) {
-	end := now() + p.w.unit/3
-	p.watch(s, &end, func(change disk.Change) {
-		hasSynced = hasSynced || isPaused && change.Kind == disk.Synced
-		if change.Kind == disk.Paused && !isPaused {
-			isPaused, end = true, now()+lasts*9/10
-			if s.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
-				p.callAt(s)
-			}
-		}
-	})
-	return isPaused, hasSynced
+	for s.disk.Watch(s.process(), true); now() < end; {
+		p.w.runFor(min(p.w.unit/100, end-now()))
+	}
+	p.onWatched = nil
+	p.watchDisks(false)
 }
 
 // readAt compares a server's state machine with that of the leader, by reads. It may have to lead for that.
