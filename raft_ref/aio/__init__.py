@@ -3,7 +3,7 @@
 Importing this package patches nothing. From the top down:
 
 - `adapter` and `declarations` speak the protocol.
-- `calibration`, `trial` and `election_timer` use spare servers.
+- `calibration`, `trial`, `fault_trial` and `election_timer` use spare servers.
 - `clients` calls the optional methods for writes and reads; `client_trial` tries them first.
 - `machine` is one server across its restarts, and `timers` lets its time pass.
 - `process` is one start of a server. `steps` and `races` observe it between callbacks.

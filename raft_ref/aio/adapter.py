@@ -15,8 +15,14 @@ from raft_ref.aio import client_events, damage, disk_faults, election_timer, tim
 from raft_ref.aio.client_reports import ClientReports
 from raft_ref.aio.declarations import (
     CALL_TIMEOUT,
+    CLIENT_WAIT,
+    CLOCK_JUMP,
+    CLOCK_STEPS,
+    DEAD_CONNECTIONS,
     EXECUTOR_DONE,
+    LARGE_COMMAND,
     LATE_READ,
+    LONG_WAIT,
     NEXT_TASK,
     POWER_LOSS,
     PREEMPT,
@@ -33,6 +39,7 @@ from raft_ref.aio.process import Process
 from raft_ref.aio.server import Damage
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import Step
+from raft_ref.aio.values import LARGE_SIZES
 
 _REQUESTS_OF_CLIENTS = (
     Process.propose,
@@ -78,9 +85,9 @@ class AsyncioAdapter(Declarations):
     def request_timeout(self) -> list[Json]:
         return self._timeout(timers.request_timeout)
 
-    def propose(self, command: str) -> list[Json]:
-        self._clients.effect = self._process.clients.effect(command)
-        return self._run(Process.propose, command)
+    def propose(self, command: str, size: int = 0) -> list[Json]:
+        self._clients.effect = self._process.clients.effect(command, size)
+        return self._run(Process.propose, command, *filter(None, [size]))
 
     def read(self, read: int) -> list[Json]:
         return self._run(client_events.read, read, self._lease and self._lease.term())
@@ -119,15 +126,15 @@ class AsyncioAdapter(Declarations):
         return []
 
     def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
+        if name in self._offers:
+            return self._offered_event(name, argument, like["command"] if like else "")
         if name == POWER_LOSS["name"] or name.startswith("raft."):
             return self._disk_event(name, argument)
         if name == CALL_TIMEOUT["name"]:
             return self._timeout(timers.call_timeout, argument)
         if name in (PREEMPT["name"], PREEMPT_APPLY["name"]):
-            if name == PREEMPT["name"]:
-                self._process.threads.preemption.arm(argument)
-            else:
-                self._process.threads.preemption.arm_for_applier()
+            preemption = self._process.threads.preemption
+            preemption.arm(argument) if name == PREEMPT["name"] else preemption.arm_for_applier()
             self._record(name, argument)
             self._history = None
             return self._show(is_next=False)
@@ -145,6 +152,24 @@ class AsyncioAdapter(Declarations):
             return self._run(client_events.late_read, like["read"])
         self._record(name)
         return self._show(is_next=True)
+
+    def _offered_event(self, name: str, number: int, command: str) -> list[Json]:
+        process, self._history = self._process, None
+        self._record(name, number)
+        if wait := {LONG_WAIT: timers.long_wait, CLIENT_WAIT: client_events.client_wait}.get(name):
+            return self._timeout(wait)
+        if name == DEAD_CONNECTIONS:
+            process.network.streams.kill()
+            return self._show(is_next=False)
+        if name == LARGE_COMMAND:
+            size = LARGE_SIZES[number % len(LARGE_SIZES)]
+            messages, note = self.propose(command, size), f"{command} has {size:,} bytes"
+        else:
+            step = CLOCK_STEPS[number % len(CLOCK_STEPS)]
+            process.loop.wall_clock.step(step, process.loop.now)
+            messages, note = self._show(is_next=False), f"the wall clock steps by {step:+} s"
+        self._step.notes = [note, *self._step.notes]
+        return messages
 
     def _disk_event(self, name: str, number: int) -> list[Json]:
         self._history, state = None, self._process.state
@@ -253,22 +278,22 @@ class AsyncioAdapter(Declarations):
             return []  # the rules must see this event, too
         step = self._step = steps.popleft()
         self._continues = continues
-        stored = self._stored
-        if stored and any(_promises(each, stored, step.after) for each in step.messages):
+        stored, messages = self._stored, [each for each in step.messages if not each.is_lost]
+        if stored and any(_promises(each, stored, step.after) for each in messages):
             self._promised = step.after
         if self._is_repeating:
             return []
-        return [_reported(each) for each in sorted(step.messages, key=lambda each: each.peer)]
+        return [_reported(each) for each in sorted(messages, key=lambda each: each.peer)]
 
     def _earlier_cause(self, step: Step, event: object) -> Json | None:
         """The timeout or request that ``step`` handles, unless that is ``event`` itself."""
         arriving = self._process.outbox.messages.arriving if event is deliver else None
         if step.raises_term and step.new_vote == self._node:
             is_on_request = arriving and arriving.kind in {*REQUESTS} - self._setup.traits.polled
-            # A request also wakes a thread that then looks at its election timer.
-            is_direct = (
-                is_on_request and not self._setup.traits.uses_threads
-            ) or event is timers.election_timeout
+            # A request also wakes a thread, or a loop whose clock has jumped, which then looks at
+            # its election timer.
+            may_be_due = self._setup.traits.uses_threads or self._process.loop.wall_clock.steps
+            is_direct = (is_on_request and not may_be_due) or event is timers.election_timeout
             return None if is_direct else {"type": "election_timeout"}
         if (request := step.request) is None or request is arriving or request.peer == self._node:
             return None
@@ -295,9 +320,24 @@ class AsyncioAdapter(Declarations):
             if self._process.steps.finished or self._process.state != self._promised:
                 state["busy"] = True
         peers = {peer for peer, _ in self._process.network.open_calls()}
-        if peers and self._setup.traits.awaits_replies:
-            state["offered"] = [_listed(CALL_TIMEOUT, peer) for peer in sorted(peers)]
+        timeouts = [_listed(CALL_TIMEOUT, peer) for peer in sorted(peers)]
+        if offered := timeouts * self._setup.traits.awaits_replies + self._offered():
+            state["offered"] = offered
         return self._process.stopping.view(state) if self._process.stopping else state
+
+    def _offered(self) -> list[Json]:
+        """The events for commands, clocks and connections that matter now. Arguments take turns."""
+        process, streams = self._process, self._process.network.streams
+        matters = {
+            CLIENT_WAIT: process.client_tasks,
+            LARGE_COMMAND: process.state.role == "leader",
+            CLOCK_JUMP: process.loop.wall_clock.is_read,
+            DEAD_CONNECTIONS: not streams.is_silent and streams.dialed(),
+            LONG_WAIT: process.loop.wall_clock_lag() or streams.stuck(),
+        }
+        turn = process.state.last_index + process.state.current_term
+        events = (each for each in self._offers.values() if matters[each["name"]])
+        return [_listed(each, turn % (each.get("max", 0) + 1)) for each in events]
 
     def _may_wait(self) -> bool:
         process = self._process

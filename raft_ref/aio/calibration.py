@@ -9,8 +9,10 @@ from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
 from raft_ref.aio.client_trial import try_clients
 from raft_ref.aio.clients import shows_clients
+from raft_ref.aio.declarations import check_switches
 from raft_ref.aio.disk_faults import check_faults
 from raft_ref.aio.errors import is_mistake, is_ours, place, source_line
+from raft_ref.aio.fault_trial import try_faults
 from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Machine, Setup, spare_machine
 from raft_ref.aio.messages import APPEND, REQUESTS, VOTE
@@ -43,6 +45,7 @@ def calibrate(setup: Setup) -> None:
         Unsupported: if the kit cannot run the Raft, or cannot read its messages.
     """
     check_faults(setup.server_type)
+    check_switches(setup.server_type)
     isolated, traced = -1, set[object]([_try_clients])  # `_commit` has shown a write
     while isolated < _isolated():  # again if a server may have seen data that is not its own
         isolated, old = _isolated(), setup.traits
@@ -71,6 +74,7 @@ def calibrate(setup: Setup) -> None:
         )
     setup.traits.has_busy_loops = busy_loops.count() > 0
     setup.traits.is_learning, setup.traits.sleeps.begun, setup.is_traced = False, None, False
+    try_faults(setup)
 
 
 def _try_clients(setup: Setup) -> None:

@@ -5,6 +5,9 @@ from __future__ import annotations
 from raft_ref.aio import timers
 from raft_ref.aio.process import Process
 
+_PAUSE = 40
+"""In election timeouts: longer than clients usually wait."""
+
 
 def read(process: Process, number: int, lease: int | None = None) -> None:
     """A client reads. ``lease`` is the term of a lease that the server may hold."""
@@ -15,7 +18,7 @@ def read(process: Process, number: int, lease: int | None = None) -> None:
 
 def late_read(process: Process, number: int, leases: float = 1.0) -> None:
     """A client reads after the time of some ``leases``, in which no message has arrived."""
-    end = process.loop.now + leases * process.traits.longest_lease
+    end = process.loop.now + leases * process.longest_lease
     for _ in timers.ticks(process, end - process.loop.now):
         if process.state.role != "leader":
             break
@@ -28,6 +31,16 @@ def take_snapshot(process: Process) -> None:
     """The application asks for a snapshot."""
     process.clients.take_snapshot()
     process.settle()
+
+
+def client_wait(process: Process) -> None:
+    """Let time pass for the backoff or the timeout of a client. A leader pauses for long, but
+    another server would campaign then."""
+    if process.state.role == "leader":
+        process.loop.advance(process.loop.now + _PAUSE * process.traits.election_timeout)
+        process.settle(on_timer=True)
+    else:
+        short_wait(process)
 
 
 def short_wait(process: Process) -> None:

@@ -32,6 +32,8 @@ def left_out_of_clients(server: type[Server], traits: ClientTraits) -> list[str]
         is_checked["deletions (add client_delete)"] = defines(server, "client_delete")
     if traits.has_lease:
         is_checked["elections during a lease"] = False
+        is_checked["clocks that drift (set clock_drift)"] = server.clock_drift > 0
+    is_checked["writes that take effect twice (at_least_once)"] = not server.at_least_once
     return [part for part in is_checked if not is_checked[part]]
 
 
@@ -90,7 +92,11 @@ class ClientReports:
             if contents != self._contents and (contents or self._contents):
                 report |= {"contents": contents, "covers_snapshot": not self._traits.applies_late}
                 self._contents = contents
-        return report
+        # A state machine may drop a retry after the callback that has reported it.
+        effects = "contents" if defines(self._server, "applied_state") else "applied"
+        once = [each for each in ("reads", effects) if each in report]
+        may_repeat = self._server.at_least_once or self._process.outbox.follows_duplicate
+        return report | {"exactly_once": once} if once and not may_repeat else report
 
     def _is_ahead(self) -> bool:
         """Whether an entry is applied, and the commit index has yet to follow."""

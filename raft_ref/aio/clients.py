@@ -69,13 +69,13 @@ class Clients:
         self.last_error: Exception | None = None
         self._notes: list[str] = []
 
-    def effect(self, command: str) -> Json | None:
+    def effect(self, command: str, size: int = 0) -> Json | None:
         """The key that ``command`` writes or deletes; None if the user's class chooses it."""
         if not defines(self._server, "client_write"):
             return None
         number = int(command[1:]) if COMMAND.fullmatch(command) else 1
         shows_keys = defines(self._server, "applied_state") and not self._traits.lists_commands
-        if number % 3 != 2 or not shows_keys:
+        if number % 3 != 2 or not shows_keys or size:
             return {"key": SHARED_KEY}
         # v5 deletes what v2 has written, v14 what v11 has, and so on. The key names the deletion.
         if defines(self._server, "client_delete") and number % 9 != 8:
@@ -83,12 +83,13 @@ class Clients:
             return {"key": f"k{number + 3 * (not is_deletion)}", "deletes": is_deletion}
         return {"key": f"k{number}"}
 
-    def write(self, command: str, effect: Json) -> None:
-        """Start the write that has this `effect`."""
+    def write(self, command: str, value: str, effect: Json) -> None:
+        """Start the write that has this `effect`. Its ``value`` is the command with any padding."""
         name = "client_delete" if effect.get("deletes") else "client_write"
-        arguments = [effect["key"]] if effect.get("deletes") else [effect["key"], command]
+        arguments = [effect["key"]] if effect.get("deletes") else [effect["key"], value]
         self.writing += 1
-        self._call(name, arguments, partial(self._end_write, name, command))
+        end = partial(self._end_write, name, command)
+        self._call(name, arguments, end, may_assert=value != command)
 
     def _end_write(self, name: str, command: str, result: object, error: Exception | None) -> None:
         self.writing -= 1
@@ -126,15 +127,22 @@ class Clients:
         self._call("take_snapshot", [], lambda *_: None)
 
     def _call(
-        self, name: str, arguments: list[str], end: Callable[[Any, Exception | None], None]
+        self,
+        name: str,
+        arguments: list[str],
+        end: Callable[[Any, Exception | None], None],
+        *,
+        may_assert: bool = False,
     ) -> None:
-        """Start a method. An exception is a refusal, unless it shows a mistake."""
+        """Start a method. An exception is a refusal, unless it shows a mistake. A failed assertion
+        is a refusal at a non-leader, or if the method ``may_assert`` a limit of the size."""
         leads = self._process.state.role == "leader"
 
         def done(result: object, error: Exception | None) -> None:
             if name == "client_read" and isinstance(error, KeyError) and [*error.args] == arguments:
                 error = None
-            if error and is_mistake(error) and (leads or not isinstance(error, AssertionError)):
+            is_precondition = isinstance(error, AssertionError) and (may_assert or not leads)
+            if error and is_mistake(error) and not is_precondition:
                 raise error
             if error and leads and name == "client_read" and self._process.state.role == "leader":
                 self._notes += _notes_on_refusal(error)

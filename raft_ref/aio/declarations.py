@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from raft_ref.adapter import AdapterServer, Json
+from collections.abc import Collection, Iterator
+
+from raft_ref.adapter import AdapterServer, Json, Unsupported
 from raft_ref.aio import election_timer
 from raft_ref.aio.client_reports import left_out_of_clients
 from raft_ref.aio.clients import shows_clients
 from raft_ref.aio.disk_faults import left_out_of_disk
 from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.messages import OTHER
-from raft_ref.aio.server import defines
+from raft_ref.aio.server import Server, defines
 from raft_ref.aio.threads.preemption import LAST_NUMBER
 from raft_ref.aio.unconfirmed import unconfirmed
+from raft_ref.aio.values import LARGE_SIZES
 
 CALL_TIMEOUT = {
     "name": "CallTimeout",
@@ -71,7 +74,23 @@ LATE_READ = {
     "roles": ["leader"],
     "weight": 4,
 }
+LARGE_COMMAND, CLIENT_WAIT = "raft.large_command", "raft.client_wait"
+CLOCK_JUMP, DEAD_CONNECTIONS = "raft.clock_jump", "raft.dead_connections"
+LONG_WAIT = "raft.long_wait"
+CLOCK_STEPS = -30.0, 30.0, -1.0, 1.0
+"""In seconds, by the argument of `CLOCK_JUMP`."""
+_SWITCHES = "clock_jumps", "large_commands", "dead_connections"
 _FOR_COMPACTIONS = ["last_included", "take_snapshot"]
+
+
+def check_switches(server: type[Server]) -> None:
+    """Raise `Unsupported` if `Server.without` is misspelt, or `Server.clock_drift` is no share."""
+    given: object = server.without
+    name, drift = server.__name__, server.clock_drift
+    if not isinstance(given, Collection) or {*given} - {*_SWITCHES}:
+        raise Unsupported(f"{name}.without must list some of {', '.join(_SWITCHES)}, not {given!r}")
+    if type(drift) not in (int, float) or not 0 <= drift < 1:
+        raise Unsupported(f"{name}.clock_drift must be a share such as 0.01, not {drift!r}")
 
 
 class Declarations(AdapterServer):
@@ -83,6 +102,7 @@ class Declarations(AdapterServer):
         self._setup, self._node = setup, node
         self._shows_clients = shows_clients(setup.server_type, setup.traits.clients)
         self.quick_share = _quick_share(setup)
+        self._offers = {each["name"]: each for each in _offered_events(setup)}
 
     def sample_election_timeouts(self) -> list[float]:
         return election_timer.sample_timeouts(self._setup, self._node)
@@ -109,7 +129,8 @@ class Declarations(AdapterServer):
         reads = [LATE_READ] if clients.has_lease else []
         switches = [PREEMPT, THREAD_RESUMES] if self._setup.traits.uses_threads else []
         switches += [PREEMPT_APPLY] if switches and self._shows_clients else []
-        faults = self._machine.faults.events() if self._machine.faults else []
+        faults = [*self._machine.faults.events()] if self._machine.faults else []
+        faults += self._offers.values()
         return [*timeouts, EXECUTOR_DONE, NEXT_TASK, *crashes, *waits, *reads, *switches, *faults]
 
     def _loses_power(self) -> bool:
@@ -155,8 +176,37 @@ class Declarations(AdapterServer):
         return [
             *left_out_of_clients(setup.server_type, setup.traits.clients),
             *(fault for fault in faults if faults[fault]),
+            *_left_out_of_switches(setup),
             *left_out_of_disk(setup.server_type, setup.traits),
         ]
+
+
+def _offered_events(setup: Setup) -> Iterator[Json]:
+    """The events for commands, clocks and connections. A state offers them where they matter."""
+    server, traits = setup.server_type, setup.traits
+
+    def rare(name: str, description: str, **more: object) -> Json:
+        return {"name": name, "description": description, "listed_only": True, "weight": 0.2} | more
+
+    if shows_clients(server, traits.clients):
+        yield rare(CLIENT_WAIT, "time passes for a client without an answer")
+    if sizes := traits.large_sizes:
+        yield rare(LARGE_COMMAND, "dots pad it", like="propose", argument="number", max=sizes - 1)
+    if "clock_jumps" not in server.without:
+        yield rare(CLOCK_JUMP, "its wall clock steps", argument="number", max=len(CLOCK_STEPS) - 1)
+    if traits.dials and "dead_connections" not in server.without:
+        yield rare(DEAD_CONNECTIONS, "its open connections swallow all data, and none is reset")
+    yield rare(LONG_WAIT, "time passes for its timeouts, or for a clock that is behind", weight=1)
+
+
+def _left_out_of_switches(setup: Setup) -> Iterator[str]:
+    without, traits = setup.server_type.without, setup.traits
+    yield from (f"{name.replace('_', ' ')} (in without)" for name in _SWITCHES if name in without)
+    if traits.why_no_larger:
+        above = f" above {LARGE_SIZES[traits.large_sizes - 1]} bytes" if traits.large_sizes else ""
+        yield f"large commands{above} ({traits.why_no_larger})"
+    if not (traits.dials or traits.uses_datagrams or "dead_connections" in without):
+        yield "dead connections (only for TCP with a reply to the server that has dialed)"
 
 
 def _quick_share(setup: Setup) -> float:

@@ -8,6 +8,7 @@ import sys
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextvars import Context
+from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from types import FrameType, ModuleType, SimpleNamespace
@@ -121,6 +122,23 @@ class Preempted(NamedTuple):
         return f"the thread that was preempted at {self.caller}"
 
 
+@dataclass
+class WallClock:
+    """The steps of a server's wall clock. They outlast its restarts."""
+
+    offset: float = 0.0
+    is_read: bool = False
+    steps: int = 0
+    behind_until: float = 0.0
+    """The monotonic time by which it has made up for all steps back."""
+
+    def step(self, seconds: float, now: float) -> None:
+        """Set the clock forward, or back."""
+        self.offset, self.steps = self.offset + seconds, self.steps + 1
+        if seconds < 0:
+            self.behind_until = max(self.behind_until, now) - seconds
+
+
 def _of_network(name: str) -> Any:
     return property(lambda loop: getattr(loop.network, name))
 
@@ -129,7 +147,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     """The loop of one server. The methods without a docstring are those of asyncio."""
 
     def __init__(self, now: float, sleeps: Sleeps) -> None:
-        self.now, self._sleeps = now, sleeps
+        self.now, self._sleeps, self.wall_clock = now, sleeps, WallClock()
         self.network: Any = None
         self.faults: Any = None
         """The server's `DiskFaults`, if it has any."""
@@ -191,6 +209,10 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def _is_of_thread(self, handle: Any) -> bool:
         owner = getattr(handle._callback, "__self__", None)
         return isinstance(owner, Activity) and not isinstance(owner, Task)
+
+    def wall_clock_lag(self) -> float:
+        """The time that must pass until the wall clock has made up for its steps back."""
+        return max(self.wall_clock.behind_until - self.now, 0.0)
 
     def next_timer(self) -> Timer | None:
         """The timer that fires next."""

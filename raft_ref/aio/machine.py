@@ -13,6 +13,7 @@ from raft_ref.aio import timers
 from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
+from raft_ref.aio.loop import WallClock
 from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.randomness import reseed
@@ -50,7 +51,7 @@ class Machine:
     ) -> None:
         self.setup, self.node, self._seed, self._threshold = setup, node, seed, threshold
         self.files, self._tokens = Files(), Counter[str]()
-        self._starts = 0
+        self._starts, self._wall_clock = 0, WallClock()
         if names := frozenset(setup.server_type.disk_faults):
             given = names, self.files, setup.traits.storage
             self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
@@ -68,6 +69,7 @@ class Machine:
         server.options, server.disk, server._threshold = setup.options, disk, self._threshold
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
+        self.process.loop.wall_clock = self._wall_clock
         if damage and self.faults:
             with self.process.entered():
                 self.faults.damage_record(server, before, damage)
@@ -127,13 +129,15 @@ class Machine:
 
 
 @contextmanager
-def spare_machine(setup: Setup, node: int, seed: int = 0) -> Iterator[Machine]:
+def spare_machine(
+    setup: Setup, node: int, seed: int = 0, threshold: int = DEFAULT_THRESHOLD
+) -> Iterator[Machine]:
     """Provide a server for an experiment. It runs without the probes, so that locations and
     coverage do not attribute its code to a step of the check."""
     trace = sys.gettrace()
     sys.settrace(trace_denials if setup.is_traced else None)
     try:
-        with closing(Machine(setup, node, seed)) as machine:
+        with closing(Machine(setup, node, seed, threshold)) as machine:
             yield machine
     finally:
         sys.settrace(trace)

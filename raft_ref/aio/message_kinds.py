@@ -34,6 +34,8 @@ class Message:
     request: Message | None = None
     """The request that it answers."""
     is_late: bool = False
+    is_lost: bool = False
+    """Whether a dead connection has swallowed it."""
 
     @property
     def agrees(self) -> bool:

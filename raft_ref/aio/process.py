@@ -82,6 +82,8 @@ class Process:
         self._request: Message | None = None
         """The request that is being delivered."""
         self.clients = Clients(self, server, self.outbox.states, traits)
+        self.client_tasks = 0
+        """The number of calls of clients that have not returned."""
         self._proposed: list[str] = []
         """The commands of a sole leader that its log has not shown yet."""
         self._unobserved: list[Message] = []
@@ -184,22 +186,30 @@ class Process:
         self.steps.has_threads = self.traits.uses_threads
         self._has_started, self._uncaught.background = True, {*self.loop.tasks}
 
-    def propose(self, command: str) -> None:
-        """Submit a command. An exception is a refusal, unless it shows a mistake."""
+    @property
+    def longest_lease(self) -> float:
+        """The longest time for which a lease is safe, by this server's clock."""
+        return self.traits.longest_lease(self.server.clock_drift)
+
+    def propose(self, command: str, size: int = 0) -> None:
+        """Submit a command, padded to ``size``. An exception is a refusal, or a mistake."""
         leads = self.state.role == "leader"
         if leads and not self.member.peers and self.outbox.states.has_snapshots:
             self._proposed.append(command)
 
         def done(_: object, error: Exception | None) -> None:
-            is_precondition = isinstance(error, AssertionError) and not leads
+            is_precondition = isinstance(error, AssertionError) and (size or not leads)
             is_rejected = isinstance(error, ValueError) and self.traits.is_learning
+            if error and size:
+                self.forget_command(command)
             if error and ((is_mistake(error) and not is_precondition) or is_rejected):
                 raise error
 
-        if effect := self.clients.effect(command):
-            self.clients.write(command, effect)
+        value = command.ljust(size, ".")
+        if effect := self.clients.effect(command, size):
+            self.clients.write(command, value, effect)
         else:
-            self.spawn_client(self.server.propose, command, done=done)
+            self.spawn_client(self.server.propose, value, done=done)
         self.settle()
 
     def forget_command(self, command: str) -> None:
@@ -224,8 +234,11 @@ class Process:
                 done(None, error)
             else:
                 done(result, None)
+            finally:
+                self.client_tasks -= 1
 
         self.network.has_clients = True
+        self.client_tasks += 1
         self.loop.create_task(client())
 
     async def _call(self, function: Callable[..., object], /, *args: Any, **kwargs: Any) -> object:

@@ -95,6 +95,14 @@ class Server(ABC):
     split_frames: ClassVar[bool] = False
     """Whether each frame of a connection arrives in two pieces, as a long one may in TCP, and
     a blocking read returns all frames that have arrived."""
+    at_least_once: ClassVar[bool] = False
+    """Whether a write may take effect twice, as when the Raft retries it without a session."""
+    clock_drift: ClassVar[float] = 0.0
+    """The share by which one monotonic clock may run faster than another, such as 0.01. Leases
+    must allow for it."""
+    without: ClassVar[Collection[str]] = ()
+    """The faults to leave out: some of ``clock_jumps``, ``large_commands`` and
+    ``dead_connections``."""
 
     start: Callable[..., Any]
     handle: Callable[..., Any]
@@ -219,7 +227,7 @@ class Server(ABC):
 
     def send(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> None:
         """As `call`, without a reply."""
-        running().network.calls.send(to, method, args, kwargs)
+        running().network.calls.post(to, method, args, kwargs)
 
     def import_fresh(self, name: str) -> ModuleType:
         """Import a module that keeps the Raft in global variables. This server gets its own copy,

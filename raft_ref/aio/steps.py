@@ -108,7 +108,8 @@ class StepRecorder:
         if self.open.excludes(state, messages) or any(map(self._is_for_another, messages)):
             self._finish(messages)
         self.open.after = self._last_in_term[state.current_term] = state
-        self._last_in_role[state.current_term, state.role] = state
+        role = state.current_term, state.role
+        self._last_in_role[role] = _with_discarded(state, self._last_in_role.get(role, state))
         self.open.messages += messages
 
     def _split_before_campaign(self, state: Snapshot, messages: list[Message]) -> list[Message]:
@@ -182,7 +183,8 @@ class StepRecorder:
         term = fields.get("term", 0)
         if role := {APPEND: "leader", SNAPSHOT: "leader", VOTE: "candidate"}.get(kind):
             then = self._last_in_role.get((term, role))
-            if then is None or (now.current_term, now.role) == (term, role):
+            is_compacted = kind == APPEND and fields["prev_log_index"] < now.snapshot_index
+            if then is None or ((now.current_term, now.role) == (term, role) and not is_compacted):
                 return False
             if kind == SNAPSHOT:
                 return _holds(then, message)
@@ -217,6 +219,17 @@ def is_whole(node: int, before: Snapshot, after: Snapshot, terms: set[int | None
         return after.role == "candidate" and after.voted_for == node != before.voted_for
     wins = (before.role, after.role) == ("candidate", "leader")
     return after[:2] == before[:2] and (after.role == before.role or wins)
+
+
+def _with_discarded(state: Snapshot, earlier: Snapshot) -> Snapshot:
+    """A leader's state with the entries that it has compacted since an ``earlier`` one of its term.
+    A request with them may still wait for its connection."""
+    base = state.snapshot_index
+    if state.role != "leader" or not earlier.snapshot_index < base <= earlier.last_index:
+        return state
+    return Snapshot(
+        *state[:3], earlier.between(0, base) + state.log, state.commit_index, *earlier[5:]
+    )
 
 
 def _holds(state: Snapshot, append: Message) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from raft_ref.aio.errors import CallFailed
 from raft_ref.aio.loop import Timer
 from raft_ref.aio.messages import APPEND, LEADER_REQUESTS, PRE_VOTE, VOTE
 from raft_ref.aio.process import Process
@@ -19,6 +20,8 @@ _PATIENCE, _HORIZON = 8, 200
 """In election timeouts: the wait before open calls fail, and before an event does nothing."""
 LONGEST_WAIT = _PATIENCE + _HORIZON
 _MOST_TICKS = 50_000
+_LONGEST_SILENCE = 600.0
+"""In seconds: the longest timeout of a connection. Linux itself gives up after about 15 minutes."""
 
 
 def ticks(process: Process, duration: float) -> Iterator[None]:
@@ -42,7 +45,7 @@ def _wait(process: Process) -> Iterator[None]:
     timeout, jobs = process.traits.election_timeout, process.loop.jobs
     pending = len(jobs)
     for duration in _PATIENCE, _HORIZON:
-        for _ in ticks(process, duration * timeout):
+        for _ in ticks(process, duration * timeout + process.loop.wall_clock_lag()):
             yield
             if len(jobs) > pending:
                 if pending or not process.traits.has_periodic_jobs:
@@ -119,6 +122,27 @@ def request_timeout(process: Process) -> None:
     fail_calls(process)
     process.loop.fire_early(partial(_is_backoff, process, {each.peer for each in process.sent}))
     process.settle()
+
+
+def long_wait(process: Process) -> None:
+    """Let time pass until the wall clock has made up for its steps back, and until the Raft may
+    give up a silent connection. That wait grows each time that it ends no connection.
+
+    The time passes at once, as in a pause of the process, so that each timer fires only once.
+    """
+    loop, streams = process.loop, process.network.streams
+    stuck = streams.stuck()
+    patience = process.traits.election_timeout * _PATIENCE ** (1 + streams.fruitless_waits)
+    silence = min(patience, _LONGEST_SILENCE) if stuck else 0
+    for each in stuck:
+        if each.has_kernel_timeout():
+            each.close(CallFailed())
+    loop.advance(loop.now + max(silence, loop.wall_clock_lag()))
+    process.settle(on_timer=True)
+    if silence == _LONGEST_SILENCE:
+        streams.full_waits.update({*stuck.values()})
+    elif stuck and not any(each.is_closing() for each in stuck):
+        streams.fruitless_waits += 1
 
 
 def awaits_replies(process: Process) -> bool:

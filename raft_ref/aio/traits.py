@@ -90,6 +90,12 @@ class Traits:
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""
+    uses_datagrams: bool = False
+    dials: bool = False
+    """Whether it sends its requests only on connections that it has opened, and awaits replies."""
+    large_sizes: int = 0
+    """The number of `LARGE_SIZES` that commands may have, from the smallest on."""
+    why_no_larger: str = ""
     stores: bool = False
     means_to_recover: bool = False
     """If restarts are off: whether it writes `Server.disk`, or finds its term again after one."""
@@ -117,10 +123,10 @@ class Traits:
     clients: ClientTraits = field(default_factory=ClientTraits)
     storage: StorageTraits = field(default_factory=StorageTraits)
 
-    @property
-    def longest_lease(self) -> float:
-        """The time after a majority's answer within which no other leader can commit."""
-        return max(self.election_timeout, self.clients.takeover)
+    def longest_lease(self, drift: float) -> float:
+        """The time after a majority's answer within which no other leader can commit, on a clock
+        that the others outrun by ``drift``."""
+        return max(self.election_timeout, self.clients.takeover) / (1 + drift)
 
     def learn_offset(self, name: str, offset: int) -> None:
         """Keep the first plausible offset of a kind of index."""

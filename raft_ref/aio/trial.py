@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
-from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
+from raft_ref.aio.machine import DEFAULT_THRESHOLD, Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.states import Snapshot
@@ -42,10 +42,13 @@ class NewSleeps(Exception):
 
 
 @contextmanager
-def spare_cluster(setup: Setup) -> Iterator[dict[int, Machine]]:
+def spare_cluster(setup: Setup, threshold: int = DEFAULT_THRESHOLD) -> Iterator[dict[int, Machine]]:
     """Provide new servers, which have exchanged the messages of their starts."""
     with ExitStack() as stack:
-        cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
+        cluster = {
+            each: stack.enter_context(spare_machine(setup, each, 0, threshold))
+            for each in setup.nodes
+        }
         for machine in cluster.values():
             sent = [each for step in machine.process.steps.finished for each in step.messages]
             if sent and all(each.kind == OTHER for each in sent):
@@ -80,13 +83,18 @@ def _has_majority(cluster: dict[int, Machine], candidate: Machine) -> bool:
     return 2 * votes.count((candidate.process.state.current_term, candidate.node)) > len(cluster)
 
 
-def exchange(cluster: dict[int, Machine], first: Machine) -> None:
-    """Deliver the messages of ``first``, and all that follow from them."""
+def exchange(cluster: dict[int, Machine], first: Machine) -> list[Message]:
+    """Deliver the messages of ``first``, and all that follow from them, to the servers of
+    ``cluster``. Return those messages."""
+    delivered: list[Message] = []
     in_flight, traits = deque(_take_messages(first)), first.setup.traits
     for _ in range(_MOST_DELIVERIES):
         if not in_flight:
-            return
+            break
         source, message = in_flight.popleft()
+        if message.peer not in cluster:
+            continue
+        delivered.append(message)
         receiver = cluster[message.peer]
         before, traits.sleeps.begun = receiver.process.state, []
         receiver.run(deliver, source, message.payload())
@@ -98,6 +106,7 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> None:
         _check_reply(receiver.process, message, [each for _, each in sent])
         _check_entries(receiver.process, before, message)
         in_flight += sent
+    return delivered
 
 
 def _check_reply(receiver: Process, request: Message, sent: list[Message]) -> None:

@@ -14,7 +14,13 @@ from typing import Any
 SCALARS = frozenset({int, bool, float, str, bytes, type(None)})
 COMMAND = re.compile(r"v[1-9]\d*")
 """Matches the checker's commands."""
-_COMMANDS = re.compile(rf"(?<![a-zA-Z0-9])(?:{COMMAND.pattern})+(?![a-zA-Z0-9])")
+SLIGHTLY_PADDED = 48
+LARGE_SIZES = 1_500, 5_000, 40_000, 70_000
+"""The lengths to which dots pad a large command: above the usual limits of 1, 4, 32 and 64 KiB."""
+_PADDED = re.compile(rf"({COMMAND.pattern})(\.{{16,}}+)?")
+_COMMANDS = re.compile(rf"(?<![a-zA-Z0-9])(?:{_PADDED.pattern})+(?![a-zA-Z0-9])")
+_WHOLE_LENGTHS = {size + more for size in (SLIGHTLY_PADDED, *LARGE_SIZES) for more in (0, 1)}
+"""An encoding may add a dot of its own, as pickle does."""
 
 
 @lru_cache(maxsize=4096)
@@ -98,11 +104,20 @@ def text_of(value: Any) -> str:
 
 
 def commands_in(value: Any) -> list[str]:
-    """The checker's commands in any value, in their order.
+    """The checker's commands in any value, in their order. A large command that has lost a part
+    of its padding is another command.
 
     >>> commands_in({"op": "SET x v12"}), commands_in(b"v1v3"), commands_in("ipv4")
     (['v12'], ['v1', 'v3'], [])
+    >>> commands_in("v7".ljust(1500, ".")), commands_in("v7".ljust(1024, "."))
+    (['v7'], ['v7-cut-to-1024-bytes'])
     """
     if type(value) is str and COMMAND.fullmatch(value):
         return [value]
-    return COMMAND.findall(" ".join(_COMMANDS.findall(text_of(value))))
+    groups = (each[0] for each in _COMMANDS.finditer(text_of(value)))
+    return [
+        f"{it[1]}-cut-to-{len(it[0])}-bytes"
+        if it[2] and len(it[0]) not in _WHOLE_LENGTHS
+        else it[1]
+        for it in _PADDED.finditer(" ".join(groups))
+    ]

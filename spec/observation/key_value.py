@@ -32,6 +32,8 @@ class ReadValue(ReadLost):
     value: Command | None
     lease: Term | None = None
     """The term of a leader whose lease, by its own clock, may have justified the answer."""
+    exactly_once: bool = False
+    """Whether it must show no effect of a command's second entry."""
 
     def __str__(self) -> str:
         return f"answers read {self.id} with {self.key} = {self.value}"
@@ -42,6 +44,7 @@ class AppliedCommands:
     """The server has passed these commands to its state machine."""
 
     commands: tuple[Command, ...]
+    exactly_once: bool = False
 
     def __str__(self) -> str:
         return f"applies {', '.join(self.commands)}"
@@ -55,6 +58,7 @@ class Contents:
     commands: tuple[Command, ...] = ()
     covers_snapshot: bool = False
     """Whether it is known to have loaded the server's snapshot."""
+    exactly_once: bool = False
 
     @property
     def text(self) -> str:

@@ -35,7 +35,7 @@ class Cluster:
     def __init__(self, commands, commit=None):
         self.history, self.states = StoreHistory(3), dict.fromkeys((1, 2, 3), state())
         self.commands = commands.split()
-        for command in self.commands:
+        for command in dict.fromkeys(self.commands):
             self.step(1, KEYS.get(command, KeyWrite("x")), event=ClientRequest(command))
         self.holds(1, len(self.commands) if commit is None else commit, role="leader")
 
@@ -184,6 +184,50 @@ def test_only_a_snapshot_lets_a_server_skip_commands(installs, base):
     )
     cluster.holds(2, 3, Receive(snapshot) if installs else None, base=base)
     assert bool(cluster.step(2, AppliedCommands(("v4",)))) == (base == 1)
+
+
+def once(**contents):
+    return Contents(tuple(contents.items()), exactly_once=True)
+
+
+@pytest.mark.parametrize(
+    ("log", "shown", "is_twice"),
+    [
+        ("v1 v3 v1 v2", once(x="v1", k="v2"), True),
+        ("v1 v3 v1 v2", once(x="v3", k="v2"), False),
+        ("v1 v3 v1", once(x="v1"), False),  # it may have applied only the first entry
+        ("v1 v1", Contents(None, ("v1", "v1"), exactly_once=True), True),
+        ("v1 v1 v3", Contents(None, ("v1", "v3"), exactly_once=True), False),
+        ("v1 v1", AppliedCommands(("v1", "v1"), exactly_once=True), True),
+        ("v1 v1 v3", AppliedCommands(("v1", "v3"), exactly_once=True), False),
+        ("v1 v1", AppliedCommands(("v1", "v1")), False),
+    ],
+)
+def test_a_write_takes_effect_once_if_that_is_promised(log, shown, is_twice):
+    broken = Cluster(log).step(1, shown)
+    assert [*broken] == [ANSWERS] * is_twice
+    assert all(each.startswith("a write takes effect twice: 'v1'") for each in broken.values())
+
+
+def test_a_command_that_the_checker_sends_twice_may_take_effect_twice():
+    cluster = Cluster("v1 v1")
+    cluster.step(2, KeyWrite("x"), event=ClientRequest("v1"))
+    assert not cluster.step(1, Contents(None, ("v1", "v1"), exactly_once=True))
+
+
+def test_an_entry_has_no_known_effect_if_its_command_names_two_writes():
+    cluster = Cluster("v1", commit=0)
+    cluster.step(2, KeyWrite("k"), event=ClientRequest("v1"))
+    cluster.holds(1, 1, role="leader")
+    assert not cluster.step(1, values(x="v1"))
+
+
+@pytest.mark.parametrize(("acknowledged", "broken"), [("v1", []), ("v3", [ANSWERS])])
+def test_a_read_shows_a_repeated_write_only_after_a_later_write(acknowledged, broken):
+    cluster = Cluster("v1 v3 v1")
+    cluster.acknowledge(acknowledged)
+    read = ReadValue(1, "x", "v1", exactly_once=True)
+    assert [*cluster.step(1, read, event=ReadRequest(1))] == broken
 
 
 def test_entries_that_are_compacted_at_once_need_no_held_request():

@@ -14,6 +14,7 @@ from model_check.raft.disk_faults import DISK_EVENTS
 from model_check.runs.chooser import ChosenMoves
 from model_check.runs.choosers.actions import Do
 from model_check.runs.choosers.scenes import SceneEnvironment
+from model_check.runs.kit_events import CLIENT_WAIT
 from model_check.runs.run import SentMessage, delivery_of
 from model_check.runs.servers import MessageT
 from raft_ref import NodeId, ReadRequest, RequestTimeout
@@ -191,6 +192,31 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
             yield from self._write(others[0], 1)
             yield from self._do(Do.SYNC, others[0])
         yield from self.run.moves_for(follower, RequestTimeout())
+
+    def retried_write(self, leader: NodeId) -> ChosenMoves[MessageT]:
+        """A server takes a write and then hears nothing, while later writes follow. It may send the
+        write again: once its call fails, its timeout ends, or it meets a new leader."""
+        follower, other = self._others(leader)[:2]
+        taker = leader if self._happens(0.4) else follower
+        wait = self.run.servers.custom_events.get(CLIENT_WAIT)
+        yield from self._do(Do.HEARTBEAT, leader)
+        self._cut = frozenset((node, taker) for node in self._others(taker))
+        yield from self._do(Do.PROPOSE, taker)
+        yield from self._do(Do.HEARTBEAT, leader)
+        if self._happens(0.3):
+            yield from self._replace_by(leader := other)
+        yield from self._write(leader, 2, in_turn=True)
+        yield from self._do(Do.HEARTBEAT, leader)
+        self.run.links.discard([*self.run.delayed])
+        self._cut = frozenset()
+        if taker != leader:
+            yield from self._do(Do.HEARTBEAT, leader)
+        yield from self.run.moves_for(taker, RequestTimeout())
+        for _ in range(self._chance.randint(1, 3)):
+            yield from self.run.moves_for(taker, wait.event()) if wait else ()
+            yield from self._do(Do.HEARTBEAT, self._current_leader())
+        yield from self._do(Do.SYNC, self._current_leader())
+        yield from self._read(self._current_leader())
 
     def restarts(self, leader: NodeId) -> ChosenMoves[MessageT]:
         """Some servers restart after they have applied entries, and one of them leads."""

@@ -29,7 +29,6 @@ from raft_ref import AppendEntries, NodeId, Receive, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import PersistentState
 from spec.extensions.disk.evidence import disk_of, holds_base, last_common_index, storage_of
-from spec.observation.key_value import KEY_VALUE
 
 MOST_REPEATED = 4
 """The maximum number of messages that arrive late, or again after an error."""
@@ -180,7 +179,7 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
             yield from self._go_on_in_quorum()
             yield from self._do(Do.RESTART, self.target)
         elif storage_of(self.run.states[self.target - 1]).resumed_at is not None or (
-            goes_on and KEY_VALUE in self.run.servers.checks.checker.features
+            goes_on and self.run.servers.checks.key_value
         ):
             yield from self._go_on_in_quorum()  # the state machine must apply an entry
         if goes_on:

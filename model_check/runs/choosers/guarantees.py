@@ -11,9 +11,10 @@ from model_check.runs.chooser import ChosenMoves
 from model_check.runs.choosers.actions import Do
 from model_check.runs.choosers.scenes import SceneEnvironment
 from model_check.runs.goals import content
-from model_check.runs.run import delivery_of
+from model_check.runs.kit_events import CLOCK_JUMP, DEAD_CONNECTIONS, LARGE_COMMAND
+from model_check.runs.run import NEW_COMMAND, delivery_of
 from model_check.runs.servers import MessageT
-from raft_ref import InstallSnapshot, NodeId, NodeState, RequestTimeout, Restart
+from raft_ref import InstallSnapshot, NodeId, NodeState, ReadRequest, RequestTimeout, Restart
 from spec.monitor.run import MonitoredStep
 from spec.observation.key_value import Contents, ReadValue
 
@@ -184,6 +185,45 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
             yield from self._read_as_leader(node)
         yield from self._commit(follower, Do.SYNC)  # some leaders read only after a write
         yield from self._do(Do.READ, follower)
+
+    def large_commands(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """The leader gets a command of each size. A follower misses them, and another leads."""
+        leader, kind = order[0], self.run.servers.custom_events[LARGE_COMMAND]
+        self._split([order[-1]])
+        for size in range(kind.max + 1):
+            yield from self.run.moves_for(leader, kind.event(size, NEW_COMMAND))
+            yield from self._do(Do.SYNC, leader)
+        yield from self._do(Do.READ, leader)
+        yield from self._do(Do.RESTART, order[1])
+        yield from self._read_as_leader(order[1])
+        self.is_reached = True
+
+    def dead_connections(self, order: Sequence[NodeId], down: int) -> ChosenMoves[MessageT]:
+        """All connections die, both idle ones and those with calls. With ``down``, the last server
+        then accepts connections and never answers."""
+        run = self.run
+        yield from self.each_leads(order)
+        self.down = frozenset(order[len(order) - down :])
+        for node in () if down else order:
+            timeout = Do.HEARTBEAT if node in self._leaders() else Do.TIME_OUT
+            yield from self._moves_of(timeout, node)
+        for node in order:
+            yield from run.moves_for(node, run.servers.custom_events[DEAD_CONNECTIONS].event())
+
+    def clock_steps_back(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """The wall clock of a leader steps back. It is replaced, and gets a read."""
+        old, run = order[0], self.run
+        yield from self._do(Do.READ, old)
+        self._split([old])
+        yield from run.moves_for(old, run.servers.custom_events[CLOCK_JUMP].event(0))
+        yield from self._replace_by(new := order[-1])
+        for _ in range(2):  # the kit's second command writes another key
+            yield from self._commit(new, Do.SYNC)
+        for kind in run.servers.custom_events.values():
+            if kind.like == "read" and not kind.argument:
+                yield from run.moves_for(old, kind.event(None, ReadRequest(0)))
+        yield from self._do(Do.HEARTBEAT, old)
+        self.is_reached = new in self._leaders()
 
     # --- their parts -----------------------------------------------------------------------------
 

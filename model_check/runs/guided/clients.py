@@ -31,7 +31,7 @@ class ClientSearch(ContinuingSearch[MessageT]):
     def _scenes(self) -> Iterator[Scene[MessageT]]:
         kind: type[ClientEnvironment[MessageT]] = ClientEnvironment
         scenes: list[Scene[MessageT]] = [kind.deposed_leader, kind.new_leader] * 2
-        scenes += kind.forwarded_write, kind.restarts, kind.lagging_follower
+        scenes += kind.forwarded_write, kind.retried_write, kind.restarts, kind.lagging_follower
         scenes += [kind.slow_state_machine] * 2
         kinds = self._servers.custom_events.values()
         if any(each.arms and each.name not in DISK_EVENTS for each in kinds):

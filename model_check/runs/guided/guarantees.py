@@ -14,6 +14,7 @@ from model_check.runs.choosers.scripted import ServerParts
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.search import NextRun
 from model_check.runs.healing.healed import RunHealer
+from model_check.runs.kit_events import CLOCK_JUMP, DEAD_CONNECTIONS, LARGE_COMMAND
 from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import NodeId, ReadRequest, Restart
@@ -85,6 +86,14 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
         yield _Scene(newer, kind.outdated_snapshot, thresholds=(5, 2))
         if servers.checks.key_value:
             yield _Scene(RESTORED_SNAPSHOT, kind.restored_snapshot, thresholds=(3, 99))
+    own = servers.custom_events
+    if LARGE_COMMAND in own:
+        yield _Scene("large commands", kind.large_commands, thresholds=(99, 99))
+    if DEAD_CONNECTIONS in own:
+        yield _Scene("dead connections", partial(kind.dead_connections, down=0))
+        yield _Scene("a peer that never answers", partial(kind.dead_connections, down=1))
+    if CLOCK_JUMP in own and ReadRequest in servers.events:
+        yield _Scene("a wall clock that steps back", kind.clock_steps_back)
 
 
 def _moves(environment: GuaranteeEnvironment[Any], scene: _Scene) -> ChosenMoves[Any]:

@@ -1,4 +1,5 @@
-"""Ends the faults of disks for a healing phase, as an operator would.
+"""Ends the faults of disks for a healing phase, as an operator would, and waits out those of
+clocks and connections.
 
 A server owes progress only once its disk works and it has been restarted: after an error, it may
 stop, step down or stay silent. A server with a damaged disk may abstain for ever. An adapter rules
@@ -13,6 +14,7 @@ from typing import Any
 from model_check.raft.custom_events import as_custom
 from model_check.raft.disk_faults import DISK_RECOVERS
 from model_check.runs.healing.cluster import RunningCluster
+from model_check.runs.kit_events import LONG_WAIT
 from model_check.runs.run import Run, RunMove
 from model_check.runs.servers import MessageT
 from raft_ref import NodeId, Restart
@@ -55,3 +57,6 @@ def repairs(run: Run[MessageT], nodes: Iterable[NodeId]) -> Iterator[RunMove[Mes
         storage = storage_of(run.states[node - 1])
         if storage.has_error and (storage.has_stopped or not run.servers.recovers_from_errors):
             yield from run.moves_for(node, Restart())
+        for kind, _ in run.servers.offered(run.states[node - 1]):
+            if kind.name == LONG_WAIT:
+                yield from run.moves_for(node, kind.event())

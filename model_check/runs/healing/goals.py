@@ -22,7 +22,7 @@ which says what the idle cluster is asked first. An `UnmetGoal` names the reques
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Collection, Hashable, Iterator
 from typing import Generic, NamedTuple
 
 from model_check.findings.stall import HealingWorkload
@@ -39,6 +39,7 @@ from raft_ref import (
     Apply,
     ChangeRequest,
     ClientRequest,
+    Command,
     HeartbeatTimeout,
     Index,
     Leader,
@@ -48,7 +49,9 @@ from raft_ref import (
     TransferRequest,
 )
 from spec.monitor.run import MonitoredStep
+from spec.observation.key_value import Contents
 from spec.observation.observed_step import ShutDown
+from spec.properties.accounting import lost_values
 
 NO_LEADER = UnmetGoal("no-leader", "no leader is elected")
 IDLE_PERIODS = 2
@@ -90,6 +93,9 @@ class Goals(RunningCluster, Generic[MessageT]):
         self._checker, self._workload = run.servers.checks.checker, workload
         self._asked = Asked()
         self._applied = dict.fromkeys(run.nodes, 0)
+        self._commands: list[Command] = []
+        self._contents: dict[NodeId, Collection[Command]] = {}
+        """The commands of this phase, and those in each state machine that has changed in it."""
         self._order = sorted(run.nodes, key=None if workload == "all" else self.last_entry)
         """The servers in the order in which changes and transfers choose them."""
         self._reads, self._changes = ReadGoals(run), ChangeGoals(run, self._order)
@@ -118,6 +124,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         for output in step.outputs:
             if isinstance(output, Apply):
                 self._applied[node] = max(self._applied[node], output.index)
+        self._notice_contents(step)
         if isinstance(step.event, ClientRequest) and asked.last_index is None:
             self._asked = asked._replace(last_index=step.before.log.last_index)
         elif (
@@ -127,6 +134,15 @@ class Goals(RunningCluster, Generic[MessageT]):
             and not _compares_logs(step)
         ):
             self._asked = asked._replace(compares_logs=False)
+
+    def _notice_contents(self, step: MonitoredStep) -> None:
+        """A store that applies only as time passes owes nothing here: its followers get no time."""
+        if isinstance(step.event, ClientRequest):
+            self._commands.append(step.event.command)
+        outputs: tuple[object, ...] = step.outputs
+        for each in outputs:
+            if isinstance(each, Contents) and each.covers_snapshot:
+                self._contents[step.node] = {*each.commands, *dict(each.values or ()).values()}
 
     def unmet(self) -> UnmetGoal | None:
         """Return the first unmet goal; None if all goals are reached."""
@@ -255,6 +271,11 @@ class Goals(RunningCluster, Generic[MessageT]):
         for node in () if "applied" in self._checker.unobserved else sorted(members):
             if max(self._applied[node], self.state(node).log.snapshot_index) <= base:
                 yield UnmetGoal("not-applied", f"S{node} does not apply entry {base + 1}")
+        shown = [self._contents.get(node, ()) for node in sorted(members)]
+        applied = [it for it in self._commands if any(it in each for each in shown)]
+        for node, contents in zip(sorted(members), shown, strict=True):
+            for lost in lost_values(contents, applied):
+                yield UnmetGoal("not-applied", f"S{node} does not apply the write {lost!r}")
         yield from self._joint(leader)
 
     def _transfers(self, leader: NodeId) -> Iterator[UnmetGoal]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Literal
 
 from model_check.encoding.values import Natural, ProtocolPart
 from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue, StoreOutput
@@ -34,16 +35,21 @@ class KeyValuePart(ProtocolPart, frozen=True, kw_only=True):
     contents: dict[str, str] | tuple[str, ...] | None = None
     """The state machine: the value of each key, or all commands in their order."""
     covers_snapshot: bool = False
+    exactly_once: tuple[Literal["reads", "applied", "contents"], ...] = ()
+    """The fields that must show no effect of a command's second entry."""
 
 
 def store_outputs(part: KeyValuePart) -> Iterator[StoreOutput]:
     """The outputs that ``part`` describes."""
+    once = part.exactly_once
     if part.write:
         yield KeyWrite(part.write.key, part.write.deletes)
     if part.applied:
-        yield AppliedCommands(part.applied)
+        yield AppliedCommands(part.applied, "applied" in once)
     if isinstance(part.contents, dict):
-        yield Contents(tuple(sorted(part.contents.items())), (), part.covers_snapshot)
+        values = tuple(sorted(part.contents.items()))
+        yield Contents(values, (), part.covers_snapshot, "contents" in once)
     elif part.contents is not None:
-        yield Contents(None, part.contents, part.covers_snapshot)
-    yield from (ReadValue(each.read, each.key, each.value, each.lease) for each in part.reads)
+        yield Contents(None, part.contents, part.covers_snapshot, "contents" in once)
+    for each in part.reads:
+        yield ReadValue(each.read, each.key, each.value, each.lease, "reads" in once)

@@ -39,6 +39,10 @@ class Calls:
         packet = {"call": None, "request": _pickled((method, args, kwargs))}
         return self._outbox.send(self._outbox.resolve(to), body, packet)
 
+    def post(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> None:
+        """Send a request that gets no reply."""
+        self._outbox.name_copy(self.send(to, method, args, kwargs))
+
     def call(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> Awaitable[Any]:
         """Send a request, and return the future of its result."""
         request, future = self.send(to, method, args, kwargs), self._outbox.loop.create_future()

@@ -30,7 +30,8 @@ class Endpoint(asyncio.DatagramTransport):
             to = self._senders.get((host, port)) or self._outbox.resolve((host, port))
             self._outbox.note_contact(to)
             packet = {"datagram": bytes(data).decode("latin-1"), "ports": [self._port, int(port)]}
-            self._outbox.send(to, self._decoder.whole(bytes(data)), packet)
+            self._outbox.name_copy(self._outbox.send(to, self._decoder.whole(bytes(data)), packet))
+            self._outbox.traits.uses_datagrams |= self._outbox.traits.is_learning
 
     def has_heard_from(self, address: Any) -> bool:
         """Whether a datagram has come from ``address``."""

@@ -34,6 +34,7 @@ class Network:
 
     def deliver(self, message: Message) -> None:
         """Pass a message to its transport."""
+        self._outbox.note_duplicate(message)
         if "call" in message.packet:
             self.calls.deliver(message)
         elif "connection" in message.packet:

@@ -10,10 +10,12 @@ from zlib import crc32
 from raft_ref.adapter import Json
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.loop import VirtualLoop
-from raft_ref.aio.messages import VOTE, VOTE_REPLY, Message, MessageReader
+from raft_ref.aio.messages import OTHER, VOTE, VOTE_REPLY, Message, MessageReader
 from raft_ref.aio.server import Server
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.traits import Traits
+
+_DUPLICATE = "follows a duplicate"
 
 
 class Outbox:
@@ -57,10 +59,30 @@ class Outbox:
         """Send ``packet``, whose content is ``body``."""
         message = self.messages.describe(to, body, channel)
         message.packet = packet
+        if self.follows_duplicate:
+            packet[_DUPLICATE] = True
         if self.traits.lacks_vote:
             self._note_vote(message)
         self._on_send(message)
         return message
+
+    @property
+    def follows_duplicate(self) -> bool:
+        """Whether this server depends on a message, other than Raft's, that the network has
+        delivered twice. If a write is then repeated, the Raft has not retried it."""
+        return _DUPLICATE in self.tokens
+
+    def name_copy(self, message: Message) -> None:
+        """Let the receiver of a datagram or one-way call tell a retry from a duplicate."""
+        if message.kind == OTHER:
+            message.packet["copy"] = self.token(message)
+
+    def note_duplicate(self, message: Message) -> None:
+        """Update `follows_duplicate` for a message that arrives."""
+        if copy := message.packet.get("copy"):
+            self.tokens[f"received {copy}"] += 1
+        if _DUPLICATE in message.packet or self.tokens[f"received {copy}"] > 1:
+            self.tokens[_DUPLICATE] = 1
 
     def _note_vote(self, message: Message) -> None:
         term, last = message.fields.get("term", 0), self.states.cast_vote or (0, 0)

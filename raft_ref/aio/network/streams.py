@@ -5,12 +5,17 @@ TCP, no frame arrives twice, or after a later one of its connection. A lost fram
 broken connection: a caller that would otherwise read the wrong reply finds its connection reset.
 A connection outlives the peer's restart.
 
+That reset stands for the caller's own timeout, or for an error of the kernel. After
+`Streams.kill`, the kernel reports nothing, and the Raft has to show that it has such a timeout.
+
 If a server waits for peers that connect and send nothing, it accepts them as soon as it listens.
 """
 
 from __future__ import annotations
 
 import re
+import socket
+from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
@@ -25,6 +30,12 @@ from raft_ref.aio.traits import Link
 __all__ = ["Connection", "Listener", "SocketStandIn", "Streams"]
 
 _LONGEST_TRAILER = 16
+_KERNEL_TIMEOUTS = (
+    (socket.SOL_SOCKET, socket.SO_KEEPALIVE),
+    (socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT),
+)
+_MOST_FULL_WAITS = 4
+"""A Raft may dial again only after a few timeouts in a row."""
 _NO_GREETING = re.compile(r" HTTP/1\.|\bv[1-9]")
 """Matches an HTTP request, or a forwarded command."""
 
@@ -50,6 +61,9 @@ class Connection(StreamTransport):
         self.unanswered = 0
         self.is_awaited = False
         """Whether a thread has written, and now waits in a read."""
+        self.is_dead = self.has_swallowed = False
+        self.asked = OTHER
+        """The kind of its last request."""
         self.unsent = b""
         self._ends: list[int] = []
         self._sent = self._received = 0
@@ -98,6 +112,7 @@ class Connection(StreamTransport):
             self._outbox.tokens[self._count] = self._sent
         packet["greeting"] = [*self._greeting]
         self._last = message = self._outbox.send(self.peer, body, packet, self)
+        message.is_lost = self.has_swallowed = self.is_dead
         if self.token is None:
             self.token = self._outbox.token(message)
             self._streams.connections[self.token, True] = self
@@ -107,7 +122,7 @@ class Connection(StreamTransport):
             self._greeting.append(data)
             self._outbox.traits.silent.discard((self._outbox.member.id, self.peer, self._port or 0))
         elif message.kind not in REPLIES:
-            self.unanswered += 1
+            self.unanswered, self.asked = self.unanswered + 1, message.kind
         if message.request and message.request.channel is self and self._outbox.traits.is_learning:
             self._outbox.traits.replies_on_connection = True
 
@@ -135,6 +150,9 @@ class Connection(StreamTransport):
     def receive(self, message: Message) -> None:
         """Pass a frame to the protocol."""
         packet, call_soon = message.packet, self._outbox.loop.call_soon
+        if self.is_dead:
+            return
+        self._streams.full_waits.pop(self.asked, None)
         greeting = [] if self._received else packet["greeting"]
         self._has_gap |= packet["number"] != self._received + len(greeting) + 1
         self._received = packet["number"]
@@ -167,6 +185,8 @@ class Connection(StreamTransport):
 
     def close(self, error: Exception | None = None) -> None:
         if not self._is_closed:
+            if self._streams.is_silent and self.awaits_reply() and not error:
+                self._streams.timed.add(self.asked)
             if self._owes_response and not self.unsent:  # the client must learn that none comes
                 self._send(0, "the connection is closed without a response")
                 self._has_ended = True
@@ -183,6 +203,18 @@ class Connection(StreamTransport):
         self._streams.connections.pop((self.token, self._port is not None), None)
         if self.listener:
             self.listener.clients.pop(self, None)
+
+    def awaits_reply(self) -> bool:
+        """Whether this end has connected, and waits for a reply."""
+        is_open = self.is_awaited or (self._outbox.traits.replies_on_connection and self.unanswered)
+        return bool(self._port and is_open)
+
+    def has_kernel_timeout(self) -> bool:
+        """Whether the Raft has asked the kernel to end it if the peer falls silent."""
+        options = self.get_extra_info("socket").options
+        if isinstance(of_socket := getattr(self._protocol, "options", None), dict):
+            options = options | of_socket
+        return any(map(options.get, _KERNEL_TIMEOUTS))
 
     def owes_reply(self) -> bool:
         """Whether a request that has arrived here is unanswered."""
@@ -205,6 +237,13 @@ class Streams:
         """Pass on the rest of a frame, or the end of a stream, once the earlier bytes are read."""
         self._awaited = sorted(outbox.traits.accepted_early)
         """The early connections that this start has yet to open or accept."""
+        self.is_silent = False
+        """Whether the kernel no longer resets a connection whose peer does not answer."""
+        self.timed: set[str] = set()
+        """The kinds of requests that the Raft has given up by itself since then."""
+        self.fruitless_waits = 0
+        self.full_waits = Counter[object]()
+        """The longest waits so far, for each dead connection and each kind of request."""
 
     def note_opened(self, connection: Connection, link: Link) -> None:
         """Note a connection to another server."""
@@ -252,7 +291,29 @@ class Streams:
 
     def open_calls(self) -> Iterator[tuple[int, Callable[[], None]]]:
         """For each connection that waits for a reply: its peer, and a function that resets it."""
-        has_replies = self.outbox.traits.replies_on_connection
-        for (_, has_connected), each in self.connections.items():
-            if has_connected and (each.is_awaited or (has_replies and each.unanswered)):
+        for each in self.connections.values():
+            if each.awaits_reply() and not self._is_stuck(each):
                 yield each.peer, partial(each.close, CallFailed())
+
+    def dialed(self) -> list[Connection]:
+        """The open connections that this server has opened."""
+        return [each for (_, has_connected), each in self.connections.items() if has_connected]
+
+    def kill(self) -> None:
+        """Let the connections that this server has opened swallow all data, as when a firewall
+        forgets them. New connections work."""
+        self.is_silent = True
+        for each in self.dialed():
+            each.is_dead = True
+
+    def _is_stuck(self, connection: Connection) -> bool:
+        """Whether only time can end the wait of a connection, or its loss of data."""
+        if connection.is_dead:
+            return connection.has_swallowed or connection.awaits_reply()
+        return self.is_silent and connection.awaits_reply() and connection.asked not in self.timed
+
+    def stuck(self) -> dict[Connection, object]:
+        """The connections that more time may still end, each with its key in `full_waits`."""
+        stuck = filter(self._is_stuck, self.dialed()) if self.is_silent else ()
+        keys = {each: each if each.is_dead else each.asked for each in stuck}
+        return {each: key for each, key in keys.items() if self.full_waits[key] < _MOST_FULL_WAITS}

@@ -16,12 +16,13 @@ class SocketStandIn:
 
     def __init__(self, address: tuple[str, int]) -> None:
         self._address = address
+        self.options: dict[tuple[int, int], Any] = {}
 
     def getsockname(self) -> tuple[str, int]:
         return self._address
 
-    def setsockopt(self, *_: object) -> None:
-        pass
+    def setsockopt(self, level: int, option: int, value: Any, *_: object) -> None:
+        self.options[level, option] = value
 
     def fileno(self) -> int:
         """A number that is no open descriptor."""

@@ -17,9 +17,9 @@ _MOST_SLEEPS, _MOST_SLEEPS_OF_JOB = 1000, 20
 def install() -> None:
     """Replace the clocks."""
     for name in "time", "monotonic", "perf_counter", "process_time", "thread_time":
-        start = _EPOCH * (name == "time")
-        replace_in_servers(time, name, lambda at=start: at + running().now)
-        replace_in_servers(time, f"{name}_ns", lambda at=start: int((at + running().now) * 1e9))
+        clock = time.CLOCK_REALTIME if name == "time" else time.CLOCK_MONOTONIC
+        replace_in_servers(time, name, lambda clock=clock: _read_clock(clock))
+        replace_in_servers(time, f"{name}_ns", lambda clock=clock: int(_read_clock(clock) * 1e9))
     replace_in_servers(time, "clock_gettime", _read_clock)
     replace_in_servers(time, "clock_gettime_ns", lambda clock: int(_read_clock(clock) * 1e9))
     replace_in_servers(
@@ -37,7 +37,11 @@ def install() -> None:
 
 
 def _read_clock(clock: int) -> float:
-    return _EPOCH * (clock == time.CLOCK_REALTIME) + running().now
+    loop = running()
+    if clock != time.CLOCK_REALTIME:
+        return loop.now
+    loop.wall_clock.is_read = True
+    return _EPOCH + loop.wall_clock.offset + loop.now
 
 
 def _now(cls: type[datetime], /, tz: tzinfo | None = None) -> datetime:

@@ -21,6 +21,7 @@ from spec.observation.key_value import (
     ReadValue,
     may_hide_applied,
 )
+from spec.properties.accounting import repeated_values
 from spec.properties.answers.shared_map import SharedMap
 from spec.properties.figure_3 import RaftStep, newly_committed
 from spec.properties.key_value.writes import (
@@ -29,6 +30,7 @@ from spec.properties.key_value.writes import (
     positions_after,
     positions_of_commands,
     positions_of_values,
+    without_repetitions,
 )
 
 ANSWERS, READS, ORDER = "ClientAnswers", "LinearizableReads", "StateMachineOrder"
@@ -66,7 +68,9 @@ class StoreHistory:
         self._committed: Index = 0
         self._has_gap = False
         """Whether entries were committed that no step has shown, which violates
-        `SnapshotsAreCommitted`. Nothing is judged then."""
+        `SnapshotsAreCommitted`, or one command stands for two writes. Nothing is judged then."""
+        self._has_retry = False
+        """Whether the checker itself has sent a command twice, so that it may take effect twice."""
         self._seen = 0
         """The last position that an answer to a write or a read has shown to a client."""
         self._reads: SharedMap[tuple[NodeId, ReadId], int] = SharedMap()
@@ -90,6 +94,14 @@ class StoreHistory:
     def _fail(self, name: str, explanation: str) -> None:
         self.broken = {name: explanation, **self.broken}
 
+    def _fail_repeated(self, command: Command | None, evidence: str) -> None:
+        if self._has_retry:
+            return
+        indexes = [str(it.log_index) for it in self._writes if it.command == command]
+        where = f"{command!r} is committed at {' and '.join(indexes)}"
+        remedy = "detect retries by an id, or declare at_least_once"
+        self._fail(ANSWERS, f"a write takes effect twice: {where}, and {evidence}; {remedy}")
+
     def _update(self, node: NodeId, replica: _Replica) -> None:
         self._replicas = {**self._replicas, node: replica}
 
@@ -102,9 +114,10 @@ class StoreHistory:
             outputs: tuple[object, ...] = step.outputs
             write = next((each for each in outputs if isinstance(each, KeyWrite)), None)
             value = None if write and write.deletes else step.event.command
-            self._requests = self._requests.put(
-                step.event.command, (write.key if write else None, value)
-            )
+            request = write.key if write else None, value
+            if earlier := self._requests.get(step.event.command):
+                self._has_retry, self._has_gap = True, self._has_gap or earlier[:2] != request[:2]
+            self._requests = self._requests.put(step.event.command, request)
 
     def _note_state(self, step: RaftStep) -> None:
         state, log, event = step.after, step.after.log, step.event
@@ -170,7 +183,7 @@ class StoreHistory:
         for each in outputs:
             if isinstance(each, AppliedCommands):
                 for command in each.commands:
-                    self._judge_applied(step.node, command)
+                    self._judge_applied(step.node, command, exactly_once=each.exactly_once)
             elif isinstance(each, Contents):
                 self._judge_contents(step, each)
             elif isinstance(each, ReadValue):
@@ -191,26 +204,35 @@ class StoreHistory:
         due = max((at for at, it in writes if at <= least and not it.is_repetition), default=0)
         fitting = [0] * (read.value is None) + [at for at, it in writes if it.value == read.value]
         answered = f"S{node} answered {name} with {read.key} = {read.value}"
+        # With clocks that run alike, a lease ends before another leader is elected.
+        must_be_current = read.lease is None or read.lease >= self._last_leader
         if not fitting:
             self._fail(READS, f"{answered}, which no committed entry writes")
         elif fitting[-1] >= due:
-            self._seen = max(self._seen, next(at for at in fitting if at >= due))
-        # With clocks that run alike, a lease ends before another leader is elected.
-        elif read.lease is None or read.lease >= self._last_leader:
+            position = next(at for at in fitting if at >= due)
+            self._seen = max(self._seen, position)
+            is_repeated = position and self._writes[position - 1].is_repetition
+            if is_repeated and read.exactly_once and must_be_current:
+                self._fail_repeated(read.value, answered)
+        elif must_be_current:
             missed = self._writes[due - 1].command
             self._fail(READS, f"{answered}, but a client had seen {missed!r} before the read began")
 
-    def _judge_applied(self, node: NodeId, command: Command) -> None:
+    def _judge_applied(self, node: NodeId, command: Command, *, exactly_once: bool) -> None:
         replica, writes = self._replicas[node], self._writes
         position, most = min(replica.applied), position_at(writes, replica.committed)
         starts = replica.applied.union(range(position, position_at(writes, replica.loadable) + 1))
         following = frozenset(it for it in positions_after(writes, starts, command) if it <= most)
         if following:
+            if exactly_once and all(writes[it - 1].is_repetition for it in following):
+                self._fail_repeated(command, f"S{node} applies it again")
             most_applied = max(replica.most_applied, *following)
             self._update(node, replica._replace(applied=following, most_applied=most_applied))
             return
         first = self._first.get(command)
-        if first is None or first > most:
+        if self._requests.get(command) is None:
+            problem = "although no client has written that"
+        elif first is None or first > most:
             problem = "before it knows it to be committed"
         elif first <= position:
             problem = "again"
@@ -228,6 +250,8 @@ class StoreHistory:
         least = max(replica.shown, position_at(writes, base) if contents.covers_snapshot else 0)
         most = position_at(writes, replica.committed)
         if fitting := [each for each in positions if least <= each <= most]:
+            if contents.exactly_once and (command := self._repeated_in(contents, least, most)):
+                self._fail_repeated(command, f"S{step.node} {contents}")
             # The first contents after a restart show where a durable state machine must resume.
             resumed = frozenset(it for it in replica.applied if it >= fitting[0])
             applied = resumed if resumed and not replica.shown else replica.applied
@@ -244,3 +268,15 @@ class StoreHistory:
         else:
             problem = f"without {writes[least - 1].command!r}, which its snapshot must cover"
         self._fail(ORDER, f"the state machine of S{step.node} is {contents.text}, {problem}")
+
+    def _repeated_in(self, contents: Contents, least: int, most: int) -> Command | None:
+        """A command whose repetition alone explains ``contents``, between these positions."""
+        repetitions = [it for it in reversed(self._writes[:most]) if it.is_repetition]
+        if contents.values is None or not repetitions:
+            twice = repeated_values(contents.commands) if repetitions else ()
+            return next((it.command for it in repetitions if it.command in twice), None)
+        values = dict(contents.values)
+        positions = positions_of_values(without_repetitions(self._writes), values)
+        if any(least <= each <= most for each in positions):
+            return None
+        return min(repetitions, key=lambda it: values.get(it.key or "") != it.value).command

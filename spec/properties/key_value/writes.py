@@ -1,7 +1,8 @@
 """The committed commands of a run, and the states to which their prefixes lead.
 
 A *position* is a number of committed commands. A command may be committed twice, if a client or the
-network repeats it. A state machine may apply or ignore such a *repetition*.
+network repeats it. A state machine may ignore such a *repetition*, and must do so if it promises
+"exactly once".
 """
 
 from __future__ import annotations
@@ -31,6 +32,11 @@ Writes: TypeAlias = Sequence[CommittedWrite]
 def position_at(writes: Writes, index: Index) -> int:
     """The position after the entries up to ``index``."""
     return bisect_right(writes, index, key=attrgetter("log_index"))
+
+
+def without_repetitions(writes: Writes) -> Writes:
+    """The same positions, with repetitions that have no effect."""
+    return [it._replace(key=None, value=None) if it.is_repetition else it for it in writes]
 
 
 def positions_after(writes: Writes, starts: Iterable[int], command: Command) -> frozenset[int]:

@@ -41,7 +41,7 @@ class Lines(Calls):
     """A connection for each call, and a line of JSON for each message."""
 
     async def listen(self, host, port):
-        await asyncio.start_server(self.accept, host, port)
+        await asyncio.start_server(self.accept, host, port, limit=1 << 24)
 
     async def accept(self, reader, writer):
         while True:

@@ -1,0 +1,133 @@
+"""Finds out, on spare servers, which faults the kit can cause without misreading the Raft.
+
+These trials report no bug. If the Raft fails in one, the check gets that fault, and shows the
+failure with a run.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import replace
+
+from raft_ref.adapter import Unsupported
+from raft_ref.aio import client_events, timers
+from raft_ref.aio.machine import Machine, Setup
+from raft_ref.aio.messages import APPEND, REQUESTS, SNAPSHOT, Message
+from raft_ref.aio.process import Process
+from raft_ref.aio.server import defines
+from raft_ref.aio.trial import ROUNDS, NewTrait, elect, exchange, spare_cluster
+from raft_ref.aio.values import LARGE_SIZES, SLIGHTLY_PADDED
+
+_NO_SNAPSHOTS = 1000
+"""A snapshot threshold that no trial reaches."""
+_SIZES_IN_DATAGRAMS = 2
+_MOST_CHUNKS = 8
+"""With more for each large command, a snapshot could outlast a healing phase."""
+
+
+def try_faults(setup: Setup) -> None:
+    """Fill in the traits for large commands and dead connections."""
+    server, traits = setup.server_type, setup.traits
+    if traits.why_idle:
+        return
+    if traits.replies_on_connection and not traits.accepted_early:  # else it has no call to time
+        with suppress(Exception):
+            traits.dials = _dials(_copy(setup))
+    if traits.shows_log and "large_commands" not in server.without:
+        traits.large_sizes, traits.why_no_larger = _large_sizes(_copy(setup))
+    for size in reversed(LARGE_SIZES[: traits.large_sizes]):
+        if not _has_many_chunks(_copy(setup), size):
+            break
+        traits.large_sizes -= 1
+        traits.why_no_larger = "a snapshot would have too many chunks"
+
+
+def _copy(setup: Setup) -> Setup:
+    """A setup whose traits an unusual trial may change."""
+    return replace(setup, traits=deepcopy(setup.traits))
+
+
+def _dials(setup: Setup) -> bool:
+    """Whether the first and the last server send their requests on connections that they have
+    opened. The other end of a dead connection would not know that its messages are lost."""
+    with spare_cluster(setup) as cluster:
+        messages = []
+        for node in setup.nodes[0], setup.nodes[-1]:
+            for event in timers.election_timeout, timers.heartbeat_timeout:
+                cluster[node].run(event)
+                messages += exchange(cluster, cluster[node])
+    ports = [each.packet.get("port") for each in messages if each.kind in REQUESTS]
+    return bool(ports) and all(ports)
+
+
+def _large_sizes(setup: Setup) -> tuple[int, str]:
+    """The number of `LARGE_SIZES` that the kit can follow, and the reason if those are not all."""
+    most, why = len(LARGE_SIZES), ""
+    if setup.traits.uses_datagrams:
+        most, why = _SIZES_IN_DATAGRAMS, "a datagram holds 64 KiB"
+    count, is_slight_whole = 0, False
+    try:
+        with spare_cluster(setup, _NO_SNAPSHOTS) as cluster:
+            leader = elect(cluster)
+            is_slight_whole = bool(leader and _is_seen(cluster, leader, "v1", SLIGHTLY_PADDED))
+            while leader and is_slight_whole and count < most:
+                if _is_seen(cluster, leader, f"v{count + 2}", LARGE_SIZES[count]) is False:
+                    raise NewTrait
+                count += 1
+    except (Unsupported, NewTrait):
+        most, why = count, "the kit cannot read their messages"
+    except Exception:  # noqa: S110 - the check meets it again
+        pass
+    return (most, why) if is_slight_whole else (0, "a slightly longer command already fails")
+
+
+def _is_seen(cluster: dict[int, Machine], leader: Machine, command: str, size: int) -> bool | None:
+    """Whether a padded command is one entry in logs and messages; False if the Raft splits it. None
+    if the Raft refuses, cuts or loses it."""
+    process = leader.process
+    before, messages = process.state.last_index, list[Message]()
+    leader.run(Process.propose, command, size)
+    for _ in range(2 * ROUNDS):
+        messages += exchange(cluster, leader)
+        states = [each.process.state for each in cluster.values()]
+        if all(each.last_index >= process.state.last_index > before for each in states):
+            break
+        leader.run(timers.heartbeat_timeout)
+    else:
+        return None
+    logs = [each.between(before, each.last_index) for each in states]
+    own = [[it["command"] for it in log if command in str(it["command"])] for log in logs]
+    if any(len(each) > 1 for each in own):
+        return False
+    if any(each not in ([], [command]) for each in own):
+        return None
+    sent = (it for each in messages if each.kind == APPEND for it in each.fields["entries"])
+    return len(cluster) == 1 or any(each["command"] == command for each in sent)
+
+
+def _has_many_chunks(setup: Setup, size: int) -> bool:
+    """Whether a follower gets more than `_MOST_CHUNKS` of a snapshot with such a command."""
+    if not defines(setup.server_type, "last_included") or len(setup.nodes) < 3:
+        return False
+    chunks: list[Message] = []
+    with suppress(Exception), spare_cluster(setup) as cluster:
+        leader = elect(cluster)
+        assert leader is not None
+        lagging = next(each for each in cluster.values() if each is not leader)
+        majority = {node: each for node, each in cluster.items() if each is not lagging}
+        for command, length in ("v2", 0), ("v5", 0), ("v1", size), ("v8", 0), ("v11", 0):
+            leader.run(Process.propose, command, length)
+            for event in timers.request_timeout, timers.heartbeat_timeout:
+                exchange(majority, leader)
+                leader.run(event)
+            exchange(majority, leader)
+        if defines(setup.server_type, "take_snapshot"):
+            leader.run(client_events.take_snapshot)
+        leader.run(timers.request_timeout)
+        for _ in range(2 * _MOST_CHUNKS):
+            if lagging.process.state.snapshot_index or len(chunks) > _MOST_CHUNKS:
+                break
+            leader.run(timers.heartbeat_timeout)
+            chunks += (each for each in exchange(cluster, leader) if each.kind == SNAPSHOT)
+    return len(chunks) > _MOST_CHUNKS and all(len(each.payload()) < size for each in chunks)

@@ -1,0 +1,75 @@
+"""Retries, large commands, clocks and dead connections: each bug and its twin."""
+
+import sys
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.plan.adapter.declared import DeclaredSubject
+from tests.support.peers import PEERS
+
+STORE, THREADED = PEERS / "asyncio_kv/production.py", PEERS / "threaded_raft/adapter.py"
+TWICE = "a write takes effect twice"
+BUGS = [
+    (STORE, "Retries", "clients", TWICE),
+    (STORE, "RetriesAtLeader", "clients", TWICE),
+    (STORE, "StopsApplying", "scenes", "does not apply the write"),
+    (STORE, "SkipsLargeEntry", "scenes", "violates: Progress"),
+    (STORE, "CutsLarge", "scenes", "cut-to-4096-bytes"),
+    (STORE, "ReadlineLimit", "scenes", "longer than limit"),
+    (STORE, "WallLease", "scenes", "violates: LinearizableReads"),
+    (STORE, "LeaseForLessDrift", "scenes", "violates: LinearizableReads"),
+    (STORE, "KeepsConnection", "scenes", "violates: Progress"),
+    (STORE, "AwaitsAllPeers", "scenes", "violates: Progress"),
+    (STORE, "LeaksWindow", "scenes", "violates: Progress"),
+    (THREADED, "OneRecv", "scenes", "violates: Progress"),
+    (THREADED, "WaitsForEver", "scenes", "violates: Progress"),
+]
+CORRECT = [
+    (STORE, "Sessions", ""),
+    (STORE, "AtLeastOnce", "writes that take effect twice (at_least_once)"),
+    (STORE, "LimitsBatches", "large commands"),
+    (STORE, "RefusesLarge", "large commands"),
+    (STORE, "AssertsSize", "large commands"),
+    (STORE, "ShortValues", "large commands (a slightly longer command already fails)"),
+    (STORE, "PacksLarge", "large commands above 5000 bytes"),
+    (STORE, "Lease", "a wall clock that steps back"),
+    (STORE, "WallElections", "a wall clock that steps back"),
+    (STORE, "WallLeaseWithoutJumps", "clock jumps (in without)"),
+    (STORE, "Connections", "dead connections, a peer that never answers"),
+    (STORE, "KeepAlive", "dead connections, a peer that never answers"),
+    (STORE, "SlowTimeouts", "dead connections, a peer that never answers"),
+    (STORE, "NoTimeouts", "dead connections, a peer that never answers"),
+    (THREADED, "Lasting", "dead connections, a peer that never answers"),
+]
+
+
+@pytest.fixture
+def check(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    plan = DeclaredSubject.plan
+
+    def check(program, name, *searches):
+        """Run these searches of the plan of ``quick``."""
+
+        def part(subject, depth):
+            return tuple(each for each in plan(subject, depth) if each.name in searches)
+
+        monkeypatch.setattr(DeclaredSubject, "plan", part)
+        flags = "--depth=quick", "--workers=1", "--stop-at-first", "--verbose", "--step-timeout=120"
+        code = run(["conform", *flags, "--", sys.executable, str(program), name])
+        return code, " ".join(capsys.readouterr().out.split())
+
+    return check
+
+
+@pytest.mark.parametrize(("program", "name", "search", "words"), BUGS, ids=[it[1] for it in BUGS])
+def test_a_planted_bug_is_found(check, program, name, search, words):
+    code, text = check(program, name, search)
+    assert (code, words in text) == (1, True), text
+
+
+@pytest.mark.parametrize(("program", "name", "words"), CORRECT, ids=[it[1] for it in CORRECT])
+def test_a_correct_twin_conforms(check, program, name, words):
+    code, text = check(program, name, "scenes", "clients", "random-1")
+    assert (code, words in text) == (0, True), text
