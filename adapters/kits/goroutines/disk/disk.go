@@ -83,7 +83,6 @@ type Change struct {
 type control struct {
 	Settings
 	WorkingDir string
-	IsWatched  bool
 	Faults     [classes]armed
 }
 
@@ -98,6 +97,7 @@ type Disk struct {
 	control      control
 	usualSync    time.Duration
 	stores, asks bool
+	isWatched    bool
 	faults       int // so far
 	// hasDropped is set if a sync has failed in this life.
 	hasDropped bool
@@ -124,7 +124,7 @@ func (d *Disk) Remove() error { return os.RemoveAll(d.root) }
 
 // Connect gives the disk to the life that the options will start.
 func (d *Disk) Connect(options *link.Options, settings Settings) {
-	d.control.Settings, d.control.IsWatched, d.usualSync = settings, false, settings.Sync
+	d.control.Settings, d.isWatched, d.usualSync = settings, false, settings.Sync
 	options.Dir = d.root
 	options.Env = slices.DeleteFunc(slices.Clone(options.Env), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
@@ -135,11 +135,9 @@ func (d *Disk) Connect(options *link.Options, settings Settings) {
 	options.Receive[link.Disk] = d.receive
 }
 
-// Watch turns the calls of OnChange on or off. Each costs an exchange, but none changes the run.
-func (d *Disk) Watch(p *link.Process, isWatched bool) {
-	d.control.IsWatched = isWatched
-	d.tell(p)
-}
+// Watch turns the calls of OnChange on or off. The server does not learn of it, since a replay watches
+// nothing, and any further input would move its garbage collections.
+func (d *Disk) Watch(isWatched bool) { d.isWatched = isWatched }
 
 func (d *Disk) tell(p *link.Process) {
 	if p != nil {
@@ -198,7 +196,7 @@ func (d *Disk) receive(data []byte) {
 		d.asks = true
 	case data[0] == failedMark:
 		d.receiveFailure(data[1:])
-	case (d.control.IsWatched || Kind(data[0]) == Paused) && d.OnChange != nil:
+	case (d.isWatched || Kind(data[0]) == Paused) && d.OnChange != nil:
 		d.OnChange(Change{Kind(data[0]), d.shortened(string(data[6:])), data[1] != 0, binary.NativeEndian.Uint32(data[2:])})
 	}
 }

@@ -98,12 +98,10 @@ func pause() { wall.Wait(scheduler.Pause) }
 func changed(change Change) { changedFor(change, time.Microsecond) }
 
 func changedFor(change Change, duration time.Duration) {
-	if settings.IsWatched {
-		if change.Site = scheduler.StackHash(); change.Kind == Synced {
-			change.Site += scheduler.Sleepers()
-		}
-		link.Send(link.Disk, change.encoded())
+	if change.Site = scheduler.StackHash(); change.Kind == Synced {
+		change.Site += scheduler.Sleepers()
 	}
+	link.Send(link.Disk, change.encoded())
 	wait(duration)
 }
 

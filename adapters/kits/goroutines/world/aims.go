@@ -205,7 +205,7 @@ func (p *planner) afterStart(s *server) {
 	}
 	delete(p.fileChanges, s)
 	if delete(p.unsynced, s); p.mayStrike() { // its recovery has windows, too
-		s.disk.Watch(s.life.process, true)
+		s.disk.Watch(true)
 	}
 	if !p.wasTorn[s] {
 		p.afterReturn(ids(s))
@@ -261,7 +261,7 @@ func (p *planner) afterRestore(s *server) {
 func (p *planner) crashAmidWrites(s *server, mostChanges float64) {
 	if s.isUp() && (p.hasKills || p.hasPowerLosses) {
 		p.fileChanges[s] = 1 + p.Intn(int(mostChanges))
-		s.disk.Watch(s.life.process, true)
+		s.disk.Watch(true)
 	}
 }
 

@@ -112,6 +112,6 @@ func (p *planner) afterError(s *server) {
 // watchDisks turns the calls of afterFileChange on, or off where no crash waits for them.
 func (p *planner) watchDisks(isWatched bool) {
 	for _, s := range p.w.those((*server).isUp) {
-		s.disk.Watch(s.life.process, isWatched || p.fileChanges[s] > 0 || p.mayStrike())
+		s.disk.Watch(isWatched || p.fileChanges[s] > 0 || p.mayStrike())
 	}
 }

@@ -174,7 +174,7 @@ func (p *planner) watchLocks(s *server, chosen scheduler.Pauses, writes bool, wr
 			end = now() + chosen.Longest*9/10
 		}
 	}
-	for s.disk.Watch(s.process(), true); now() < end; {
+	for s.disk.Watch(true); now() < end; {
 		p.w.runFor(min(p.w.unit/100, end-now()))
 	}
 	p.onWatched = nil

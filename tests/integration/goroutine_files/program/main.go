@@ -86,7 +86,7 @@ func live(d *disk.Disk, seed uint64, crashAt int, losesPower, staysUnsynced bool
 		}
 	}
 	process = must(link.Start(options))
-	d.Watch(process, true)
+	d.Watch(true)
 	if <-ended; losesPower {
 		result.Lost = must(d.PowerLoss(seed)).String()
 	} else if !staysUnsynced {
