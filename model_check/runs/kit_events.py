@@ -8,5 +8,5 @@ LONG_WAIT = "raft.long_wait"
 """Time passes at a server, for the timeouts that end the effects of those two faults."""
 CLIENT_WAIT = "raft.client_wait"
 """Time passes at a server, for a client that waits before it tries again."""
-LARGE_COMMAND = "raft.large_command"
-"""A client sends a command that is the larger, the greater the argument is."""
+COMMANDS = {"raft.large_command": "large commands", "raft.compare_and_set": "compare-and-set"}
+"""The events that are like a command, each with the name of its scene."""

@@ -79,7 +79,7 @@ from spec.extensions.disk.evidence import Acknowledged, Released, disk_of
 from spec.extensions.pulling.messages import IMPLIED_FIELDS
 from spec.extensions.timers.evidence import TimerUnobserved
 from spec.observation.answers import ClientAnswer
-from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue
+from spec.observation.key_value import StoreOutput
 
 _T = TypeVar("_T")
 
@@ -388,7 +388,7 @@ def describe_output(output: Output | AdapterOutput | Released) -> str:
             return f"restores its state machine from the snapshot up to index {index}"
         case ReadReady(read, index):
             return f"answers read {read} with the entries up to index {index}"
-        case KeyWrite() | ReadValue() | AppliedCommands() | Contents() | BrokenPromise():
+        case _ if isinstance(output, StoreOutput | BrokenPromise):
             return str(output)
         case ReadLost(read):
             return f"drops read {read}"

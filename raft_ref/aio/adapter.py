@@ -18,6 +18,7 @@ from raft_ref.aio.declarations import (
     CLIENT_WAIT,
     CLOCK_JUMP,
     CLOCK_STEPS,
+    COMPARE_AND_SET,
     DEAD_CONNECTIONS,
     EXECUTOR_DONE,
     LARGE_COMMAND,
@@ -85,9 +86,10 @@ class AsyncioAdapter(Declarations):
     def request_timeout(self) -> list[Json]:
         return self._timeout(timers.request_timeout)
 
-    def propose(self, command: str, size: int = 0) -> list[Json]:
-        self._clients.effect = self._process.clients.effect(command, size)
-        return self._run(Process.propose, command, *filter(None, [size]))
+    def propose(self, command: str, size: int = 0, expected: str | None = None) -> list[Json]:
+        self._clients.effect = self._process.clients.effect(command, size, expected)
+        variant = (size, expected) if size or expected else ()
+        return self._run(Process.propose, command, *variant)
 
     def read(self, read: int) -> list[Json]:
         return self._run(client_events.read, read, self._lease and self._lease.term())
@@ -161,6 +163,8 @@ class AsyncioAdapter(Declarations):
         if name == DEAD_CONNECTIONS:
             process.network.streams.kill()
             return self._show(is_next=False)
+        if name == COMPARE_AND_SET:
+            return self.propose(command, expected=self._clients.expected_by(command))
         if name == LARGE_COMMAND:
             size = LARGE_SIZES[number % len(LARGE_SIZES)]
             messages, note = self.propose(command, size), f"{command} has {size:,} bytes"
@@ -330,6 +334,7 @@ class AsyncioAdapter(Declarations):
         process, streams = self._process, self._process.network.streams
         matters = {
             CLIENT_WAIT: process.client_tasks,
+            COMPARE_AND_SET: process.state.commit_index > 0,
             LARGE_COMMAND: process.state.role == "leader",
             CLOCK_JUMP: process.loop.wall_clock.is_read,
             DEAD_CONNECTIONS: not streams.is_silent and streams.dialed(),

@@ -35,7 +35,7 @@ from raft_ref.aio.trial import (
 )
 
 _LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
-_OF_CLIENTS = "propose", "client_write", "client_read", "client_delete"
+_OF_CLIENTS = "propose", "client_write", "client_read", "client_delete", "client_compare_and_set"
 
 
 def calibrate(setup: Setup) -> None:

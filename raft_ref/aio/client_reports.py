@@ -7,14 +7,17 @@ checker has seen the commit before the answer.
 from __future__ import annotations
 
 from raft_ref.adapter import Json
+from raft_ref.aio.clients import SHARED_KEY, compares
 from raft_ref.aio.process import Process
 from raft_ref.aio.server import Server, defines
-from raft_ref.aio.traits import ClientTraits
+from raft_ref.aio.states import command_order
+from raft_ref.aio.traits import Traits
+from raft_ref.aio.values import COMMAND
 
 
-def left_out_of_clients(server: type[Server], traits: ClientTraits) -> list[str]:
+def left_out_of_clients(server: type[Server], all_traits: Traits) -> list[str]:
     """The parts of a Raft that are not checked, each with the method that would add it."""
-    remedy = "client_write never returned True"
+    traits, remedy = all_traits.clients, "client_write never returned True"
     remedy = remedy if defines(server, "client_write") else "add client_write"
     is_checked = {
         f"replies to writes ({remedy})": traits.acknowledges,
@@ -33,6 +36,10 @@ def left_out_of_clients(server: type[Server], traits: ClientTraits) -> list[str]
     if traits.has_lease:
         is_checked["elections during a lease"] = False
         is_checked["clocks that drift (set clock_drift)"] = server.clock_drift > 0
+    if defines(server, "client_compare_and_set"):
+        is_checked["compare-and-set (the kit sees no single values)"] = compares(server, all_traits)
+    elif defines(server, "client_write"):
+        is_checked["compare-and-set (add client_compare_and_set)"] = False
     is_checked["writes that take effect twice (at_least_once)"] = not server.at_least_once
     return [part for part in is_checked if not is_checked[part]]
 
@@ -45,7 +52,7 @@ class ClientReports:
         self._traits, self._server = process.traits.clients, process.server
         self.effect: Json | None = None
         """That of the command which the current event proposes."""
-        self._contents: object = None
+        self._contents: dict[str, str] | list[str] | None = None
         self._waited_at = 0, 0
         """The commit index and the snapshot's index, when time last passed for them."""
 
@@ -60,6 +67,16 @@ class ClientReports:
     def note_wait(self) -> None:
         """Note that time passes now."""
         self._waited_at = self._process.state.commit_index, self._process.state.snapshot_index
+
+    def expected_by(self, command: str) -> str:
+        """The value with which ``command`` compares the shared key: the last that this server has
+        shown. It must be an earlier command, since that tells the two apart in an entry."""
+        state, contents = self._process.state, self._contents
+        known = [each["command"] for each in state.between(0, state.commit_index)]
+        if contents:
+            known = [contents.get(SHARED_KEY)] if isinstance(contents, dict) else contents
+        commands = (each for each in reversed(known) if each and COMMAND.fullmatch(each))
+        return next((it for it in commands if command_order(it) < command_order(command)), "v1")
 
     def pending_reads(self) -> list[int]:
         """The reads whose answer may still be reported."""
@@ -79,6 +96,8 @@ class ClientReports:
         report: Json = {"write": effect} if effect else {}
         if self._process.steps.finished:
             return report
+        if clients.failed:
+            report["failed"], clients.failed = clients.failed, []
         if clients.values:
             report["reads"], clients.values = clients.values, []
         if clients.applied and (is_idle or not self._is_ahead()):
@@ -94,7 +113,7 @@ class ClientReports:
                 self._contents = contents
         # A state machine may drop a retry after the callback that has reported it.
         effects = "contents" if defines(self._server, "applied_state") else "applied"
-        once = [each for each in ("reads", effects) if each in report]
+        once = [each for each in ("reads", "failed", effects) if each in report]
         may_repeat = self._server.at_least_once or self._process.outbox.follows_duplicate
         return report | {"exactly_once": once} if once and not may_repeat else report
 

@@ -42,6 +42,12 @@ def shows_clients(server: Server | type[Server], traits: ClientTraits) -> bool:
     return traits.reports_applied or any(defines(server, each) for each in methods)
 
 
+def compares(server: Server | type[Server], traits: Traits) -> bool:
+    """Whether the kit calls ``client_compare_and_set``. It must see single values and entries."""
+    is_readable = not (traits.clients.appends_to_key or traits.hides_entries)
+    return defines(server, "client_compare_and_set") and is_readable
+
+
 def _notes_on_refusal(error: BaseException) -> list[str]:
     """The line that has raised ``error``, and that of a mistake which the Raft has caught."""
     notes, cause = [f"{raising_place(error)}: refuses the read with {error!r}"], error.__context__
@@ -62,18 +68,24 @@ class Clients:
         self.answers: list[Json] = []
         self.values: list[Json] = []
         self.applied: list[str] = []
-        """These three lists have what is not yet reported."""
+        self.failed: list[Json] = []
+        """These four lists have what is not yet reported."""
         self.reading: dict[int, int | None] = {}
         """The open reads, each with the term of a lease that may justify its answer."""
         self.writing = 0
         self.last_error: Exception | None = None
         self._notes: list[str] = []
 
-    def effect(self, command: str, size: int = 0) -> Json | None:
-        """The key that ``command`` writes or deletes; None if the user's class chooses it."""
+    def effect(self, command: str, size: int = 0, expected: str | None = None) -> Json | None:
+        """The key that ``command`` writes or deletes; None if the user's class chooses it. The
+        other arguments are those of `Process.propose`."""
         if not defines(self._server, "client_write"):
             return None
         number = int(command[1:]) if COMMAND.fullmatch(command) else 1
+        if expected:
+            return {"key": SHARED_KEY, "expected": expected}
+        if size and compares(self._server, self._all_traits):  # an expected value has no padding
+            return {"key": f"k{number}"}
         shows_keys = defines(self._server, "applied_state") and not self._traits.lists_commands
         if number % 3 != 2 or not shows_keys or size:
             return {"key": SHARED_KEY}
@@ -85,8 +97,11 @@ class Clients:
 
     def write(self, command: str, value: str, effect: Json) -> None:
         """Start the write that has this `effect`. Its ``value`` is the command with any padding."""
-        name = "client_delete" if effect.get("deletes") else "client_write"
-        arguments = [effect["key"]] if effect.get("deletes") else [effect["key"], value]
+        name, arguments = "client_write", [effect["key"], value]
+        if effect.get("deletes"):
+            name, arguments = "client_delete", [effect["key"]]
+        elif "expected" in effect:
+            name, arguments = "client_compare_and_set", [effect["key"], effect["expected"], value]
         self.writing += 1
         end = partial(self._end_write, name, command)
         self._call(name, arguments, end, may_assert=value != command)
@@ -99,6 +114,12 @@ class Clients:
             self.answers.append({"command": command, "outcome": "refused"})
         elif result is True:
             self.answers.append({"command": command, "outcome": "committed"})
+        elif name == "client_compare_and_set" and not error:
+            if result is not False:
+                self._refuse(name, result, "return True or False, and raise if it is unknown")
+            self.answers.append({"command": command, "outcome": "unknown"})  # it may have an entry
+            lease = self._process.state.current_term if self._traits.has_lease else None
+            self.failed.append({"command": command, "lease": lease})
         elif result is not None and result is not False:
             self._refuse(name, result, "return True if the Raft acknowledges it, or else False")
 
@@ -176,7 +197,7 @@ class Clients:
         )
         found = {key: commands_in(it) for key, it in named if _KEY.fullmatch(str(key))}
         if self._all_traits.is_learning and len({*found.get(SHARED_KEY, ())}) > 1:
-            self._traits.lists_commands = True  # a write appends to its key
+            self._traits.lists_commands = self._traits.appends_to_key = True
         if self._traits.lists_commands:
             return found.get(SHARED_KEY, [])
         return {key: values[-1] for key, values in found.items() if values}

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from raft_ref.adapter import AdapterServer, Json, Unsupported
 from raft_ref.aio import election_timer
 from raft_ref.aio.client_reports import left_out_of_clients
-from raft_ref.aio.clients import shows_clients
+from raft_ref.aio.clients import compares, shows_clients
 from raft_ref.aio.disk_faults import left_out_of_disk
 from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.messages import OTHER
@@ -75,6 +75,7 @@ LATE_READ = {
     "weight": 4,
 }
 LARGE_COMMAND, CLIENT_WAIT = "raft.large_command", "raft.client_wait"
+COMPARE_AND_SET = "raft.compare_and_set"
 CLOCK_JUMP, DEAD_CONNECTIONS = "raft.clock_jump", "raft.dead_connections"
 LONG_WAIT = "raft.long_wait"
 CLOCK_STEPS = -30.0, 30.0, -1.0, 1.0
@@ -91,6 +92,8 @@ def check_switches(server: type[Server]) -> None:
         raise Unsupported(f"{name}.without must list some of {', '.join(_SWITCHES)}, not {given!r}")
     if type(drift) not in (int, float) or not 0 <= drift < 1:
         raise Unsupported(f"{name}.clock_drift must be a share such as 0.01, not {drift!r}")
+    if defines(server, "client_compare_and_set") and not defines(server, "client_write"):
+        raise Unsupported(f"{name}.client_compare_and_set() needs client_write(key, value), too")
 
 
 class Declarations(AdapterServer):
@@ -174,7 +177,7 @@ class Declarations(AdapterServer):
             "a switch of threads between two plain lines": setup.traits.uses_threads,
         }
         return [
-            *left_out_of_clients(setup.server_type, setup.traits.clients),
+            *left_out_of_clients(setup.server_type, setup.traits),
             *(fault for fault in faults if faults[fault]),
             *_left_out_of_switches(setup),
             *left_out_of_disk(setup.server_type, setup.traits),
@@ -190,6 +193,8 @@ def _offered_events(setup: Setup) -> Iterator[Json]:
 
     if shows_clients(server, traits.clients):
         yield rare(CLIENT_WAIT, "time passes for a client without an answer")
+    if compares(server, traits):
+        yield rare(COMPARE_AND_SET, "it writes if the key is unchanged", like="propose", weight=1)
     if sizes := traits.large_sizes:
         yield rare(LARGE_COMMAND, "dots pad it", like="propose", argument="number", max=sizes - 1)
     if "clock_jumps" not in server.without:

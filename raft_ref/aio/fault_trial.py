@@ -16,18 +16,19 @@ from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.messages import APPEND, REQUESTS, SNAPSHOT, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.server import defines
-from raft_ref.aio.trial import ROUNDS, NewTrait, elect, exchange, spare_cluster
+from raft_ref.aio.trial import ROUNDS, NewTrait, elect, exchange, is_elected, spare_cluster
 from raft_ref.aio.values import LARGE_SIZES, SLIGHTLY_PADDED
 
 _NO_SNAPSHOTS = 1000
 """A snapshot threshold that no trial reaches."""
 _SIZES_IN_DATAGRAMS = 2
+_BISECTIONS = 12
 _MOST_CHUNKS = 8
 """With more for each large command, a snapshot could outlast a healing phase."""
 
 
 def try_faults(setup: Setup) -> None:
-    """Fill in the traits for large commands and dead connections."""
+    """Fill in the traits for large commands, dead connections and clocks that drift."""
     server, traits = setup.server_type, setup.traits
     if traits.why_idle:
         return
@@ -41,6 +42,9 @@ def try_faults(setup: Setup) -> None:
             break
         traits.large_sizes -= 1
         traits.why_no_larger = "a snapshot would have too many chunks"
+    if server.clock_drift and traits.clients.has_lease and not traits.clients.disloyal_voter:
+        with suppress(Exception):
+            traits.clients.loyalty = _loyalty(_copy(setup))
 
 
 def _copy(setup: Setup) -> Setup:
@@ -131,3 +135,36 @@ def _has_many_chunks(setup: Setup, size: int) -> bool:
             leader.run(timers.heartbeat_timeout)
             chunks += (each for each in exchange(cluster, leader) if each.kind == SNAPSHOT)
     return len(chunks) > _MOST_CHUNKS and all(len(each.payload()) < size for each in chunks)
+
+
+def _loyalty(setup: Setup) -> float:
+    """The time after a heartbeat from which a follower helps to elect another. Samples of the
+    election timeout would be too coarse for a drift of a few percent."""
+    loyal, disloyal = 0.0, setup.traits.election_timeout
+    for _ in range(_BISECTIONS):
+        time = (loyal + disloyal) / 2
+        loyal, disloyal = (loyal, time) if _votes_after(setup, time) else (time, disloyal)
+    return disloyal
+
+
+def _votes_after(setup: Setup, seconds: float) -> bool:
+    with spare_cluster(setup) as cluster:
+        leader = elect(cluster)
+        assert leader is not None
+        leader.run(timers.heartbeat_timeout)
+        exchange(cluster, leader)
+        candidate, *voters = (each for each in cluster.values() if each is not leader)
+        for voter in voters:
+            voter.run(_let_pass, seconds)
+        candidate.run(timers.election_timeout)
+        is_elected(cluster, candidate)
+        vote = candidate.process.state.current_term, candidate.node
+        return any(each.process.state[:2] == vote for each in voters)
+
+
+def _let_pass(process: Process, seconds: float) -> None:
+    end = process.loop.now + seconds
+    while (timer := process.loop.next_timer()) and timer.when < end:
+        process.loop.advance(timer.when)
+        process.settle(on_timer=True)
+    process.loop.now = max(process.loop.now, end)

@@ -191,8 +191,9 @@ class Process:
         """The longest time for which a lease is safe, by this server's clock."""
         return self.traits.longest_lease(self.server.clock_drift)
 
-    def propose(self, command: str, size: int = 0) -> None:
-        """Submit a command, padded to ``size``. An exception is a refusal, or a mistake."""
+    def propose(self, command: str, size: int = 0, expected: str | None = None) -> None:
+        """Submit a command, padded to ``size``, and perhaps as a compare-and-set. An exception is a
+        refusal, unless it shows a mistake."""
         leads = self.state.role == "leader"
         if leads and not self.member.peers and self.outbox.states.has_snapshots:
             self._proposed.append(command)
@@ -206,7 +207,7 @@ class Process:
                 raise error
 
         value = command.ljust(size, ".")
-        if effect := self.clients.effect(command, size):
+        if effect := self.clients.effect(command, size, expected):
             self.clients.write(command, value, effect)
         else:
             self.spawn_client(self.server.propose, value, done=done)

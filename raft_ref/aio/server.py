@@ -115,6 +115,9 @@ class Server(ABC):
     `WriteRefused`."""
     client_delete: Callable[..., Any]
     """``(key)``: as `client_write`. It shows whether a snapshot replaces the old keys."""
+    client_compare_and_set: Callable[..., Any]
+    """``(key, expected, value)``: write only if the key has the ``expected`` value. Return whether
+    it had. Raise an exception if the outcome is unknown."""
     client_read: Callable[..., Any]
     """``(key)``: read linearizably, in any role. Return the value, or None if the key has none.
     Raise an exception if the Raft refuses."""

@@ -92,6 +92,7 @@ class StateReader:
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
         self.has_snapshots = defines(server, "last_included")
         self._deletes = defines(server, "client_delete")
+        self._compares = defines(server, "client_compare_and_set")
         self._raw: tuple[Any, ...] = ()
         self._last = INITIAL
         self.kept_base: int | None = None
@@ -204,10 +205,21 @@ class StateReader:
 
     def client_command(self, value: Any) -> str | None:
         """The checker's command in an entry or command. A deletion is named by its key."""
-        if (command := _command_in(value)) or not self._deletes:
+        if (command := self._command_in(value)) or not self._deletes:
             return command
         found = _OWN_KEY.search(text_of(value))
         return f"v{found[1]}" if found else None
+
+    def _command_in(self, value: Any) -> str | None:
+        """The checker's command, wherever `Server.propose` has put it."""
+        if value is None:
+            return None
+        if self._compares:  # the expected value is an earlier command
+            return max(commands_in(value), key=command_order, default=None)
+        for each in value.values() if type(value) is dict else ():
+            if type(each) is str and COMMAND.fullmatch(each):
+                return each
+        return next(iter(commands_in(value)), None)
 
     def _log(self, raw: list[Any], term: int, role: Any) -> Log:
         entries = [self._entry(each) for each in raw]
@@ -254,7 +266,7 @@ class StateReader:
         if not isinstance(term, int) and self.has_snapshots:
             refuse(f"no term is found in the entry {raw!r}: return (term, command) from entry()")
         if type(command) is not str or not COMMAND.fullmatch(command):
-            found = _command_in(command) or self.client_command(entry)
+            found = self._command_in(command) or self.client_command(entry)
             command = found or _other_command(command)
         term = term + self.term_offset if isinstance(term, int) else None
         return {"term": term, "command": command}
@@ -307,14 +319,9 @@ def _without_sentinel(entries: Log) -> Log:
     return entries[1:] if entries and entries[0]["term"] <= 0 else entries
 
 
-def _command_in(value: Any) -> str | None:
-    """The checker's command, wherever `Server.propose` has put it."""
-    if value is None:
-        return None
-    for each in value.values() if type(value) is dict else ():
-        if type(each) is str and COMMAND.fullmatch(each):
-            return each
-    return next(iter(commands_in(value)), None)
+def command_order(command: str) -> tuple[int, str]:
+    """A key that sorts the checker's commands by their numbers."""
+    return len(command), command
 
 
 def _other_command(command: Any) -> str | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
+from math import inf
 from typing import TypeAlias
 
 from raft_ref.aio.sleeps import Site, Sleeps
@@ -20,6 +21,8 @@ class ClientTraits:
     reports_applied: bool = False
     lists_commands: bool = False
     """Whether the state machine keeps all commands in order, and not the last one of each key."""
+    appends_to_key: bool = False
+    """Whether it does so in the value of a key."""
     applies_late: bool = False
     """Whether the state machine follows a commit only once time has passed."""
     answers_late: bool = False
@@ -27,6 +30,8 @@ class ClientTraits:
     has_lease: bool = False
     takeover: float = 0.0
     """If a new leader waits for the old lease: the time from the last heartbeat to its commit."""
+    loyalty: float = inf
+    """With `Server.clock_drift`: the time after a heartbeat for which a voter elects nobody."""
     disloyal_voter: int | None = None
     """A server that has helped to replace a leader during its lease."""
     idle_follower: int | None = None
@@ -126,7 +131,8 @@ class Traits:
     def longest_lease(self, drift: float) -> float:
         """The time after a majority's answer within which no other leader can commit, on a clock
         that the others outrun by ``drift``."""
-        return max(self.election_timeout, self.clients.takeover) / (1 + drift)
+        unopposed = min(self.election_timeout, self.clients.loyalty)
+        return max(unopposed, self.clients.takeover) / (1 + drift)
 
     def learn_offset(self, name: str, offset: int) -> None:
         """Keep the first plausible offset of a kind of index."""

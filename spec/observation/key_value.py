@@ -19,9 +19,25 @@ class KeyWrite:
 
     key: str
     deletes: bool = False
+    expected: Command | None = None
+    """For a compare-and-set: the value that the key must have."""
 
     def __str__(self) -> str:
-        return f"its client {'deletes' if self.deletes else 'writes'} {self.key}"
+        condition = f" if it is {self.expected}" if self.expected else ""
+        return f"its client {'deletes' if self.deletes else 'writes'} {self.key}{condition}"
+
+
+@dataclass(frozen=True, slots=True)
+class FailedComparison:
+    """The client of a compare-and-set is told that the key had another value."""
+
+    command: Command
+    lease: Term | None = None
+    exactly_once: bool = False
+    """These two are as in `ReadValue`."""
+
+    def __str__(self) -> str:
+        return f"answers that {self.command} has not set its key"
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +87,7 @@ class Contents:
         return f"has the state {self.text}"
 
 
-StoreOutput: TypeAlias = KeyWrite | ReadValue | AppliedCommands | Contents
+StoreOutput: TypeAlias = KeyWrite | FailedComparison | ReadValue | AppliedCommands | Contents
 
 
 def may_hide_applied(state: NodeState) -> bool:

@@ -17,12 +17,22 @@ from raft_ref import (
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.answers import ClientAnswer
 from spec.observation.held import held_after, merged_arrival
-from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue
+from spec.observation.key_value import (
+    AppliedCommands,
+    Contents,
+    FailedComparison,
+    KeyWrite,
+    ReadValue,
+)
 from spec.observation.observed_step import BARE_ROLES
 from spec.properties.key_value.history import ANSWERS, ORDER, READS, StoreHistory
 from spec.property_forms import Step
 
-KEYS = {"v2": KeyWrite("k"), "v5": KeyWrite("k", deletes=True)}
+KEYS = {
+    "v2": KeyWrite("k"),
+    "v5": KeyWrite("k", deletes=True),
+    "swap": KeyWrite("x", expected="v1"),
+}
 
 
 def state(commands=(), commit=0, *, base=0, role="follower", term=1):
@@ -228,6 +238,44 @@ def test_a_read_shows_a_repeated_write_only_after_a_later_write(acknowledged, br
     cluster.acknowledge(acknowledged)
     read = ReadValue(1, "x", "v1", exactly_once=True)
     assert [*cluster.step(1, read, event=ReadRequest(1))] == broken
+
+
+@pytest.mark.parametrize(
+    ("log", "may_set", "may_fail"),
+    [
+        ("v1 swap", True, False),
+        ("v1 v2 swap", True, False),
+        ("v1 v3 swap", False, True),
+        ("swap", False, True),
+        ("v1 v3 v1 swap", True, True),  # the repetition may have had an effect
+        ("v1 swap swap", True, True),  # the retry fails, since the first attempt has succeeded
+    ],
+)
+def test_a_comparison_is_decided_at_its_entry(log, may_set, may_fail):
+    assert [*Cluster(log).acknowledge("swap")] == [ANSWERS] * (not may_set)
+    assert [*Cluster(log).step(1, FailedComparison("swap"))] == [ANSWERS] * (not may_fail)
+
+
+def test_a_failed_comparison_changes_nothing():
+    assert not Cluster("v3 swap v2").step(1, values(x="v3", k="v2"))
+    assert ORDER in Cluster("v3 swap").step(1, values(x="swap"))
+    assert ORDER in Cluster("v1 swap v2").step(1, values(x="v1", k="v2"))
+
+
+@pytest.mark.parametrize(
+    ("log", "commit", "is_right"), [("v1", 1, False), ("v1 v3", 2, True), ("v1 v3", 1, True)]
+)
+def test_a_comparison_without_an_entry_fails_only_on_another_value(log, commit, is_right):
+    cluster = Cluster(log, commit)
+    cluster.acknowledge("v1")
+    cluster.step(1, KEYS["swap"], event=ClientRequest("swap"))
+    assert [*cluster.step(1, FailedComparison("swap"))] == [ANSWERS] * (not is_right)
+
+
+def test_a_comparison_that_has_failed_does_not_succeed_later():
+    cluster = Cluster("v1 swap", commit=1)
+    assert not cluster.step(1, FailedComparison("swap", exactly_once=True))
+    assert ANSWERS in cluster.holds(1, 2, role="leader")
 
 
 def test_entries_that_are_compacted_at_once_need_no_held_request():

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from model_check.raft.custom_events import EventDeclaration
 from model_check.runs.chooser import ChosenMoves
 from model_check.runs.choosers.actions import Do
 from model_check.runs.choosers.scenes import SceneEnvironment
 from model_check.runs.goals import content
-from model_check.runs.kit_events import CLOCK_JUMP, DEAD_CONNECTIONS, LARGE_COMMAND
+from model_check.runs.kit_events import CLOCK_JUMP, DEAD_CONNECTIONS
 from model_check.runs.run import NEW_COMMAND, delivery_of
 from model_check.runs.servers import MessageT
 from raft_ref import InstallSnapshot, NodeId, NodeState, ReadRequest, RequestTimeout, Restart
@@ -186,12 +187,18 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         yield from self._commit(follower, Do.SYNC)  # some leaders read only after a write
         yield from self._do(Do.READ, follower)
 
-    def large_commands(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
-        """The leader gets a command of each size. A follower misses them, and another leads."""
-        leader, kind = order[0], self.run.servers.custom_events[LARGE_COMMAND]
+    def own_commands(
+        self, order: Sequence[NodeId], kind: EventDeclaration
+    ) -> ChosenMoves[MessageT]:
+        """The leader gets each form of an adapter's own command, and one amid other writes. A
+        follower misses them, another restarts, and then that one leads."""
+        leader, run = order[0], self.run
         self._split([order[-1]])
-        for size in range(kind.max + 1):
-            yield from self.run.moves_for(leader, kind.event(size, NEW_COMMAND))
+        arguments = range(kind.max + 1) if kind.argument else [None]
+        own, plain = [kind.event(each, NEW_COMMAND) for each in arguments], [NEW_COMMAND] * 2
+        for batch in *([each] for each in own), [*plain, own[0]], [own[0], *plain, own[0]]:
+            for event in batch:
+                yield from run.moves_for(leader, event)
             yield from self._do(Do.SYNC, leader)
         yield from self._do(Do.READ, leader)
         yield from self._do(Do.RESTART, order[1])

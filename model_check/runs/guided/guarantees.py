@@ -14,7 +14,7 @@ from model_check.runs.choosers.scripted import ServerParts
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.search import NextRun
 from model_check.runs.healing.healed import RunHealer
-from model_check.runs.kit_events import CLOCK_JUMP, DEAD_CONNECTIONS, LARGE_COMMAND
+from model_check.runs.kit_events import CLOCK_JUMP, COMMANDS, DEAD_CONNECTIONS
 from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import NodeId, ReadRequest, Restart
@@ -87,8 +87,9 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
         if servers.checks.key_value:
             yield _Scene(RESTORED_SNAPSHOT, kind.restored_snapshot, thresholds=(3, 99))
     own = servers.custom_events
-    if LARGE_COMMAND in own:
-        yield _Scene("large commands", kind.large_commands, thresholds=(99, 99))
+    for name in filter(own.__contains__, COMMANDS):
+        script = partial(kind.own_commands, kind=own[name])
+        yield _Scene(COMMANDS[name], script, thresholds=(99, 99))
     if DEAD_CONNECTIONS in own:
         yield _Scene("dead connections", partial(kind.dead_connections, down=0))
         yield _Scene("a peer that never answers", partial(kind.dead_connections, down=1))

@@ -6,7 +6,14 @@ from collections.abc import Iterator
 from typing import Literal
 
 from model_check.encoding.values import Natural, ProtocolPart
-from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue, StoreOutput
+from spec.observation.key_value import (
+    AppliedCommands,
+    Contents,
+    FailedComparison,
+    KeyWrite,
+    ReadValue,
+    StoreOutput,
+)
 
 
 class KeyWritePart(ProtocolPart, frozen=True, kw_only=True):
@@ -14,6 +21,15 @@ class KeyWritePart(ProtocolPart, frozen=True, kw_only=True):
 
     key: str
     deletes: bool = False
+    expected: str | None = None
+    """For a compare-and-set: the value that the key must have."""
+
+
+class FailedComparisonPart(ProtocolPart, frozen=True, kw_only=True):
+    """A compare-and-set whose client is told that the key had another value."""
+
+    command: str
+    lease: Natural | None = None
 
 
 class ReadValuePart(ProtocolPart, frozen=True, kw_only=True):
@@ -35,7 +51,8 @@ class KeyValuePart(ProtocolPart, frozen=True, kw_only=True):
     contents: dict[str, str] | tuple[str, ...] | None = None
     """The state machine: the value of each key, or all commands in their order."""
     covers_snapshot: bool = False
-    exactly_once: tuple[Literal["reads", "applied", "contents"], ...] = ()
+    failed: tuple[FailedComparisonPart, ...] = ()
+    exactly_once: tuple[Literal["reads", "applied", "contents", "failed"], ...] = ()
     """The fields that must show no effect of a command's second entry."""
 
 
@@ -43,7 +60,8 @@ def store_outputs(part: KeyValuePart) -> Iterator[StoreOutput]:
     """The outputs that ``part`` describes."""
     once = part.exactly_once
     if part.write:
-        yield KeyWrite(part.write.key, part.write.deletes)
+        yield KeyWrite(part.write.key, part.write.deletes, part.write.expected)
+    yield from (FailedComparison(it.command, it.lease, "failed" in once) for it in part.failed)
     if part.applied:
         yield AppliedCommands(part.applied, "applied" in once)
     if isinstance(part.contents, dict):

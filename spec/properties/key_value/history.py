@@ -17,6 +17,7 @@ from spec.observation.changed import shallow_copy
 from spec.observation.key_value import (
     AppliedCommands,
     Contents,
+    FailedComparison,
     KeyWrite,
     ReadValue,
     may_hide_applied,
@@ -26,10 +27,12 @@ from spec.properties.answers.shared_map import SharedMap
 from spec.properties.figure_3 import RaftStep, newly_committed
 from spec.properties.key_value.writes import (
     CommittedWrite,
+    compared,
     position_at,
     positions_after,
     positions_of_commands,
     positions_of_values,
+    possible_values,
     without_repetitions,
 )
 
@@ -50,6 +53,18 @@ class _Replica(NamedTuple):
     most_applied: int = 0
 
 
+class _Request(NamedTuple):
+    """A client's write."""
+
+    key: str | None
+    value: Command | None
+    expected: Command | None
+    seen: int
+    """The last position that a client had seen when it began."""
+    denied_by: NodeId | None = None
+    """The server that has answered, before any commit, that its comparison has failed."""
+
+
 _NEW_REPLICA = _Replica()
 
 
@@ -61,8 +76,7 @@ class StoreHistory:
         self.broken: dict[str, str] = {}
         """The first violation of each property."""
         self._servers = servers
-        self._requests: SharedMap[Command, tuple[str | None, Command | None]] = SharedMap()
-        """The key and the value of each command."""
+        self._requests: SharedMap[Command, _Request] = SharedMap()
         self._writes: tuple[CommittedWrite, ...] = ()
         self._first: SharedMap[Command, int] = SharedMap()
         self._committed: Index = 0
@@ -114,9 +128,10 @@ class StoreHistory:
             outputs: tuple[object, ...] = step.outputs
             write = next((each for each in outputs if isinstance(each, KeyWrite)), None)
             value = None if write and write.deletes else step.event.command
-            request = write.key if write else None, value
+            key, expected = (write.key, write.expected) if write else (None, None)
+            request = _Request(key, value, expected, self._seen)
             if earlier := self._requests.get(step.event.command):
-                self._has_retry, self._has_gap = True, self._has_gap or earlier[:2] != request[:2]
+                self._has_retry, self._has_gap = True, self._has_gap or earlier[:3] != request[:3]
             self._requests = self._requests.put(step.event.command, request)
 
     def _note_state(self, step: RaftStep) -> None:
@@ -156,10 +171,14 @@ class StoreHistory:
         self._has_gap |= index > self._committed + 1
         self._committed, command = index, entry.payload
         if command is not None and (request := self._requests.get(command)):
-            is_repetition = self._first.get(command) is not None
-            self._writes += (CommittedWrite(index, command, *request, is_repetition),)
-            if not is_repetition:
+            is_again = self._first.get(command) is not None
+            write = CommittedWrite(index, command, request.key, request.value, is_again, is_again)
+            write = compared(self._writes, write, request.expected) if request.expected else write
+            self._writes += (write,)
+            if not is_again:
                 self._first = self._first.put(command, len(self._writes))
+            if request.denied_by and not write.is_optional:
+                self._fail_denied(request.denied_by, write)
 
     def _commit_by_majority(self, step: RaftStep) -> None:
         """An entry is committed once its leader has replicated it on a majority (§5.3), even if
@@ -184,6 +203,8 @@ class StoreHistory:
             if isinstance(each, AppliedCommands):
                 for command in each.commands:
                     self._judge_applied(step.node, command, exactly_once=each.exactly_once)
+            elif isinstance(each, FailedComparison):
+                self._judge_failure(step, each)
             elif isinstance(each, Contents):
                 self._judge_contents(step, each)
             elif isinstance(each, ReadValue):
@@ -195,13 +216,45 @@ class StoreHistory:
             self._commit_by_majority(step)
         if (position := self._first.get(command)) is None:
             self._fail(ANSWERS, f"S{step.node} acknowledged {command!r}, which is not committed")
-        else:
-            self._seen = max(self._seen, position)
+            return
+        self._seen, request = max(self._seen, position), self._requests.get(command)
+        own = (it for it in self._writes[position - 1 :] if it.command == command)
+        if request and request.expected and not any(it.key for it in own):
+            problem = f"but {request.key} was not {request.expected} at its entry"
+            self._fail(
+                ANSWERS, f"S{step.node} answered that {command!r} has set its key, {problem}"
+            )
+
+    def _judge_failure(self, step: RaftStep, failure: FailedComparison) -> None:
+        """A comparison may fail at its entry, or without one, as a read does."""
+        command, writes, state = failure.command, self._writes, step.after
+        if self._has_retry or not (request := self._requests.get(command)):
+            return
+        if own := [it for it in writes if it.command == command]:
+            # Without sessions, a retry fails because the first attempt has succeeded.
+            if not own[0].is_optional and (failure.exactly_once or len(own) == 1):
+                self._fail_denied(step.node, own[0])
+            return
+        if failure.exactly_once:
+            self._requests = self._requests.put(command, request._replace(denied_by=step.node))
+        values = possible_values(writes[: request.seen], request.key)
+        values |= {it.value for it in writes[request.seen :] if it.key == request.key}
+        pending = state.log.between(
+            max(self._committed, state.log.snapshot_index), state.log.last_index
+        )
+        may_be_stale = failure.lease is not None and failure.lease < self._last_leader
+        if values == {request.expected} and not (may_be_stale or any(it.payload for it in pending)):
+            problem = f"but {request.key} was {request.expected} all the time"
+            self._fail(ANSWERS, f"S{step.node} answered that {command!r} has failed, {problem}")
+
+    def _fail_denied(self, node: NodeId, write: CommittedWrite) -> None:
+        problem = f"but {write.key} has the expected value at its entry {write.log_index}"
+        self._fail(ANSWERS, f"S{node} answered that {write.command!r} has failed, {problem}")
 
     def _judge_read(self, node: NodeId, read: ReadValue, name: str) -> None:
         least = self._reads.get((node, read.id)) or 0
         writes = [(at, it) for at, it in enumerate(self._writes, start=1) if it.key == read.key]
-        due = max((at for at, it in writes if at <= least and not it.is_repetition), default=0)
+        due = max((at for at, it in writes if at <= least and not it.is_optional), default=0)
         fitting = [0] * (read.value is None) + [at for at, it in writes if it.value == read.value]
         answered = f"S{node} answered {name} with {read.key} = {read.value}"
         # With clocks that run alike, a lease ends before another leader is elected.
@@ -258,7 +311,7 @@ class StoreHistory:
             self._update(step.node, replica._replace(shown=fitting[0], applied=applied))
             return
         if not positions:
-            listed = ", ".join(each.command for each in writes[-8:])
+            listed = ", ".join(map(self._described, writes[-8:]))
             problem = "which no prefix of the committed commands gives"
             problem += f" ({'..., ' * (len(writes) > 8)}{listed or 'none'})"
         elif positions[-1] > most:
@@ -268,6 +321,11 @@ class StoreHistory:
         else:
             problem = f"without {writes[least - 1].command!r}, which its snapshot must cover"
         self._fail(ORDER, f"the state machine of S{step.node} is {contents.text}, {problem}")
+
+    def _described(self, write: CommittedWrite) -> str:
+        request = self._requests.get(write.command)
+        has_failed = request and request.expected and write.key is None
+        return write.command + " whose comparison fails" * bool(has_failed)
 
     def _repeated_in(self, contents: Contents, least: int, most: int) -> Command | None:
         """A command whose repetition alone explains ``contents``, between these positions."""

@@ -23,7 +23,10 @@ class CommittedWrite(NamedTuple):
     key: str | None
     value: Command | None
     """None if it deletes the key."""
-    is_repetition: bool
+    is_optional: bool
+    """Whether a state machine may leave it out."""
+    is_repetition: bool = False
+    """Whether an earlier entry has had the same effect."""
 
 
 Writes: TypeAlias = Sequence[CommittedWrite]
@@ -32,6 +35,25 @@ Writes: TypeAlias = Sequence[CommittedWrite]
 def position_at(writes: Writes, index: Index) -> int:
     """The position after the entries up to ``index``."""
     return bisect_right(writes, index, key=attrgetter("log_index"))
+
+
+def possible_values(writes: Writes, key: str | None) -> set[Command | None]:
+    """The values that ``key`` may have after ``writes``."""
+    values: set[Command | None] = set()
+    for write in reversed(writes):
+        if write.key == key:
+            values.add(write.value)
+            if not write.is_optional:
+                return values
+    return values | {None}
+
+
+def compared(writes: Writes, write: CommittedWrite, expected: Command) -> CommittedWrite:
+    """The effect of a compare-and-set that follows ``writes``. If it fails, it has no key."""
+    values = possible_values(writes, write.key)
+    if expected not in values:
+        return CommittedWrite(write.log_index, write.command, None, None, is_optional=True)
+    return write._replace(is_optional=write.is_optional or len(values) > 1, is_repetition=False)
 
 
 def without_repetitions(writes: Writes) -> Writes:
@@ -46,7 +68,7 @@ def positions_after(writes: Writes, starts: Iterable[int], command: Command) -> 
         for position in range(start, len(writes)):
             if writes[position].command == command:
                 found.add(position + 1)
-            if not writes[position].is_repetition:
+            if not writes[position].is_optional:
                 break
     return frozenset(found)
 
@@ -58,7 +80,7 @@ def positions_of_commands(writes: Writes, commands: Iterable[Command]) -> list[i
         if not (following := positions_after(writes, [position], command)):
             return []
         position = min(following)
-    later = (it for it in range(position, len(writes)) if not writes[it].is_repetition)
+    later = (it for it in range(position, len(writes)) if not writes[it].is_optional)
     return [*range(position, next(later, len(writes)) + 1)]
 
 
@@ -70,7 +92,7 @@ def positions_of_values(writes: Writes, values: Mapping[str, Command]) -> Iterat
     for position, write in enumerate(writes, start=1):
         if write.value == values.get(write.key or ""):
             wrong.discard(write.key)
-        elif not write.is_repetition:
+        elif not write.is_optional:
             wrong.add(write.key)
         if not wrong:
             yield position

@@ -100,6 +100,50 @@ class StopsApplying(Server):
                 super().apply_up_to(last)
 
 
+# --- compare-and-set ---
+
+
+class Compares(Server):
+    async def client_compare_and_set(self, key, expected, value):
+        data = await self.node.submit(["swap", key, expected, value])
+        return data.get(key) == value
+
+    class raft(Store):  # noqa: N801
+        def apply(self, index, entry):
+            match entry["command"]:
+                case ["swap", key, expected, value]:
+                    command = ["set", key, value] if self.data.get(key) == expected else None
+                    entry = entry | {"command": command}
+            super().apply(index, entry)
+
+
+class ReadsFirst(Compares):
+    """A comparison that fails in a linearizable read gets no entry."""
+
+    async def client_compare_and_set(self, key, expected, value):
+        if await self.node.get(key) != expected:
+            return False
+        return await super().client_compare_and_set(key, expected, value)
+
+
+class ComparesEarly(Server):
+    async def client_compare_and_set(self, key, expected, value):
+        return await self.node.get(key) == expected and await self.client_write(key, value)
+
+
+class AlwaysSaysSet(Compares):
+    async def client_compare_and_set(self, key, expected, value):
+        await super().client_compare_and_set(key, expected, value)
+        return True
+
+
+class FailsIfUnknown(Compares):
+    async def client_compare_and_set(self, key, expected, value):
+        with suppress(Unknown):
+            return await super().client_compare_and_set(key, expected, value)
+        return False
+
+
 # --- large commands ---
 
 
@@ -188,9 +232,9 @@ class WallElections(WallLease):
 
 
 class LeaseForLessDrift(Lease):
-    """The lease is only 10% shorter than the election timeout."""
+    """The lease is 10% shorter than the voters' loyalty."""
 
-    clock_drift = 0.9
+    clock_drift = 0.12
 
 
 # --- connections ---

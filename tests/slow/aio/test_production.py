@@ -1,4 +1,4 @@
-"""Retries, large commands, clocks and dead connections: each bug and its twin."""
+"""Retries, comparisons, large commands, clocks and dead connections: each bug and its twin."""
 
 import sys
 
@@ -13,7 +13,10 @@ TWICE = "a write takes effect twice"
 BUGS = [
     (STORE, "Retries", "clients", TWICE),
     (STORE, "RetriesAtLeader", "clients", TWICE),
+    (STORE, "FailsIfUnknown", "clients", "has failed"),
     (STORE, "StopsApplying", "scenes", "does not apply the write"),
+    (STORE, "ComparesEarly", "scenes", "raft.compare_and_set"),
+    (STORE, "AlwaysSaysSet", "scenes", "has set its key"),
     (STORE, "SkipsLargeEntry", "scenes", "violates: Progress"),
     (STORE, "CutsLarge", "scenes", "cut-to-4096-bytes"),
     (STORE, "ReadlineLimit", "scenes", "longer than limit"),
@@ -28,6 +31,8 @@ BUGS = [
 CORRECT = [
     (STORE, "Sessions", ""),
     (STORE, "AtLeastOnce", "writes that take effect twice (at_least_once)"),
+    (STORE, "Compares", "compare-and-set"),
+    (STORE, "ReadsFirst", "compare-and-set"),
     (STORE, "LimitsBatches", "large commands"),
     (STORE, "RefusesLarge", "large commands"),
     (STORE, "AssertsSize", "large commands"),
