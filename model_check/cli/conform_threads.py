@@ -17,11 +17,8 @@ from model_check.cli.output import readable, usable, write_json
 from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
 from model_check.conform.options import CheckOptions
-from model_check.conform.output.threads.text import (
-    threaded_answer,
-    verdict_reason,
-    verdict_rows,
-)
+from model_check.conform.output.answer import answer_of
+from model_check.conform.output.text import text_of
 from model_check.conform.threads import ThreadedCheck
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.text.layout import command_lines, fitted_answer
@@ -106,20 +103,19 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     options = CheckOptions(settings=settings, keeps_servers=bool(chosen("servers")))
     outcome = ThreadedCheck(target, options, build_session(), ShownProgress()).self_test()
     verdict: SelfTestVerdict = "passed" if outcome.status == "passed" else "inconclusive"
-    reason = "the adapter runs the Raft, which commits commands"
+    text, reason = text_of(outcome), "the adapter runs the Raft, which commits commands"
     if outcome.result.controls and verdict != "passed":
-        reason = verdict_reason(outcome)
+        reason = text.otherwise
     elif verdict != "passed":
-        reason = f"even without faults, {verdict_reason(outcome)}".replace(
+        reason = f"even without faults, {text.otherwise}".replace(
             "does not recover from its faults", "makes no progress"
         )
-    rows = [row for row in verdict_rows(outcome) if row[0] not in _OF_FAULTS]
     report = SelfTestReport(
         verdict=verdict,
         passed=(),
         failure=None,
         shortfalls=[reason] * (verdict != "passed"),
-        warnings=[f"{label}: {text}" for label, text in rows if label in ("not judged", "warning")],
+        warnings=[": ".join(row) for row in text.rows if row[0] in ("not judged", "warning")],
         events=outcome.result.reached,
         kinds={},
         visibility=None,
@@ -129,10 +125,12 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
         advice = _ADVICE_ON_FINDING if outcome.causes else _ADVICE
         if verdict == "passed":
             advice = "raft-ref conform adds faults"
-        answer = replace(threaded_answer(outcome), headline=headline, advice=advice)
-        caveats = [caveat for caveat in answer.caveats if caveat[0] not in _OF_FAULTS]
+        caveats = [caveat for caveat in text.limits if caveat[0] not in _OF_FAULTS]
+        # This command has no longer text, so even a pass gets the room of a failure.
+        answer = replace(answer_of(outcome, text, {}), headline=headline, is_pass=False)
+        answer = replace(answer, advice=advice, caveats=caveats)
         replay = command_lines([*map(shlex.quote, answer.replay)])
-        click.echo("\n".join(fitted_answer(replace(answer, caveats=caveats), replay).lines))
+        click.echo("\n".join(fitted_answer(answer, replay).lines))
     return EXIT_CODES[verdict]
 
 

@@ -16,7 +16,6 @@ from model_check.kernel.explore import Figures
 from model_check.plan.checking import PlanProgress
 from model_check.present.text.campaign import describe_progress
 from model_check.stepped.play.campaign import CampaignProgress
-from raft_ref.files.text import shortened
 
 
 class ShownProgress(CheckObserver):
@@ -46,6 +45,5 @@ class ShownProgress(CheckObserver):
 
     def before_slow_locating(self, outcome: SteppedOutcome) -> None:
         """Print the verdict, so that the user need not wait for it."""
-        first_line, *_ = headline(outcome, text_of(outcome)).splitlines()
-        self.say(shortened(first_line, 97))
+        self.say(headline(outcome, text_of(outcome)).partition("\n")[0])
         self.say("locating that in the source; Ctrl-C skips to the answer")

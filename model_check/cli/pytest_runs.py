@@ -26,7 +26,7 @@ from msgspec import Struct
 from model_check.cli.conform_play import PlayOptions, conform_play_command
 from model_check.cli.options.groups import read_options
 from model_check.compat.command_lines.plugin import parse_plugin_options
-from model_check.conform.output.text import describe_finding
+from model_check.conform.output.views.stepped import details_of
 from model_check.conform.stepped import outcome_of_search
 from model_check.findings.baseline_file import read_baseline
 from model_check.present.text.baseline import baseline_rows
@@ -249,7 +249,7 @@ class _PlayedRuns:
             return self._played(run, is_known=is_known)
         finding = confirmed_finding(player, played.finding)
         replayed = ReplayResult.of(setup, player.reader, finding.run, finding.breach)
-        described = describe_finding(outcome_of_search(replayed), *replayed.findings)
+        described = details_of(outcome_of_search(replayed), *replayed.findings)
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
             text=f"{described}\n\n{as_mermaid(finding.run)}",

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
-from model_check.cli.answers import show_answer, show_lines
+from model_check.cli.answers import show_answer
 from model_check.cli.determinism import saved_nondeterminism, show_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import refuse_bad_options
@@ -23,7 +21,7 @@ from model_check.cli.options.usage import given
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.saving import save_runs, worst_run_files
 from model_check.conform.check import AnyOutcome
-from model_check.conform.output.annotations import stepped_annotations
+from model_check.conform.output.annotations import annotations_of
 from model_check.conform.output.answer import answer_of
 from model_check.conform.output.details import show_details
 from model_check.conform.output.report import report_of
@@ -32,9 +30,6 @@ from model_check.conform.stepped import SteppedOutcome
 from model_check.present.text.runs import Rendering
 from model_check.present.text.verdict_text import VerdictText, describe_failure, text_of_failure
 from model_check.stepped.confirming.determinism import NotDeterministic
-
-if TYPE_CHECKING:
-    from model_check.conform.threads import ThreadedOutcome
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -78,50 +73,37 @@ class Sinks:
             click.ClickException: if a file cannot be written, or the adapter has failed only
                 because of an ``--option``.
         """
-        if isinstance(outcome, SteppedOutcome):
-            annotations = self._write_stepped(outcome, schedule_path)
-        else:
-            annotations = self._write_threaded(outcome)
-        for line in annotations if github else ():
-            click.echo(line, err=self.reserves_stdout)
-        if isinstance(outcome, SteppedOutcome):  # a search with threads has kept its recordings
-            save_runs(outcome, schedule_path)
-        return EXIT_CODES[outcome.status]
-
-    def _write_stepped(self, outcome: SteppedOutcome, schedule_path: str | None) -> Iterator[str]:
-        """Write the files and print the verdict. Return the annotations, which are made lazily."""
-        text, saved_runs = text_of(outcome), worst_run_files(outcome, schedule_path)
-        if outcome.verdict == "adapter-failed":
-            refuse_bad_options(outcome.setup.adapter, outcome.failure)
-            text = replace(text, rows=(*text.rows, *saved_nondeterminism(outcome.failure)))
+        # A search with threads has kept its recordings itself.
+        stepped = outcome if isinstance(outcome, SteppedOutcome) else None
+        saved_runs = worst_run_files(stepped, schedule_path) if stepped else {}
+        text = text_of(outcome)
+        if stepped and stepped.verdict == "adapter-failed":
+            refuse_bad_options(stepped.setup.adapter, stepped.failure)
+            text = replace(text, rows=(*text.rows, *saved_nondeterminism(stepped.failure)))
             self._write_files(outcome, text)
             click.echo(describe_failure(text), err=self.reserves_stdout)
         else:
             self._write_files(outcome, text)
             if not self.has_report_on_stdout:
-                wants_run = bool(given("show"))
-                details = partial(show_details, outcome, text, self.rendering, wants_run=wants_run)
-                show_answer(partial(answer_of, outcome, text, saved_runs), details)
-            _show_late_failure(outcome)
-        return stepped_annotations(outcome, text, saved_runs)
+                self._show(outcome, text, saved_runs)
+            if stepped:
+                _show_late_failure(stepped)
+        for line in annotations_of(outcome, text, saved_runs) if github else ():
+            click.echo(line, err=self.reserves_stdout)
+        if stepped:
+            save_runs(stepped, schedule_path)
+        return EXIT_CODES[outcome.status]
 
-    def _write_threaded(self, outcome: ThreadedOutcome) -> Iterator[str]:
-        """`_write_stepped` for a Raft with threads."""
-        from model_check.conform.output.threads import ci, report, text  # slow to load
+    def _show(self, outcome: AnyOutcome, text: VerdictText, saved_runs: dict[int, str]) -> None:
+        details = partial(
+            show_details, outcome, text, self.rendering, wants_run=bool(given("show"))
+        )
+        if isinstance(outcome, SteppedOutcome) or not outcome.is_one_seed:
+            show_answer(partial(answer_of, outcome, text, saved_runs), details)
+        else:
+            details()
 
-        if self.html_path is not None:
-            from model_check.web.pages.threads import write_threaded_verdict  # see `_write_files`
-
-            with usable(self.html_path):
-                write_threaded_verdict(outcome, self.html_path)
-        if write_json(report.threaded_report(outcome), self.json_path):
-            if outcome.is_one_seed:
-                click.echo("\n".join(text.threaded_lines(outcome)))
-            else:
-                show_lines(partial(text.threaded_answer, outcome), text.threaded_lines(outcome))
-        return ci.threaded_annotations(outcome)
-
-    def _write_files(self, outcome: SteppedOutcome, text: VerdictText) -> None:
+    def _write_files(self, outcome: AnyOutcome, text: VerdictText) -> None:
         if self.json_path is not None:
             command = click.get_current_context().command.name
             write_json(report_of(outcome, command or ""), self.json_path)

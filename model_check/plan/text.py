@@ -355,14 +355,16 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
             sizes = f"at most {count(result.extent.voters, 'voter')} and {entries}"
             yield "limits", f"runs had {sizes}", sizes
     elif result.unfinished_searches:
-        has_failed = isinstance(result.subject, AdapterSubject) and result.subject.failure
-        why = result.stopped_by or ("a failure of the adapter" if has_failed else "a finding")
+        is_broken = isinstance(result.subject, AdapterSubject) and result.subject.failure
+        why = result.stopped_by or ("a failure of the adapter" if is_broken else "a finding")
         left = f"{len(result.unfinished_searches)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
     reasons = (
         search.incomplete if search.is_skipped else search.remark for search in result.results
     )
-    for reason, number in Counter(filter(None, reasons)).items():
+    # After a failing finding, it is of no use to know what would have kept the check from passing.
+    has_failed = result.search_findings and not result.is_tolerated
+    for reason, number in Counter(() if has_failed else filter(None, reasons)).items():
         searches, is_skipped = count(number, "search", "searches"), reason.startswith("skipped")
         yield "limits", f"{searches}: {reason}", *[f"{searches} skipped"] * is_skipped
     if not result.search_findings and (missed := len(result.missed_situations)):

@@ -119,8 +119,21 @@ def _measure_timeouts(setup: Setup) -> None:
                     f"no server started an election in {limit:,.0f} s of virtual time; "
                     f"{_where_it_waits(processes[0])}"
                 )
+            elif not any(each.sent for each in processes) and all(
+                map(_stays_silent, cluster.values())
+            ):
+                traits.why_idle = (
+                    "servers time out, but none sends a vote request; "
+                    f"{_where_it_waits(processes[0])}"
+                )
         traits.election_timeout = min(filter(None, waits), default=traits.election_timeout)
     traits.sleeps.longest = traits.election_timeout / 3
+
+
+def _stays_silent(machine: Machine) -> bool:
+    """Whether a server sends nothing in as long a wait as a check would give it."""
+    machine.run(timers.election_timeout)
+    return not (machine.process.sent or machine.process.loop.jobs)
 
 
 def _where_it_waits(process: Process) -> str:
@@ -211,8 +224,11 @@ def _replicate(setup: Setup) -> None:
 def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
     log = leader.process.state.log
     leader.setup.traits.appends_noop = bool(log) and log[-1]["command"] is None
+    is_silent = bool(leader.process.member.peers)
     for number in range(1 + ROUNDS):
         leader.run(timers.heartbeat_timeout)
+        is_silent &= leader.process.state.role == "leader" and not leader.process.sent
+        is_silent &= not leader.process.loop.jobs
         if not any(each.kind == APPEND for each in leader.process.sent):
             refuse_unreadable(leader.process, APPEND)
         exchange(cluster, leader)
@@ -222,6 +238,7 @@ def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
             except ValueError as error:
                 raise Unsupported(f"at a leader, propose('v1') raises {error!r}") from error
             exchange(cluster, leader)
+    leader.setup.traits.lacks_heartbeats = is_silent
     _correct_commit_offset(leader.process.state, leader.setup)
 
 

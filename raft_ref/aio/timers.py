@@ -81,7 +81,8 @@ def heartbeat_timeout(process: Process) -> None:
     if before.role != "leader":
         return
     timeout, newest = process.traits.election_timeout, next(loop.numbers)
-    for _ in _wait(process) if peers else ticks(process, timeout):
+    may_send = peers and not process.traits.lacks_heartbeats
+    for _ in _wait(process) if may_send else ticks(process, timeout):
         if process.state.role != "leader" or (not peers and process.state is not before):
             return
         if _reached(process):

@@ -65,7 +65,9 @@ class Traits:
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
     why_idle: str = ""
-    """If no server ever starts an election: a sentence that says where its tasks wait."""
+    """If no server ever asks for a vote: a sentence that says where its tasks wait."""
+    lacks_heartbeats: bool = False
+    """Whether the trial's leader never sent anything, however long it waited."""
     uses_threads: bool = False
     has_busy_loops: bool = False
     catches_all: bool = False

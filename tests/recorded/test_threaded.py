@@ -17,7 +17,7 @@ from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
 from model_check.conform.output.text import text_of
-from model_check.conform.output.threads.report import threaded_report
+from model_check.conform.output.threaded_report import threaded_report
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline

@@ -35,7 +35,7 @@ from model_check.bench.report import (
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
 from model_check.compat.files.report_fields import DEPRECATED_FIELDS
-from model_check.conform.output.threads.report import ThreadedReport
+from model_check.conform.output.threaded_report import ThreadedReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.liveness.report import (

@@ -38,6 +38,3 @@ def annotations_of(
         if cause.location and view.target.is_editable:
             at_lines += location_annotations(cause.location, details.partition("\n")[0])
     yield from at_lines
-
-
-stepped_annotations = annotations_of

@@ -40,7 +40,7 @@ def show_details(
     If the runs are rendered as a diagram or a test file, the text goes to standard error, so that
     standard output can be saved as that file.
     """
-    click.echo("\n".join(detail_lines(outcome, text)), err=rendering != "table")
+    click.echo("\n".join(_lines(outcome, text)), err=rendering != "table")
     if not isinstance(outcome, SteppedOutcome):
         return
     searched = outcome.searched
@@ -50,7 +50,7 @@ def show_details(
         _show_run(searched.replay.run, rendering)
 
 
-def detail_lines(outcome: AnyOutcome, text: VerdictText) -> Iterator[str]:
+def _lines(outcome: AnyOutcome, text: VerdictText) -> Iterator[str]:
     """Yield the verdict and its grounds, and the causes whose runs need no table."""
     view, rows, notes = view_of(outcome), text.rows, text.notes
     if isinstance(outcome, SteppedOutcome):

@@ -31,7 +31,7 @@ def report_of(outcome: AnyOutcome, command: str) -> Report:
     """Return the report, whose type depends on the kind of search. Only the report on a failed
     adapter needs the name of the ``command``."""
     if not isinstance(outcome, SteppedOutcome):
-        from model_check.conform.output.threads.report import threaded_report  # slow to load
+        from model_check.conform.output.threaded_report import threaded_report  # slow to load
 
         return threaded_report(outcome)
     if outcome.verdict == "adapter-failed":

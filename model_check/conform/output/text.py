@@ -12,7 +12,6 @@ from dataclasses import replace
 
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.views import view_of
-from model_check.conform.output.views.stepped import details_of
 from model_check.conform.stepped import SteppedOutcome
 from model_check.present.json.against import AgainstPart, against_part
 from model_check.present.text.against import (
@@ -31,8 +30,6 @@ from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line
 from model_check.present.text.verdict_text import VerdictText
 from raft_ref.files.text import listed
-
-describe_finding = details_of
 
 
 def text_of(outcome: AnyOutcome) -> VerdictText:

@@ -169,6 +169,14 @@ def _of_first_missing_vote(
             return StallSymptom("pre-vote-outdated", words)
         words = f"S{voter} refuses its {vote} to S{node}, whose log is up-to-date"
         return StallSymptom("vote-refused", words)
+    granted = [reply for reply in replies.values() if reply.vote_granted]
+    for term in {reply.term for reply in granted}:
+        voters = frozenset({node, *(reply.source for reply in granted if reply.term == term)})
+        if cluster.members(node).is_quorum(voters):
+            # This symptom has no key, since baselines have the stall without one.
+            return StallSymptom(
+                words=f"S{node} has a quorum of {vote}s, and does not become leader"
+            )
     return StallSymptom()
 
 

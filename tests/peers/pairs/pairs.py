@@ -237,6 +237,32 @@ class NeverCampaigns(Node):
             await asyncio.sleep(1)
 
 
+class NeverAsks(Node):
+    async def ask(self, peer, term):
+        pass
+
+
+class NeverVotes(Node):
+    async def request_vote(self, m):
+        return {"term": self.term, "vote_granted": False}
+
+
+class NeverCountsVotes(Node):
+    role = property(lambda self: self.shown, lambda self, role: self.show(role))
+
+    def show(self, role):
+        self.shown = "candidate" if role == "leader" else role
+
+
+class NeverReplicates(Node):
+    async def replicate(self, peer):
+        pass
+
+
+class NeverCommits(Node):
+    commit = property(lambda self: 0, lambda self, index: None)
+
+
 class SwapsCommands(Node):
     async def append_entries(self, m):
         entries = [dict(entry, command="v99") for entry in m["entries"]]

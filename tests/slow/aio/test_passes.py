@@ -24,6 +24,10 @@ FOUND_BY_SCENES = {
     "IgnoresSnapshotData OnlyReads": "LinearizableReads",
     "RestartsWithoutData OnlyReads": "LinearizableReads",
     "RefusesOldSnapshot Drawn": "does not catch up",
+    "NeverVotes Tiny": "refuses its vote to",
+    "NeverCountsVotes Tiny": "has a quorum of votes, and does not become leader",
+    "NeverReplicates Tiny": "the leader sends no periodic heartbeats",
+    "NeverCommits Tiny": "and S1 does not commit it",
     "NeverReads Clients": "'confirm_leadership'",
 }
 INCONCLUSIVE = {
@@ -40,6 +44,7 @@ INCONCLUSIVE = {
     "LeasesAlone Clients": "reads as by a lease",
     "OnlyLeaderApplies Clients": "did not apply",
     "NeverCampaigns Tiny": "s of virtual time; its tasks wait at",
+    "NeverAsks Tiny": "none sends a vote request; its tasks wait at",
 }
 REFUSED = {
     "WithNoOp NoLog": "gives None for the log",
@@ -92,6 +97,13 @@ def only_scenes(monkeypatch):
 def test_a_scene_shows_a_gross_bug(check, only_scenes, pair):
     code, text = check(pair)
     assert (code, FOUND_BY_SCENES[pair] in text) == (1, True), text
+
+
+def test_refused_reads_say_how_to_check_the_rest(answer, only_scenes):
+    words = "conform --depth=quick --workers=1 --stop-at-first --"
+    text = answer(1, words, sys.executable, PAIRS, "NeverReads", "Clients")
+    assert "worse bugs may remain; to search on, leave out --stop-at-first" in text
+    assert "skipped" not in text
 
 
 @pytest.mark.parametrize("pair", INCONCLUSIVE)
