@@ -58,6 +58,11 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		text = "some packets are late"
 	case pauses:
 		text = "goroutines pause at random"
+		if it.Pauses.Site != 0 {
+			text = fmt.Sprintf("a goroutine of %s may pause at one lock for %v", names, rounded(it.Pauses.Longest))
+		} else if it.Pauses.ReportsSites {
+			text = "the locks of " + names + " are listed"
+		}
 	case slowDisk:
 		text = fmt.Sprintf("a sync takes about %v", rounded(it.Latency))
 	case slowApply:
@@ -225,7 +230,7 @@ func (w *world) applyWeather(kind string, s *server) {
 	}
 	switch kind {
 	case pauses:
-		s.life.process.SetPauses(w.pauses())
+		s.life.process.SetPauses(w.pauses(s))
 	case slowDisk:
 		s.disk.SetSync(s.life.process, latency)
 	case slowApply:
@@ -233,9 +238,9 @@ func (w *world) applyWeather(kind string, s *server) {
 	}
 }
 
-// pauses returns how the goroutines are scheduled now. Their order is random even without a fault.
-func (w *world) pauses() scheduler.Pauses {
-	if it := w.weather[pauses]; it != nil {
+// pauses returns how a server's goroutines are scheduled now. Their order is random even without a fault.
+func (w *world) pauses(s *server) scheduler.Pauses {
+	if it := w.weather[pauses]; it != nil && (len(it.Servers) == 0 || slices.Contains(it.Servers, s.id)) {
 		return *it.Pauses
 	}
 	return scheduler.Pauses{Shuffle: 0.2}

@@ -180,7 +180,7 @@ func (w *world) start(s *server) {
 		// Of two values of a variable, Go takes the first.
 		Command: slices.Concat(w.commandOf(s), w.Args[s.id]), Env: slices.Concat(w.Env[s.id], environment()), Output: printer(s.id),
 		Scheduler: scheduler.Settings{
-			Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: w.network.HostName(s.id), Memory: clusterMemory / uint64(len(w.servers)),
+			Seed: seed, Pauses: w.pauses(s), Rest: w.unit / 100, Host: w.network.HostName(s.id), Memory: clusterMemory / uint64(len(w.servers)),
 		},
 		Ended: func(ending link.Ending) { w.ended(s, ending) },
 		Busy: func(frame scheduler.Frame) {

@@ -131,6 +131,7 @@ func (w *world) plan() {
 		p.comeBack()
 	case p.longLog > 0:
 		p.isStormy = false
+		p.aimAtWindows()
 		p.lengthenLog(p.longLog)
 		if p.beginDiskFaults() {
 			p.failAmidWrites()
@@ -148,6 +149,7 @@ func (w *world) plan() {
 			p.phase()
 		}
 	}
+	p.endWithDiskFault()
 }
 
 // warmUp offers commands until one is committed, since a Raft may take long to begin. It reports
