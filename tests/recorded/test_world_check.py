@@ -22,7 +22,6 @@ from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.world.judges import WorldRun
 from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.target import CommandTarget
 from spec import formats
 from tests.support.answers import flat, replay_in
@@ -324,7 +323,7 @@ def test_a_rule_that_seems_broken_without_faults_is_in_doubt(world, answer, repo
     assert left_out["messages"] == "the adapter sets Config.IgnoreMessages"
 
 
-def shortest_of(first, shows, events=(), most_runs=120):
+def shortest_of(first, shows, most_runs=120):
     """The shortened schedule, and the number of runs, if ``shows`` tells which have the finding."""
     runs, signature = [], Signature("ElectionSafety")
     fields = {"judge": "harness", "line": 0, "summary": "", "evidence": None}
@@ -333,25 +332,12 @@ def shortest_of(first, shows, events=(), most_runs=120):
     def play(schedule):
         runs.append(schedule)
         fields = {"inconclusive_reason": "", "reached": {}, "files": {}, "unusual": frozenset()}
-        world = WorldRun(checks=frozenset(), schedule=schedule, events=events)
+        world = WorldRun(checks=frozenset(), schedule=schedule._replace(patience=0))
         return HarnessRun(seed=0, findings=[finding] * shows(schedule), world=world, **fields)
 
     group = FindingGroup(run=play(first), finding=finding, run_bits=1, needs=frozenset())
     *_, shortest = shorter_examples(group, play, most_runs)
     return shortest.run.world.schedule, len(runs) - 1
-
-
-def test_shortening_drops_a_fault_that_only_decides_who_leads():
-    cut = {"at": 10**8, "kind": "partition", "servers": [1], "lasts": 10**8}
-    kill = {"at": 10**9, "kind": "kill", "servers": [2]}
-
-    def kills_the_leader(schedule):
-        leader = 2 if cut in schedule.items else 1
-        return any((it["kind"], it["servers"]) == ("kill", [leader]) for it in schedule.items)
-
-    events = [StoryEvent(time, "election", "", leader=it) for time, it in [(50, 1), (150, 2)]]
-    shortest, _ = shortest_of(RunSchedule(2 * 10**9, (cut, kill)), kills_the_leader, events)
-    assert shortest.items == ({"at": 10**8, "kind": "kill", "servers": [1]},)
 
 
 def test_shortening_keeps_just_the_items_that_the_finding_needs():
@@ -362,5 +348,14 @@ def test_shortening_keeps_just_the_items_that_the_finding_needs():
     def has_needed(schedule):
         return all(item in schedule.items for item in needed)
 
-    assert shortest_of(first, has_needed)[0] == (items[17]["at"] + 10**6, needed)
-    assert shortest_of(first, has_needed, most_runs=8)[1] <= 10
+    assert shortest_of(first, has_needed)[0] == RunSchedule(items[17]["at"] + 10**6, needed)
+    assert shortest_of(first, has_needed, most_runs=8)[1] <= 3 * 8
+
+
+def test_a_stall_that_needs_a_short_patience_is_no_example():
+    items = tuple({"at": at * 10**8, "kind": "kill"} for at in range(1, 5))
+
+    def stalls(schedule):
+        return bool(schedule.patience) or items[2] in schedule.items
+
+    assert shortest_of(RunSchedule(10**9, items), stalls)[0].items == (items[2],)

@@ -658,3 +658,15 @@ def test_a_leader_of_term_0_shows_by_its_first_entry(tmp_path):
 def test_a_sentinel_alone_is_no_state_to_judge(tmp_path):
     run = WorldNotes().state(1, term=0, role="follower", commit=0, log="0", first=0)
     assert not run.judged(tmp_path).world.checks
+
+
+def test_a_story_has_the_last_snapshots_and_the_state_after_a_restart(tmp_path):
+    run = healthy().state(2, log="1:v0002", first=2).state(2, log="1:v0003", first=3)
+    run.restart(3).state(3, term=1, vote=1, log="1:v0001").state(3, term=2).apply(3, "2:restore")
+    judged = run.note("failure", server=3, kind="panic").judged(tmp_path)
+    story = story_of(judged.found[-1], judged.world.events)
+    assert [it.text for it in story if it.kind == "state"] == [
+        "server 2 compacts its log before index 3",
+        "server 3 first reports term 1 and a log to index 1",
+        "server 3 restores a snapshot up to index 2",
+    ]

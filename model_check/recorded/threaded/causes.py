@@ -38,6 +38,7 @@ from model_check.findings.signature import MIN_SAMPLES, Baseline, Signature
 from model_check.recorded.threaded.harness import UPGRADE
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.world.notes import LossNote
 
 _KeyT = TypeVar("_KeyT")
 
@@ -72,6 +73,8 @@ class FindingGroup:
     versions: str = ""
     """If only upgrades have shown it, the result of trying each version alone, in words."""
     needs_both_versions: bool = False
+    lost_files: tuple[LossNote, ...] | None = None
+    """The losses of unsynced data without which the example passes; None if that was not tried."""
 
     @property
     def runs(self) -> int:
@@ -162,11 +165,13 @@ def consequence_of(findings: Iterable[RunFinding], fail_on: FailOn) -> Consequen
 
 def _example_order(group: FindingGroup) -> tuple[float, ...]:
     """Return the sort key for examples of one kind: the worst, without an upgrade, nearest to the
-    default settings, proved by a file, and earliest."""
+    default settings, proved by a file, with the fewest faults, and earliest."""
     finding = group.finding
     options, needs_harness = len(group.run.changed_options), finding.judge == "harness"
     is_upgrade, time = UPGRADE in finding.signature.needs, (finding.harm or finding).time
-    return group.severity, is_upgrade, options, needs_harness, time, finding.line
+    schedule = group.run.world.schedule if group.run.world else None
+    faults = len(schedule.faults) if schedule else 0
+    return group.severity, is_upgrade, options, needs_harness, faults, time, finding.line
 
 
 def _merge_into(groups: dict[_KeyT, FindingGroup], key: _KeyT, group: FindingGroup) -> None:
@@ -236,7 +241,9 @@ class FindingTally:
         for kind, group in sorted(
             self._kinds.items(), key=lambda item: (len(item[0].needs), item[1].order)
         ):
-            if (key := self._group_of(kind, groups)) in groups:
+            key = self._group_of(kind, groups)
+            # In the world, experiments will tell which lost file each kind needs.
+            if (key := kind if group.run.world and isinstance(key, frozenset) else key) in groups:
                 also = groups[key].also
                 if key == kind.needs:
                     also |= {kind.violates}

@@ -46,13 +46,22 @@ func (losses Losses) String() string {
 	return strings.Join(parts, " and ")
 }
 
-// PowerLoss takes none, all or a part of each file's unsynced changes. The life must have ended.
-func (d *Disk) PowerLoss(seed uint64) (losses Losses, err error) {
+// PowerLoss takes none, all or a part of each file's unsynced changes, unless it is spared. The
+// life must have ended.
+func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses Losses, err error) {
 	defer onIOError(func(problem error) { err = problem })
 	random := rand.New(rand.NewPCG(seed, 0))
 	losses = d.loseNames(random)
-	losses = append(losses, d.changeUnsynced(func(_ string, live, synced content, h header) Loss {
-		return loseUnsynced(live, synced, h, random)
+	losses = append(losses, d.changeUnsynced(func(name string, live, synced content, h header) Loss {
+		if isSpared == nil || !isSpared(name) {
+			return loseUnsynced(live, synced, h, random)
+		}
+		// The loss is undone, so that the other files get the same random numbers.
+		data := live.head(live.size())
+		loseUnsynced(live, synced, h, random)
+		live.resize(int64(len(data)))
+		live.write(data, 0)
+		return Loss{}
 	})...)
 	return losses, d.Kill()
 }
@@ -189,6 +198,15 @@ func revert(live, synced content, sectors []difference) (count int64) {
 		count += d.bytes
 	}
 	return count
+}
+
+// Read calls visit with the name and the content of each file, without the zeros at its end.
+func (d *Disk) Read(visit func(name, data string)) (err error) {
+	defer onIOError(func(problem error) { err = problem })
+	return d.walk(func(path, name string, info os.FileInfo) error {
+		editing(path, info, func(live content) { visit(name, string(live.head(live.dataEnd(live.size())))) })
+		return nil
+	})
 }
 
 // Unsynced returns the names of the files that have grown since their last sync.

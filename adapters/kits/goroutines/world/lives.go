@@ -41,6 +41,8 @@ type server struct {
 	clockOffset time.Duration
 	drift       float64
 	isUpgraded  bool
+	lastChange  disk.Change // as far as its files are watched
+	changedAt   time.Duration
 	health
 }
 
@@ -74,7 +76,7 @@ func (w *world) newServer(id int, status status) *server {
 		giveUp("cannot make the directory of server %d: %v", id, err)
 	}
 	s := &server{id: id, disk: d, status: status}
-	d.OnChange = func(change disk.Change) { w.planner.afterFileChange(s, change) }
+	d.OnChange = func(change disk.Change) { w.seeFileChange(s, change) }
 	d.OnFailure = func(failure disk.Failure) { w.failed(s, failure) }
 	return s
 }
@@ -217,6 +219,7 @@ func (w *world) start(s *server) {
 			w.applyWeather(kind, s)
 		}
 	}
+	s.disk.Watch(steering.Setting("SCHEDULE") != "") // see loose.go
 	w.planner.afterStart(s)
 }
 
@@ -251,7 +254,7 @@ func (w *world) stop(s *server, event string) {
 	}
 	if event == power || event == tornRecord {
 		w.network.PowerOff(s.id)
-		take(s.disk.PowerLoss(seed))
+		take(s.disk.PowerLoss(seed, func(name string) bool { return slices.Contains(w.spared, formOf(name)) }))
 	} else {
 		w.network.Kill(s.id)
 		take(s.disk.Evict())
@@ -260,6 +263,9 @@ func (w *world) stop(s *server, event string) {
 	s.isTorn = slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.IsTorn })
 	if slices.ContainsFunc(losses, func(loss disk.Loss) bool { return loss.NeedsBarePOSIX }) {
 		w.noteCondition("bare POSIX")
+	}
+	for _, loss := range losses {
+		note("loss", object{"server": s.id, "life": s.lives, "at": now(), "file": loss.File, "form": formOf(loss.File)})
 	}
 	if len(losses) > 0 {
 		w.noteCondition("lost write")

@@ -34,12 +34,13 @@
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
+//	loose.go     items that follow the leader, while a run is shortened
 //	history.go   the clients' operations, for the check of linearizability
 //	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	scenes.go    scripted runs; majority.go judges their lasting faults
 //	disks.go     errors, damage and stops; diskaims.go and diskscenes.go plan them
-//	recovery.go  the fault-free phase, with reads.go; traffic.go ends a costly one early
+//	recovery.go  the fault-free phase, with reads.go and gone.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
 //	notes.go     the notes, with reach.go; output.go has the servers' output, and spectra.go their executed code
 package main
@@ -95,7 +96,10 @@ type world struct {
 	planner    *planner
 	conditions map[string]bool
 	// reached has the keys of reach.go's list that this run has reached.
-	reached map[string]bool
+	reached       map[string]bool
+	shortPatience time.Duration // set while a run is shortened
+	spared        []string      // the Spares of the latest item
+	stores        []string      // the directories in which files have held values; nil before findStores
 	// warnings has the first text of each kind.
 	warnings map[string]string
 }

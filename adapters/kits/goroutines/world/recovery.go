@@ -35,11 +35,14 @@ type recovery struct {
 // patience returns the time that a cluster gets for each step of its recovery. After failed dials,
 // grpc-go backs off for up to 144 seconds.
 // A leader may repair a long log by one entry for each heartbeat, first backwards and then forwards.
-func (w *world) patience() time.Duration {
+func (w *world) patience() time.Duration { return cmp.Or(w.shortPatience, w.fullPatience()) }
+
+func (w *world) fullPatience() time.Duration {
 	return max(100*w.unit, 150*time.Second) + time.Duration(w.loaded)*w.unit + w.aftermath
 }
 
 func (w *world) newRecovery() *recovery {
+	w.findStores()
 	w.traffic = newTraffic()
 	return &recovery{world: w, commitBefore: w.highestCommit, began: now(), firstOperation: len(w.operations), firstMoment: float64(w.lastMoment) / 1e6}
 }
@@ -78,7 +81,7 @@ func (s *server) mustRun() bool { return s.isMember() && s.lastExit == nil && s.
 
 func (r *recovery) awaitStarts() {
 	isLate := func(s *server) bool { return s.mustRun() && !s.isReady() }
-	if r.await(r.patience(), func() bool { return len(r.those(isLate)) == 0 }) {
+	if r.await(r.fullPatience(), func() bool { return len(r.those(isLate)) == 0 }) {
 		return
 	}
 	late := r.those(isLate)
@@ -159,7 +162,7 @@ func (r *recovery) persist(patience time.Duration, attempt func(round int), isRe
 		}
 		attempt(round)
 		r.await(pause, isDecided)
-		pause = min(pause*5/4, r.patience()/20)
+		pause = min(pause*5/4, r.fullPatience()/20)
 	}
 	return true
 }
@@ -312,6 +315,9 @@ func (r *recovery) lastErrors(kinds ...string) (text string) {
 
 // stall notes that the cluster has not recovered, with the goroutines of the servers concerned.
 func (r *recovery) stall(key string, concerned []*server, format string, values ...any) {
+	if r.noteGone() {
+		return
+	}
 	waited := min(r.patience(), rounded(now()-r.began))
 	text := fmt.Sprintf("%v after the faults have ended, ", waited)
 	if !r.hasFault {

@@ -83,6 +83,10 @@ type item struct {
 	// Holds is a value whose record goes bad, if a file shows it.
 	Holds string `json:"holds,omitempty"`
 
+	// Spares has the forms of the files that a power loss leaves whole. Aim makes an item loose.
+	Spares []string `json:"spares,omitempty"`
+	Aim    *aim     `json:"aim,omitempty"`
+
 	// IsSkipped tells that it had no effect, such as a call at a server that is down.
 	IsSkipped bool `json:"skipped,omitempty"`
 }
@@ -124,6 +128,8 @@ func (w *world) schedule(it *item) {
 		if w.haveEnded {
 			return
 		}
+		w.findStores()
+		circumstances := w.takeAim(it)
 		var do func()
 		if slices.ContainsFunc(it.Servers, func(id int) bool { return w.server(id) == nil }) {
 			it.Text = "the cluster has no " + serverNames(it.Servers)
@@ -138,6 +144,7 @@ func (w *world) schedule(it *item) {
 		}
 		it.IsSkipped, it.Servers = do == nil, append([]int{}, it.Servers...)
 		note("item", it)
+		note("aim", circumstances)
 		if do != nil {
 			_, isCall := callTexts[it.Kind]
 			w.hasInjected = w.hasInjected || !slices.Contains(commands, it.Kind)
@@ -151,8 +158,9 @@ func (w *world) schedule(it *item) {
 // replay runs the phase with faults by the schedule in a file.
 func (w *world) replay(path string) {
 	var schedule struct {
-		End   time.Duration
-		Items []json.RawMessage
+		End      time.Duration
+		Items    []json.RawMessage
+		Patience time.Duration // in election timeouts
 	}
 	data, err := os.ReadFile(path)
 	if err == nil {
@@ -161,15 +169,19 @@ func (w *world) replay(path string) {
 	if err != nil {
 		w.refuse("cannot read the schedule: %v", err)
 	}
+	w.shortPatience = schedule.Patience * w.unit
+	var previous, shift time.Duration
 	for index, text := range schedule.Items {
 		var it item
 		if problem := it.read(text); problem != "" {
 			w.refuseItem("item %d %s", index+1, problem)
 		}
-		w.schedule(&it)
+		it.At += shift
+		shift += w.scheduleLoosely(&it, previous)
+		previous = it.At
 	}
-	for now() < schedule.End {
-		w.runFor(min(w.unit, schedule.End-now()))
+	for end := schedule.End + shift; now() < end; {
+		w.runFor(min(w.unit, end-now()))
 		steering.Flush()
 	}
 }

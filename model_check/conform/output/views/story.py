@@ -35,6 +35,7 @@ _WAIT = re.compile(r"^(\S+ after the faults have ended|in \S+(?= without server)
 _WEIGHTS: dict[EventKind, int] = {
     "command": 0,
     "ending": 1,
+    "state": 2,
     "election": 2,
     "fault": 2,
     "evidence": 3,
@@ -113,6 +114,7 @@ def told_cause(cause: Cause[FindingGroup], runs: int) -> AnswerCause:
     later = ""
     if finding.consequence and not finding.harm:  # a library's harness gives only its line
         later = f"the same run then {_HARM_WORDS[rule]} (line {finding.consequence[1]})"
+    files = " and ".join(dict.fromkeys(loss.file for loss in group.lost_files or ()))
     rows: list[AnswerRow] = [
         # The run shows only the order of the two. Another bug may have done the harm.
         ("earlier", finding.summary if finding.harm else ""),
@@ -120,6 +122,7 @@ def told_cause(cause: Cause[FindingGroup], runs: int) -> AnswerCause:
         ("risk", "" if rule in CONSEQUENCES else risk_of([finding.rule])),
         _rule_row(finding),
         ("or", wire.alternative if isinstance(wire, WireFinding) else ""),
+        ("needs", files and f"the loss of unsynced changes of {files}, as replays without it show"),
         *_stack_rows(cause),
         ("seen", _describe_frequency(cause, runs) if runs > 1 else ""),
         ("known", _excess(group)),
@@ -155,7 +158,8 @@ def other_rules(cause: Cause[FindingGroup]) -> list[str]:
 def _describe_frequency(cause: Cause[FindingGroup], runs: int) -> str:
     group, text = cause.worst, f"in {runs_of(cause.findings):,} of {runs:,} runs"
     if group.run.world:
-        text += ", all after a loss of unsynced data" * bool(group.needs & group.run.unusual)
+        is_common = all(it.needs & it.run.unusual for it in cause.findings)
+        text += ", all after a loss of unsynced data" * bool(is_common and group.lost_files)
     elif needs := sorted(group.signature.needs):
         text += f", all with: {' and '.join(needs)}"
     return f"{text}; also as {', '.join(others)}" if (others := other_rules(cause)) else text

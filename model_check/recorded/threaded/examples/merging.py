@@ -1,8 +1,11 @@
 """Joins the groups of findings that probably have one cause.
 
 One bug shows in many ways. A missing sync loses a term in one run, a vote in another, and a
-committed entry in a third. A cause lists all its groups, and a baseline gets an entry for each, so
-a wrong guess hides nothing for good.
+committed entry in a third. So the groups whose examples need the loss of the same kind of file are
+one cause, and those that need different files are not.
+
+A cause lists all its groups, and a baseline gets an entry for each, so a wrong guess hides nothing
+for good.
 """
 
 from __future__ import annotations
@@ -49,7 +52,9 @@ def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
     before a violation that is no worse than that rule's consequence, since it explains more."""
     causes: list[list[FindingGroup]] = []
     for group in sorted(groups, key=lambda it: (it.severity, it.finding.rule in CONSEQUENCES)):
-        alike = (cause for cause in causes if any(_share_cause(group, it) for it in cause))
+        own = _lost_forms(group)
+        fitting = (it for it in causes if not own or own & (_lost_forms(*it) or own))
+        alike = (cause for cause in fitting if any(_share_cause(group, it) for it in cause))
         if cause := next(alike, None):
             cause.append(group)
         else:
@@ -57,9 +62,16 @@ def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
     return causes
 
 
+def _lost_forms(*groups: FindingGroup) -> set[str]:
+    """Return the kinds of files whose loss the examples are known to need."""
+    return {loss.form for group in groups for loss in group.lost_files or ()}
+
+
 def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
     if first.exceeded or second.exceeded:
         return False
+    if all(it.needs & it.run.unusual or it.lost_files for it in (first, second)):
+        return True
     if {first.finding.rule, second.finding.rule} == UNELECTED:
         return True
     if any(map(_has_intact_log, (first, second))):
@@ -79,7 +91,7 @@ def _crash(group: FindingGroup) -> str | None:
     too long to tell."""
     schedule = group.run.world.schedule if group.run.world else None
     if schedule and len(schedule.faults) > _MOST_FAULTS:
-        return "power" if group.needs & group.run.unusual else None
+        return None
     kinds = {item["kind"] for item in (schedule.items if schedule else ())}
     return next((kind for kind in _CRASHES if kind in kinds), "")
 

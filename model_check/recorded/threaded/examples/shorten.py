@@ -1,88 +1,168 @@
-"""Removes faults and commands from the run of a finding, while the finding remains.
+"""Removes faults, lost files and commands from the run of a finding, while the finding remains.
 
-Each attempt is a new run, in which a removed item may shift all later events. So the search is
-greedy and has a budget: the result shows the finding, but may keep items that it does not need.
-The faults are reduced before the commands, since they explain more.
+Each attempt is a new run, in which a removed item may shift all later events. So an attempt that
+fails is repeated with *loose* items; see the world's ``loose.go``. The search is greedy and has a
+budget: the result shows the finding, but may keep items that it does not need. An attempt gives the
+recovery only a short time, so it counts only once a run with the full time has confirmed it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import takewhile
-from typing import Any, TypeAlias
+from functools import partial
+from random import Random
+from typing import Any, TypeAlias, TypeVar
 
 from model_check.findings.base import kind_of
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.runs import HarnessRun
-from model_check.recorded.threaded.world.notes import COMMANDS, RunSchedule
+from model_check.recorded.threaded.world.notes import COMMANDS, LossNote, RunSchedule
 
 PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
 """Makes the run of the finding's seed with a schedule, in files of its own."""
-_MILLISECOND = 1_000_000
+_Item: TypeAlias = dict[str, Any]
+_T = TypeVar("_T")
+_MILLISECOND, _SHORT_PATIENCE = 1_000_000, 15
+_RUNS_FOR_LOSSES = 16
+"""The runs beyond the budget that may tell which lost files a finding needs."""
+_FEW_FAULTS, _SAMPLING = 5, 3
+"""An example that keeps more faults gets this multiple of the budget, for random subsets."""
 
 
 def shorter_examples(group: FindingGroup, play: PlayRun, most_runs: int) -> Iterator[FindingGroup]:
-    """Yield ``group`` with example runs that have ever fewer items, or end earlier."""
-    shortener, before = _Shortener(group, play), None
-    while shortener.schedule != before and shortener.runs < most_runs:
-        before = shortener.schedule
-        if any(map(shortener.attempt, _lighter_loads(shortener.schedule))):
-            yield shortener.group
-        if any(map(shortener.attempt, _earlier_ends(shortener.group))):
-            yield shortener.group
-        limit = shortener.runs + (most_runs - shortener.runs) // 4
-        later = takewhile(lambda _: shortener.runs < limit, _later_starts(shortener.group))  # noqa: B023
-        if any(map(shortener.attempt, later)):
-            yield shortener.group
-        # The commands must get a part of the budget, too.
-        limit = shortener.runs + (most_runs - shortener.runs) * 2 // 3
-        yield from shortener.remove(limit, are_commands=False)
-        yield from shortener.remove(most_runs, are_commands=True)
+    """Yield ``group`` with the shortest example that is found, even after an interrupt."""
+    shortener = _Shortener(group, play)
+    try:
+        shortener.shorten(most_runs)
+        while shortener.sample(most_runs * _SAMPLING):
+            shortener.shorten(shortener.runs + most_runs // 3 + 1)
+    finally:
+        yield shortener.confirmed
 
 
 class _Shortener:
-    """The shortest example so far, and the schedules that were tried."""
+    """The shortest example so far, and the number of runs. A long run counts as several."""
 
     def __init__(self, group: FindingGroup, play: PlayRun) -> None:
-        self.group, self._play = group, play
-        self._tried: list[RunSchedule] = []
-        self.runs = 0
-        """The runs so far. A long one counts as several."""
+        self.confirmed = self._group = group
+        self._play, self._patience, self._tried = play, _SHORT_PATIENCE, list[RunSchedule]()
+        self.runs = self._limit = 0
 
     @property
-    def schedule(self) -> RunSchedule:
-        return _schedule(self.group)
+    def _schedule(self) -> RunSchedule:
+        return _schedule(self._group)
 
-    def attempt(self, schedule: RunSchedule) -> bool:
+    def shorten(self, most_runs: int) -> None:
+        """Repeat the steps while they help. Each gets a share of the runs that are left."""
+        steps: list[tuple[Callable[[], object], float]] = [
+            (self._cut_end, 1),
+            (lambda: any(map(self._attempt, _lighter_loads(self._schedule))), 1),
+            (lambda: _halve(lambda: self._schedule.faults, self._remove), 0.7),
+            (self._spare_files, 0),
+            (lambda: _halve(lambda: self._items(COMMANDS), self._remove), 1),
+        ]
+        before = None
+        while (self._schedule, self._patience) != before and self.runs < most_runs:
+            before = self._schedule, self._patience
+            for step, share in steps:
+                self._limit = self.runs + int(max(most_runs - self.runs, 0) * share)
+                step()
+                if 2 * len(self._schedule.faults) < len(_schedule(self.confirmed).faults):
+                    self._confirm()  # an interrupt would lose much
+            self._confirm()
+
+    def sample(self, most_runs: int) -> bool:
+        """Try random subsets of the faults, and return whether one has become the example.
+
+        If a finding needs luck, too, removing one fault fails as often as removing many. Each
+        subset has a crash that has lost data, or else the last fault, and mostly faults near it.
+        """
+        faults, random = [*enumerate(self._schedule.faults)], Random(self.runs)  # noqa: S311
+        lossy = {loss.at for loss in _losses(self._group)}
+        centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
+        self._limit = most_runs
+        for _ in range(most_runs * (len(faults) > _FEW_FAULTS)):
+            center, chance = max(random.choices(centers, k=2)), random.uniform(0.7, 0.95)
+            far = [it for place, it in faults if random.random() > chance ** abs(place - center)]
+            if far and self._remove(far, tries_exact=False):
+                return True
+        return False
+
+    def _confirm(self) -> None:
+        """Repeat the example with the full patience. If it passes, begin again with that."""
+        if self._group is not self.confirmed:
+            if not (confirmed := shown_by(self._play(self._schedule), self._group)):
+                self._patience, self._tried, self.runs = 0, [], 1 if self._patience else self.runs
+            self.confirmed = self._group = confirmed or self.confirmed
+
+    def _attempt(self, schedule: RunSchedule) -> bool:
         """Make the run of ``schedule``, and return whether it has become the example."""
-        if schedule in self._tried:
+        if schedule in self._tried or self.runs >= self._limit:
             return False
         self._tried.append(schedule)
-        run = self._play(schedule)
+        run = self._play(schedule._replace(patience=self._patience))
         self.runs += run.world.cost if run.world else 1
-        if (shorter := shown_by(run, self.group)) is None:
+        if (shorter := shown_by(run, self._group)) is None:
             run.discard()
-            return False
-        self.group = shorter
-        return True
+        self._group = shorter or self._group
+        return shorter is not None
 
-    def remove(self, most_runs: int, *, are_commands: bool) -> Iterator[FindingGroup]:
-        """Remove all commands or all faults, then halves, quarters and so on, the last first."""
+    def _change(self, changed: Callable[[_Item, _T], _Item], parts: _T) -> bool:
+        items = tuple(changed(item, parts) for item in self._schedule.items)
+        return self._attempt(self._schedule._replace(items=items))
 
-        def removable() -> list[dict[str, Any]]:
-            return [it for it in self.schedule.items if (it["kind"] in COMMANDS) == are_commands]
+    def _items(self, kinds: Iterable[str]) -> list[_Item]:
+        return [item for item in self._schedule.items if item["kind"] in kinds]
 
-        size = len(removable())
-        while size:
-            for end in range(len(removable()), 0, -size):
-                if self.runs >= most_runs:
-                    return
-                removed = removable()[max(end - size, 0) : end]
-                kept = tuple(item for item in self.schedule.items if item not in removed)
-                if removed and self.attempt(self.schedule._replace(items=kept)):
-                    yield self.group
-            size = min((size + 1) // 2, size - 1, len(removable()))
+    def _cut_end(self) -> None:
+        """End the faults as early as possible. The run stays the same until then, so bisect."""
+        if not self.runs and not self._attempt(self._schedule):  # a replay also has more aims
+            self._patience = 0
+        (end, items, _), shown = self._schedule, _shown_at(self._group)
+        last = max((it["at"] for it in items if it["at"] <= shown), default=0)
+        times = sorted({last, shown, *(it["at"] for it in self._schedule.faults)})
+        ends = (it + _MILLISECOND for it in times if it <= shown and it + _MILLISECOND < end)
+        prefixes = [RunSchedule(at, tuple(it for it in items if it["at"] < at)) for at in ends]
+        bisect_left(prefixes, 1, key=self._attempt)
+
+    def _remove(self, removed: Sequence[_Item], *, tries_exact: bool = True) -> bool:
+        (end, items, _), world = self._schedule, self._group.run.world
+        loose = tuple(
+            item | {"aim": note.aim} if item["at"] >= removed[0]["at"] else item
+            for item, note in zip(items, world.aims if world else (), strict=False)
+            if item not in removed
+        )
+        attempts = [tuple(it for it in items if it not in removed)] * tries_exact
+        return any(self._attempt(RunSchedule(end, it)) for it in attempts + [loose] * bool(loose))
+
+    def _spare_files(self) -> None:
+        """Spare lost files, and turn power losses into kills. The finding needs what remains."""
+
+        def spared(item: _Item, losses: Sequence[LossNote]) -> _Item:
+            crash = item["at"], item.get("servers")
+            own = {it.form for it in losses if (it.at, [it.server]) == crash}
+            return item | {"spares": sorted({*item.get("spares", ()), *own})} if own else item
+
+        def killed(item: _Item, crashes: Sequence[_Item]) -> _Item:
+            return item | {"kind": "kill"} if item in crashes else item
+
+        self._limit += _RUNS_FOR_LOSSES
+        _halve(lambda: _losses(self._group), partial(self._change, spared))
+        if self.runs < self._limit:
+            self._group = replace(self._group, lost_files=_losses(self._group))
+        _halve(lambda: self._items(["power"]), partial(self._change, killed))
+
+
+def _halve(parts: Callable[[], Sequence[_T]], remove: Callable[[Sequence[_T]], bool]) -> None:
+    """Try to remove all ``parts``, then halves, quarters and so on, the last first."""
+    size = len(parts())
+    while size:
+        for end in range(len(parts()), 0, -size):
+            if removed := parts()[max(end - size, 0) : end]:
+                remove(removed)
+        size = min((size + 1) // 2, size - 1, len(parts()))
 
 
 def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
@@ -93,7 +173,9 @@ def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
         other = replace(group.with_example(run, finding), needs=group.needs & found.needs)
         is_alike = kind_of(found) == kind_of(wanted) and found.needs & run.unusual <= wanted.needs
         if is_alike and other.severity <= group.severity:
-            return other
+            forms, losses = {it.form for it in group.lost_files or ()}, _losses(other)
+            needed = tuple(it for it in losses if it.form in forms)
+            return replace(other, lost_files=needed if needed or not losses else None)
     return None
 
 
@@ -101,6 +183,15 @@ def _schedule(group: FindingGroup) -> RunSchedule:
     assert group.run.world is not None
     assert group.run.world.schedule is not None
     return group.run.world.schedule
+
+
+def _shown_at(group: FindingGroup) -> int:
+    return int((group.finding.harm or group.finding).time * _MILLISECOND)
+
+
+def _losses(group: FindingGroup) -> tuple[LossNote, ...]:
+    losses = group.run.world.losses if group.run.world else ()
+    return tuple(loss for loss in losses if loss.at <= _shown_at(group))
 
 
 def _lighter_loads(schedule: RunSchedule) -> Iterator[RunSchedule]:
@@ -116,43 +207,3 @@ def _lighter_loads(schedule: RunSchedule) -> Iterator[RunSchedule]:
             {**it, "count": limit} if it.get("count", 0) > limit else it for it in schedule.items
         )
         yield schedule._replace(items=tuple(items))
-
-
-def _later_starts(group: FindingGroup) -> Iterator[RunSchedule]:
-    """Yield schedules without the time from the first fault to a later one, the shortest first.
-
-    Early faults often matter only since they decide who leads. So the leader at that later time
-    swaps places with the leader at the first fault.
-    """
-    schedule = _schedule(group)
-    times = sorted({fault["at"] for fault in schedule.faults})
-    events = group.run.world.events if group.run.world else ()
-    elections = sorted(
-        (it.time * _MILLISECOND, it.leader) for it in events if it.leader is not None
-    )
-
-    def leader_at(time: int) -> int | None:
-        return next((leader for since, leader in reversed(elections) if since <= time), None)
-
-    for resumed in reversed(times[1:]):
-        start, pair = times[0], (leader_at(times[0]), leader_at(resumed))
-        swapped = {} if None in pair else dict([pair, pair[::-1]])
-        items = [item for item in schedule.items if item["at"] < start]
-        for item in schedule.items[len(items) :]:
-            passed = max(resumed - item["at"], 0)
-            if not passed or item.get("lasts", 0) > passed:
-                moved = {**item, "at": item["at"] + passed - (resumed - start)}
-                moved["servers"] = [swapped.get(it, it) for it in item.get("servers", ())]
-                items.append(moved | ({"lasts": item["lasts"] - passed} if passed else {}))
-        yield RunSchedule(schedule.end - (resumed - start), tuple(items))
-
-
-def _earlier_ends(group: FindingGroup) -> Iterator[RunSchedule]:
-    """Yield schedules that end earlier, the earliest first: halfway, after the last item before
-    the finding, and at the finding. The fault-free phase may still show it."""
-    schedule, finding = _schedule(group), group.finding
-    shown = int(max(finding.time, finding.harm.time if finding.harm else 0) * _MILLISECOND)
-    last = max((item["at"] for item in schedule.items if item["at"] <= shown), default=0)
-    for end in sorted({min(shown, schedule.end) // 2, last + _MILLISECOND, shown + _MILLISECOND}):
-        if 0 < end < schedule.end:
-            yield RunSchedule(end, tuple(item for item in schedule.items if item["at"] < end))

@@ -27,12 +27,14 @@ from model_check.recorded.threaded.world.failures import LIMITS, failure_finding
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
+    AimNote,
     AppliedNote,
     FailureNote,
     HeldNote,
     ItemNote,
     LeftOut,
     LifeNote,
+    LossNote,
     Note,
     RunSchedule,
     StallNote,
@@ -95,6 +97,8 @@ class WorldRun:
     cost: int = 1
     """The number of usual runs that take as long. The world waits long to report a stall."""
     schedule: RunSchedule | None = None
+    aims: Sequence[AimNote] = ()
+    losses: Sequence[LossNote] = ()
     events: Sequence[StoryEvent] = ()
     records: Sequence[Record] = field(default=(), repr=False)
 
@@ -198,6 +202,8 @@ class _Judges:
             spares=len(world.spares or ()),
             cost=_cost(world, self._notes),
             schedule=_schedule(ended) if is_detailed else None,
+            aims=[*notes_of(AimNote, self._notes)] if is_detailed else (),
+            losses=[*notes_of(LossNote, self._notes)],
             events=_events(ended, self._notes, self._states, self._messages) if is_detailed else (),
             records=records_of(ended) if is_detailed else (),
         )
@@ -293,8 +299,8 @@ def check_of(finding: RunFinding) -> str:
 def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
     if any(note.kind in LIMITS for note in notes_of(FailureNote, notes)):
         return _COST_OF_LIMIT
-    least = _COST_OF_STALL if any(notes_of(StallNote, notes)) else 1
     length = int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH)
+    least = _COST_OF_STALL if any(notes_of(StallNote, notes)) and length > 2 else 1
     return max(length, world.work // _USUAL_PACKETS, world.loaded // _USUAL_LOAD, least)
 
 

@@ -76,6 +76,13 @@ class ItemNote(Note, kw_only=True):
     skipped: bool = False
 
 
+class AimNote(Note, kw_only=True):
+    """The ``aim`` that makes the item before it loose, and the step that a crash interrupts."""
+
+    aim: dict[str, Any]
+    text: str = ""
+
+
 class EventNote(Note, kw_only=True):
     """The effect of an item, or a command of the fault-free phase."""
 
@@ -104,6 +111,15 @@ class LifeNote(ServerNote, kw_only=True):
 
 class DiskErrorNote(ServerNote, kw_only=True):
     """The storage of a life returns its first error."""
+
+
+class LossNote(ServerNote, kw_only=True):
+    """The crash ``at`` a time in nanoseconds takes unsynced changes of a file. Files of one kind
+    share a ``form``, such as ``snapshots/snap.#.tmp``."""
+
+    at: int
+    file: str
+    form: str
 
 
 class LogChange(Struct, gc=False):
@@ -191,7 +207,9 @@ class StallNote(Note, kw_only=True):
 _TYPES: dict[str, type[Note]] = {
     "world": WorldNote,
     "item": ItemNote,
+    "aim": AimNote,
     "event": EventNote,
+    "loss": LossNote,
     "life": LifeNote,
     "disk_error": DiskErrorNote,
     "state": StateNote,
@@ -214,6 +232,8 @@ class RunSchedule(NamedTuple):
 
     end: int
     items: tuple[dict[str, Any], ...]
+    patience: int = 0
+    """Unless 0, the election timeouts that each step of the recovery gets."""
 
     @property
     def faults(self) -> list[dict[str, Any]]:

@@ -8,7 +8,7 @@ from itertools import groupby
 
 from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import Moment, RunFinding
-from model_check.recorded.threaded.world.notes import Note, StateNote, notes_of
+from model_check.recorded.threaded.world.notes import AppliedNote, LifeId, Note, StateNote, notes_of
 from model_check.recorded.threaded.world.states import ReportedLife, StateJudge, entry_text
 
 COMES_BACK = "comes back with"
@@ -25,6 +25,23 @@ def with_remarks(finding: RunFinding, states: StateJudge, notes: Sequence[Note])
     elif finding.rule in _OF_LOGS:
         remarks += [*_changes_by_restarts(states, notes, finding)][-1:]
     return replace(finding, moments=(*remarks, *finding.moments))
+
+
+def state_changes(notes: Sequence[Note]) -> Iterator[tuple[Note, str]]:
+    """Yield each restored snapshot, each compaction and each state after a restart, in words."""
+    for it in notes_of(AppliedNote, notes):
+        if it.restore:
+            end = f" up to index {it.index}" if it.index else ""
+            yield it, f"server {it.server} restores a snapshot{end}"
+    starts: dict[LifeId, int] = {}
+    for note in notes_of(StateNote, notes):
+        start, log = starts.get(note.life_id), note.log or None
+        if start is None and note.life > 1 and isinstance(note.term, int):
+            end = f" and a log to index {log.start + len(log.add) - 1}" if log and log.add else ""
+            yield note, f"server {note.server} first reports term {note.term}{end}"
+        elif log and start is not None and log.first > max(start, 1):
+            yield note, f"server {note.server} compacts its log before index {log.first}"
+        starts[note.life_id] = log.first if log else start or 0
 
 
 def _last_states(states: StateJudge, stalled: int | None) -> Iterator[str]:

@@ -7,22 +7,24 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Literal, NamedTuple, TypeAlias
 
-from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.messages import UNELECTED
-from model_check.recorded.threaded.world.notes import COMMANDS, EventNote, ItemNote, Note
+from model_check.recorded.threaded.world.notes import COMMANDS, AimNote, EventNote, ItemNote, Note
+from model_check.recorded.threaded.world.remarks import state_changes
 
-EventKind: TypeAlias = Literal["command", "ending", "election", "fault", "evidence", "violation"]
+EventKind: TypeAlias = Literal[
+    "command", "ending", "state", "election", "fault", "evidence", "violation"
+]
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
 _OF_CLIENT = re.compile(r"a client reads |server \d+ answers ")
 _ENDING = re.compile(r" ends$| pass again ")
 _CRASH = re.compile(r" is killed$| loses power$| stops: ")
-_DISK_FAULT = re.compile(r"server \d+ gets (?:E[A-Z]+ from|bad bytes|an error|damage)")
-_MOST_DISK_FAULTS = 2
-_MOST_AFTER_CRASH = 4
-"""The events that tell a crash: itself, the lost data, the restart, and a failed start."""
+_DISK_FAULT = re.compile(
+    r"server \d+ (gets (E[A-Z]+ from|bad bytes|an error|damage)|loses (?!pow))"
+)
+_MOST_DISK_FAULTS = 3
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
 _MOST_PROBES, _MOST_ELECTIONS, _MOST_CHANGES = 3, 5, 3
@@ -57,14 +59,15 @@ def time_text(milliseconds: float) -> str:
     return f"{milliseconds / 1000:.3f} s"
 
 
-def events_of(notes: Iterable[Note], leaders: Mapping[int, Moment]) -> Iterator[StoryEvent]:
-    """Yield all faults, commands and elections. ``leaders`` has the election of each term."""
+def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[StoryEvent]:
+    """Yield all faults, commands, states and elections. ``leaders`` has each term's election."""
+    yield from (StoryEvent(it.t, "state", text, line=it.line) for it, text in state_changes(notes))
     for note in notes:
         if type(note) is ItemNote and not note.skipped:
             kind: EventKind = "command" if note.kind in COMMANDS else "fault"
             yield StoryEvent(note.t, kind, note.text, line=note.line)
-        elif type(note) is EventNote:
-            is_of_client = note.value or _OF_CLIENT.match(note.text)
+        elif isinstance(note, EventNote | AimNote) and note.text:
+            is_of_client = getattr(note, "value", "") or _OF_CLIENT.match(note.text)
             effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
             yield StoryEvent(
                 note.t, "command" if is_of_client else effect, note.text, line=note.line
@@ -90,12 +93,13 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]
     story = [it for it in story if it.kind != "command" or not _OF_LOAD.search(it.text)]
-    if told[-1].rule == PROGRESS:  # the world has kept asking until it gave up
-        probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
-        story = [event for event in story if event not in probes[_MOST_PROBES:]]
+    last_states = {tuple(it.text.split()[:3]): it for it in story if it.kind == "state"}.values()
+    story = [it for it in story if it.kind != "state" or it in last_states]
     story = _with_last_changes(_with_last_elections([*_folded(story)], told))
     if finding.rule == TOTALITY:
         story = _with_last_call(story, finding)
+    probes = [event for event in story if event.kind == "command" and _PROBE.search(event.text)]
+    story = [event for event in story if event not in probes[_MOST_PROBES:]]
     for server in {moment.server for each in told for moment in each.moments}:
         story = _with_last_crash(story, server)
     story = _with_last_disk_faults(story)
@@ -161,7 +165,7 @@ def _with_last_call(story: list[StoryEvent], crash: RunFinding) -> list[StoryEve
 
 
 def _with_last_disk_faults(story: list[StoryEvent]) -> list[StoryEvent]:
-    """Return ``story`` with its last errors and damage as evidence."""
+    """Return ``story`` with its last errors, damage and losses of data as evidence."""
     last = [it for it in story if _DISK_FAULT.match(it.text)][-_MOST_DISK_FAULTS:]
     return [it._replace(kind="evidence", is_decisive=True) if it in last else it for it in story]
 
@@ -169,11 +173,11 @@ def _with_last_disk_faults(story: list[StoryEvent]) -> list[StoryEvent]:
 def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
     """Return ``story`` with the last crash of ``server`` as decisive, and without the further
     attempts to start it after that crash."""
-    outage = re.compile(rf"server {server} (?:is killed|had not synced|loses|restarts|ends|stops)")
-    own = [event for event in story if event.kind == "fault" and outage.match(event.text)]
+    verbs = "is killed|had|loses|restarts|first reports|ends|stops"
+    outage = re.compile(rf"server {server} (?:{verbs})")
+    own = [it for it in story if it.kind in ("fault", "state") and outage.match(it.text)]
     crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
     since = own[crashes[-1] :] if crashes else own
-    kept, dropped = since[:_MOST_AFTER_CRASH], since[_MOST_AFTER_CRASH:]
-    return [
-        it._replace(is_decisive=True) if it in kept else it for it in story if it not in dropped
-    ]
+    kept = {tuple(it.text.split()[:4]): it for it in reversed(since)}.values()
+    story = [it for it in story if it in kept or it not in since]
+    return [it._replace(is_decisive=True) if it in kept else it for it in story]

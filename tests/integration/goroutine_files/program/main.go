@@ -88,7 +88,7 @@ func live(d *disk.Disk, seed uint64, crashAt int, losesPower, staysUnsynced bool
 	process = must(link.Start(options))
 	d.Watch(true)
 	if <-ended; losesPower {
-		result.Lost = must(d.PowerLoss(seed)).String()
+		result.Lost = must(d.PowerLoss(seed, nil)).String()
 	} else if !staysUnsynced {
 		check(d.Kill())
 	}

@@ -28,7 +28,7 @@ func outcomes(name, program string) map[string]bool {
 				panic("a step has failed")
 			}
 		}
-		isBare := slices.ContainsFunc(must(d.PowerLoss(seed)), func(loss disk.Loss) bool { return loss.NeedsBarePOSIX })
+		isBare := slices.ContainsFunc(must(d.PowerLoss(seed, nil)), func(loss disk.Loss) bool { return loss.NeedsBarePOSIX })
 		os.Args = []string{command, "run", "show"}
 		outcome := live(d, seed, 0, false, false).Said[0]
 		wasBare, isKnown := found[outcome]
