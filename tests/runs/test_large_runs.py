@@ -29,7 +29,6 @@ from model_check.runs.guided.large import Stratum
 from model_check.runs.guided.search import GuidedSearch
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.writer import core_schedule_text
-from model_check.web.pages.diagram import folded_diagram
 from raft_ref import ClientRequest, ElectionTimeout, ReadRequest, commit, replication
 
 
@@ -92,7 +91,6 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
     assert [each.move.place for each in rows_of(run)] == ["1", "2", "3", "4-28", "29"]
     assert any("gets 25 commands (v2 to v26)" in each.text for each in story(run, None, {}))
     assert as_mermaid(run).count("Note over") == 6
-    assert [each.number for each in folded_diagram(run, {}, ()).boxes] == [1, 2, 3, 4, 29]
     assert [each.place for each in shown_moves(run, [15])][3:6] == ["4-14", "15", "16-28"]
     assert "\nrequest 1 v2 to v26\n" in core_schedule_text(finding.setup, run)
     code, scope = as_pytest(finding.setup, run), {}

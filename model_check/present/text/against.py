@@ -70,4 +70,4 @@ def unmeasured_note(obstacle: str) -> Note:
     """Return the warning that the reached lines are unknown because of this ``obstacle``."""
     text = f"whether the runs reach the changed lines was not measured: {obstacle}"
     brief = "changed lines not measured"
-    return Note(text, "warning", caveat=("warning", text, f"{brief}: {obstacle}", brief))
+    return Note(text, "warning", caveat=("warning", text, f"{brief}: {obstacle}"))
