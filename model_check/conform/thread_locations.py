@@ -1,37 +1,44 @@
 """Names the functions in which to look for a finding in a Raft with threads.
 
 A crash has its stack. A run of the world is also repeated on the build with probes, and the world
-notes the blocks of code that each step executes; see `model_check.conform.thread_suspects`.
+notes the blocks of code that each step executes; see `model_check.conform.thread_suspects`. If
+the finding needs a fault of a disk, a further repetition reports the calls on files. A repetition
+counts only if its records are those of the finding's run.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import count, islice
 from pathlib import Path
 
 import msgspec
 
-from model_check.conform.thread_suspects import ProbedStep, ThreadRanking, likely_suspects
+from model_check.conform.thread_suspects import ProbedStep, weighted_run
 from model_check.findings.cause import Cause
 from model_check.findings.location import CauseLocation
+from model_check.findings.signature import MIN_SAMPLES
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.recorded.runner.process import RunSpec, printed_text
+from model_check.recorded.runner.process import EndedRun, RunSpec, printed_text
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import HarnessRun, start_run
+from model_check.recorded.threaded.runs import start_run
 from model_check.recorded.threaded.search import seeds_from
 from model_check.recorded.threaded.sources import Crash
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.file_calls import DISK_CONDITIONS, REPORTING, file_clues
+from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import recording_hits
 from model_check.targets.locating.places import SuspectPlaces
+from model_check.targets.locating.ranking import FunctionRanking
 from model_check.targets.probed import ProbedBuild
 
 OTHER_RUNS = 3
 """The number of runs with whose steps a finding's steps are compared."""
+FEW_FAULTS = 12
+"""A run with more faults was not shortened enough to show that it needs them."""
 
 
 def can_locate(group: FindingGroup) -> bool:
@@ -56,35 +63,49 @@ def thread_locations(
     command = recording_hits(build.command, build.table, hits)
     probed, numbers = replace(harness, command=command, writable=(hits,)), count(1)
 
-    def steps_of(
-        seed: int, run: HarnessRun, schedule: RunSchedule | None, until: float
-    ) -> list[ProbedStep]:
+    def steps_of(ended: EndedRun | None) -> list[ProbedStep]:
         on_progress(f"locating the findings: run {next(numbers)} of {OTHER_RUNS + len(causes)}")
-        # The fault-free phase may be long, and only a finding in it needs it.
-        is_needed = schedule is not None and until * 1e6 >= schedule.end
-        settings = {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": int(not is_needed)}
-        ended = start_run(probed, RunSpec(seed=seed), scratch, run.options, schedule, settings)
-        return [msgspec.json.decode(it, type=ProbedStep) for it in ended.notes.get("spectrum", ())]
+        spectra = ended.notes.get("spectrum", ()) if ended else ()
+        return [msgspec.json.decode(it, type=ProbedStep) for it in spectra]
 
-    seeds = islice(seeds_from(1), OTHER_RUNS)
-    usual = [step for seed in seeds for step in steps_of(seed, causes[0].worst.run, None, 0)]
-    ranking, places = ThreadRanking(build.table, usual), SuspectPlaces(build, base)
+    options, settings = causes[0].worst.run.options, {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": 1}
+    specs = (RunSpec(seed=seed) for seed in islice(seeds_from(1), OTHER_RUNS))
+    others = (start_run(probed, spec, scratch, options, None, settings) for spec in specs)
+    # Each kind of step counts once, or all but heartbeats would seem rare.
+    usual = {step.blocks for ended in others for step in steps_of(ended)}
+    ranking, places = FunctionRanking(build.table, [*usual]), SuspectPlaces(build, base)
     for cause in causes:
-        finding, run = cause.worst.finding, cause.worst.run
-        assert run.world is not None
-        # A stall has no suspects but changed functions.
-        until = 0 if finding.rule == PROGRESS and not base else finding.time
-        steps, events = steps_of(run.seed, run, run.world.schedule, until), run.world.events
-        code = build.protocol_code(frozenset().union(*(step.blocks for step in (*usual, *steps))))
-        stack = build.stack(_traceback(cause.worst), code)
-        ranked = ranking.suspects(finding, steps, events, [frame.name for frame in stack])
-        likely = likely_suspects(
-            finding, [it for it in ranked if code(it.function.file, it.function.name)]
-        )
-        suspects = [it for it in ranked if it in likely or it.function in places.changed]
+        group, finding = cause.worst, cause.worst.finding
+        assert group.run.world is not None
+        clues = [*finding.evidence.clues] if isinstance(finding.evidence, Crash) else []
+        needs, schedule = group.needs & finding.signature.needs, group.run.world.schedule
+        if schedule and len(schedule.faults) > FEW_FAULTS and group.runs < MIN_SAMPLES:
+            needs &= group.run.unusual  # it may have met the others by chance
+        needs |= group.run.unusual if group.lost_files else set()
+        reporting = replace(harness, command=(*REPORTING, *harness.command))
+        if needs & DISK_CONDITIONS and (ended := _repeated(group, reporting, scratch, {})):
+            files = {loss.file for loss in group.lost_files or ()}
+            clues += file_clues(ended.noted, finding, needs, files)
+        steps = steps_of(_repeated(group, probed, scratch, {"SPECTRA": 1}))
+        run = weighted_run(finding, needs, steps, group.run.world.events)
         # The stack of a stall shows a goroutine that waits, and not the one that it waits for.
-        functions = places.of(suspects, code, () if finding.rule == PROGRESS else stack)
-        yield CauseLocation(cause=cause.number, functions=functions, stack=stack)
+        crash = "" if finding.rule == PROGRESS else _traceback(group)
+        facts = filter(None, map(places.place_of, clues))
+        yield places.location(cause.number, ranking, run, crash, facts)
+
+
+def _repeated(
+    group: FindingGroup, harness: Harness, scratch: Path, settings: Mapping[str, int]
+) -> EndedRun | None:
+    """Return the example's run on ``harness``; None if it differs before the finding."""
+    run, finding = group.run, group.finding
+    assert run.world is not None
+    end = schedule.end / 1e6 if (schedule := run.world.schedule) else 0
+    # The fault-free phase may be long, and only a finding in it needs it.
+    settings = {**settings, "OUTPUT": 0, "BRIEF": int(finding.time < end)}
+    ended = start_run(harness, RunSpec(seed=run.seed), scratch, run.options, schedule, settings)
+    difference = first_difference(run.seed, run.world.records, records_of(ended))
+    return None if difference and difference.time < min(finding.time, end) else ended
 
 
 def _traceback(group: FindingGroup) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from msgspec import Struct, structs
 
@@ -18,9 +19,13 @@ class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     line: int
     changed: bool = False
     """Whether the function differs from that in the base of `--against`."""
+    reason: str = ""
+    """What this line has done in the run, such as `closed raft.log without a sync`; empty if only
+    statistics name it."""
 
     def __str__(self) -> str:
-        return f"{self.name} ({self.file}:{self.line}{', changed' if self.changed else ''})"
+        place = f"{self.name} ({self.file}:{self.line}{', changed' if self.changed else ''})"
+        return f"{place} {self.reason}".rstrip()
 
     @property
     def brief(self) -> str:
@@ -31,13 +36,23 @@ class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return str(structs.replace(self, name=name, file=file))
 
 
+class Clue(NamedTuple):
+    """A call that has a known part in a finding, with its stack as the program prints it."""
+
+    stack: str
+    reason: str
+    is_of_error: bool = False
+    """Whether the call has failed, so that the function to look at is the one that handles that."""
+
+
 class CauseLocation(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The places to look at for one cause."""
 
     cause: int
     """The number of the cause in the answer, from 1."""
     functions: Sequence[CodePlace] = ()
-    """The functions that most set its run apart from passing runs, the likeliest first."""
+    """The places with a known part in its run, and then the functions that most set that run apart
+    from passing runs."""
     stack: Sequence[CodePlace] = ()
     """The library's frames at a crash, the innermost first."""
     diverges_at: int | None = None

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from model_check.findings.location import CauseLocation, CodePlace
+from model_check.targets.assertions import failing_functions
 from model_check.targets.base import BuiltBase
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 
@@ -69,9 +70,18 @@ class ProbedBuild(ABC):
         own = base.sources(self.language)
         return None if own is None else {**self.shared_sources, **own}
 
+    def may_be_at_fault(self, file: str, function: str) -> bool:
+        """Return whether a function does more than fail for its caller, as ``assert`` does."""
+        return function not in failing_functions(file, self.table.sources.get(file, ""))
+
+    def suspect_code(self, hit: Iterable[int]) -> CodeFilter:
+        """Return the `protocol_code` that `may_be_at_fault`."""
+        code = self.protocol_code(hit)
+        return lambda *function: code(*function) and self.may_be_at_fault(*function)
+
     def crash_location(self, cause: int, printed: str) -> CauseLocation:
         """Return the location of a crash of which only the ``printed`` output is known."""
-        code = self.protocol_code(range(len(self.table.probes)))
+        code = self.suspect_code(range(len(self.table.probes)))
         return CauseLocation(cause=cause, stack=self.stack(printed, code)).below(self.folder)
 
 

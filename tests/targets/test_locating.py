@@ -19,7 +19,7 @@ from model_check.targets.coverage.llvm import LlvmMeter
 from model_check.targets.loaders.library_build import library_build
 from model_check.targets.locating.changes import changed_lines
 from model_check.targets.locating.places import with_crash_first
-from model_check.targets.locating.ranking import FunctionRanking
+from model_check.targets.locating.ranking import FunctionRanking, WeightedRun
 from model_check.targets.locating.stacks import library_stack
 from model_check.targets.probes.braces import with_probes
 from model_check.targets.probes.table import ProbeTable, SourceProbe
@@ -103,7 +103,8 @@ def test_only_a_change_of_code_is_a_change():
 )
 def test_each_kind_of_evidence_raises_a_function(passing, weights, words, stack):
     table = ProbeTable(SOURCES, [SourceProbe("raft.go", line, line) for line in (6, 7)])
-    first, second = FunctionRanking(table, passing).suspects([{0}, {1}], weights, words, stack)
+    run = WeightedRun([{0}, {1}], weights, words)
+    first, second = FunctionRanking(table, passing).suspects(run, stack)
     assert (first.function.name, first.line) == ("send", 7)
     assert first.score > second.score
 

@@ -60,6 +60,15 @@ def test_a_script_needs_no_project_file_for_the_line_of_an_exception():
     assert location["functions"][0]["name"] == "ExampleServer._request_vote"
 
 
+@pytest.mark.expensive
+def test_a_function_that_only_raises_is_skipped_for_its_caller():
+    helper = "def sure(holds):\n    if not holds:\n        raise OSError\n"
+    write({"adapter.py": RAFT.replace("class ExampleServer", f"{helper}class ExampleServer")})
+    line = plant("adapter.py", "self.vote = source", "sure(False)")
+    (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
+    assert location["stack"][0]["line"] == location["functions"][0]["line"] == line
+
+
 def test_a_dependency_in_any_folder_is_not_named():
     write({"adapter.py": RAFT, "codec.py": "def load():\n    return [][0]\n"})
     write({"codec-1.dist-info/RECORD": "codec.py,,\n"})

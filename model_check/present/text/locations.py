@@ -26,7 +26,10 @@ def location_rows(location: CauseLocation | None, *, is_brief: bool = False) -> 
     action = location.diverges_at
     return [
         ("stack", " < ".join(frames)),
-        ("look at", ", ".join(functions)),
+        (
+            "look at",
+            ("; " if any(it.reason for it in location.functions) else ", ").join(functions),
+        ),
         ("base", f"first acts differently at action {action}" if action else ""),
     ]
 
@@ -40,7 +43,7 @@ def location_annotations(location: CauseLocation, summary: str) -> Iterator[str]
     suspects = [place for place in location.functions if place.changed] or location.functions
     remarks = [(place, "fails here") for place in location.stack[:1]]
     for rank, place in enumerate(suspects if location.cause == 1 else suspects[:1], start=1):
-        remarks.append((place, f"is suspect {rank} of {len(suspects)}"))
+        remarks.append((place, place.reason or f"is suspect {rank} of {len(suspects)}"))
     for place, remark in remarks:
         title, text = f"cause {location.cause}", f"{place.name} {remark}: {summary}"
         yield annotation(title, text, is_error=False, place=(place.file, place.line))

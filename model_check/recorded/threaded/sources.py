@@ -11,6 +11,7 @@ from typing import Literal, NamedTuple, TypeAlias
 import msgspec
 
 from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.location import Clue
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
@@ -50,6 +51,8 @@ class Crash(NamedTuple):
     stack: Sequence[StackFrame]
     traceback: str = ""
     """The text that Go has printed, if the run's output does not end with it."""
+    clues: Sequence[Clue] = ()
+    """In a stall, the holders of the locks that goroutines wait for."""
 
 
 class Moment(NamedTuple):

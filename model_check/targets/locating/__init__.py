@@ -3,6 +3,6 @@
 `recording` takes the finding's run and some passing runs and notes the code that they execute.
 `ranking` orders the functions by what sets the finding's run apart: spectrum-based fault
 localisation. `stacks` reads the stack of a crash, and `changes` compares the sources with those of
-the base. `places` chooses what to name, and `locator` combines all this into a location. No
-verdict depends on any of it.
+the base. `places` chooses what to name, also for Rafts with threads, and `locator` combines all
+this for a stepped Raft. No verdict depends on any of it.
 """

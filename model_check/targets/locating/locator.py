@@ -15,6 +15,8 @@ from dataclasses import replace
 from functools import cached_property
 from tempfile import NamedTemporaryFile
 
+from msgspec import structs
+
 from model_check.findings.location import CauseLocation
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
@@ -30,7 +32,7 @@ from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.places import MOST_FUNCTIONS, SuspectPlaces
-from model_check.targets.locating.ranking import FunctionRanking, step_weights
+from model_check.targets.locating.ranking import FunctionRanking, WeightedRun, step_weights
 from model_check.targets.locating.recording import (
     PassingSpectra,
     RunSpectra,
@@ -96,7 +98,7 @@ class SourceLocator:
             runs = (run for run, _ in causes.values())
             recorded = (pool.map if self._build.language == "java" else map)(self._spectra, runs)
             for (cause, (run, breach)), spectra in zip(causes.items(), recorded, strict=True):
-                yield self._location(cause, run, breach, spectra).below(self._build.folder)
+                yield self._location(cause, run, breach, spectra)
         finally:
             pool.shutdown(cancel_futures=True)
 
@@ -112,8 +114,6 @@ class SourceLocator:
         assert run.violation is not None
         violated, explanation = run.violation.property, run.violation.explanation
         crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
-        code = self._build.protocol_code(frozenset().union(*self._passing.steps, *steps))
-        stack = self._build.stack(crash, code) if crash else []
         weights = step_weights(run, breach.action if breach else len(run.moments))
         # A traceback quotes the callers' code, which would then seem to fit the finding's words.
         explanation = explanation.partition("\nTraceback ")[0]
@@ -121,12 +121,12 @@ class SourceLocator:
             explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
         is_unsafe = breach is not None and not breach.rule.serves_liveness
         ranking = self._safety_ranking if is_unsafe else self._ranking
-        suspects = ranking.suspects(steps, weights, explanation, [frame.name for frame in stack])
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
-        functions = self._places.of(suspects, code, stack, diverging)
-        return CauseLocation(cause=cause, functions=functions, stack=stack, diverges_at=diverges_at)
+        weighted = WeightedRun(steps, weights, explanation)
+        location = self._places.location(cause, ranking, weighted, crash, (), diverging)
+        return structs.replace(location, diverges_at=diverges_at)
 
     @cached_property
     def _passing(self) -> PassingSpectra:

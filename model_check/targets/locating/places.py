@@ -1,20 +1,27 @@
-"""Turns ranked functions into the few places that an answer names."""
+"""Chooses the few places that an answer names, for stepped Rafts and Rafts with threads alike.
+
+A line whose part in the run is known comes before all statistics.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from model_check.findings.location import CodePlace
+from msgspec import structs
+
+from model_check.findings.location import CauseLocation, Clue, CodePlace
 from model_check.targets.base import BuiltBase
 from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.ranking import SuspectFunction
-from model_check.targets.probed import CodeFilter, ProbedBuild
+from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, WeightedRun
+from model_check.targets.probed import ProbedBuild
 from model_check.targets.source_code import SourceFunction
 
-MOST_FUNCTIONS = 5
-"""The maximum number of functions that are named for one cause."""
+MOST_FUNCTIONS, MOST_FACTS = 5, 3
+"""The most places that are named for one cause, and the most among them with a reason."""
+_PASSES_ERROR_ON = re.compile(r"\A\s*return\b|\breturn\b.*(?:\berr\b|Errorf)")
 
 
 def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
@@ -47,28 +54,56 @@ class SuspectPlaces:
         base = self.build.sources_of(self.base) if self.base else None
         return changed_lines(self.build.table.sources, base) if base else {}
 
-    def of(
+    def location(
         self,
-        suspects: Iterable[SuspectFunction],
-        code: CodeFilter,
-        stack: Sequence[CodePlace],
+        cause: int,
+        ranking: FunctionRanking,
+        run: WeightedRun,
+        crash: str = "",
+        facts: Iterable[CodePlace] = (),
         diverging: Collection[SourceFunction | None] = (),
-    ) -> list[CodePlace]:
-        """Return the places of the first ``suspects`` in ``code``. The site of a crash leads, and
-        then the changed functions, first those that run in the ``diverging`` step."""
-        changed = self.changed.keys()
-        first = changed & diverging
-        ranked = sorted(
-            suspects, key=lambda each: (each.function not in first, each.function not in changed)
-        )
-        places = [
-            place
-            for place in map(self._place_of, ranked)
-            if code(place.file, place.name) or (place.changed and self.build.has_only_the_raft)
-        ]
-        return with_crash_first(places, stack)[:MOST_FUNCTIONS]
+    ) -> CauseLocation:
+        """Return the location of a ``cause``, given the output of its ``crash``, if any.
 
-    def _place_of(self, suspect: SuspectFunction) -> CodePlace:
+        Changed functions lead, first those that run in the ``diverging`` step. The ``facts``
+        follow, and then the site of the crash.
+        Without facts, that site precedes all else.
+        """
+        build, changed = self.build, self.changed.keys()
+        code = build.suspect_code(frozenset().union(ranking.counts, *run.steps))
+        stack = build.stack(crash, code) if crash else []
+        ranked = [
+            it
+            for it in ranking.suspects(run, [frame.name for frame in stack])
+            if code(*it.function[:2]) or (it.function in changed and build.has_only_the_raft)
+        ]
+        least, first = ranked[0].score * run.least_share if ranked else 0, changed & diverging
+        ranked = [it for it in ranked if it.score >= least or it.function in changed]
+        ranked.sort(key=lambda it: (it.function not in first, it.function not in changed))
+        places = [*map(self._suspicious_line, ranked)]
+        known = dict[tuple[str, int], CodePlace]()
+        for place in (it for it in facts if len(known) < MOST_FACTS):
+            known.setdefault((place.file, place.line), place)
+        named = {(it.file, it.name) for it in known.values()}
+        places = [it for it in places if it.changed or (it.file, it.name) not in named]
+        site = [it for it in stack[:1] if (it.file, it.line) not in known]
+        places = [*known.values(), *with_crash_first(places, site)]
+        places.sort(key=lambda place: bool(known) and not place.changed)
+        located = CauseLocation(cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack)
+        return located.below(build.folder)
+
+    def place_of(self, clue: Clue) -> CodePlace | None:
+        """Return the innermost frame of ``clue`` that does not merely return its error. The frame
+        may be in the adapter, which often has the store."""
+        frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
+        while clue.is_of_error and len(frames) > 1:
+            lines = self.build.table.sources[frames[0].file].split("\n")[frames[0].line - 1 :]
+            if not _PASSES_ERROR_ON.search("\n".join(lines[:3])):
+                break
+            del frames[0]
+        return structs.replace(frames[0], reason=clue.reason) if frames else None
+
+    def _suspicious_line(self, suspect: SuspectFunction) -> CodePlace:
         """Return the suspicious line, or in a changed function the nearest change."""
         function, changes = suspect.function, self.changed.get(suspect.function, [])
         line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)

@@ -34,8 +34,8 @@ LEAST_SHARE, RARITY_EXPONENT = 0.002, 0.6
 """The constants for rarity: a block's score is divided by
 ``(LEAST_SHARE + share) ** RARITY_EXPONENT``, where ``share`` is the share of the passing steps that
 execute it."""
-ON_STACK = 3
-"""The factor for a function on the stack of a crash."""
+ON_STACK, ON_TOPIC = 3, 4
+"""The factors for a function on the stack of a crash, and for one with a telling name."""
 _ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
 _IS_IDLE = re.compile(r"[#)\]}]|print\(|[\w.]+\.(trace|debug|info|warn|warning|error|flush)\(")
 
@@ -47,6 +47,20 @@ class SuspectFunction(NamedTuple):
     line: int
     """The line at which its most suspicious block begins to work."""
     score: float
+
+
+class WeightedRun(NamedTuple):
+    """The run of a finding, as the ranking sees it."""
+
+    steps: Sequence[Set[int]]
+    """The blocks that each step executes."""
+    weights: Sequence[float]
+    description: str
+    """The finding in words."""
+    words: Sequence[str] = ()
+    """Patterns for words that the name of the faulty function probably has."""
+    least_share: float = 0
+    """The share of the highest score below which a function has only run at some time."""
 
 
 def step_weights(run: AdapterReplay, decisive: int) -> list[float]:
@@ -77,31 +91,28 @@ class FunctionRanking:
 
     def __init__(self, table: ProbeTable, passing: Sequence[Set[int]]) -> None:
         self._table, self._code = table, _code_of_blocks(table)
-        self._counts = Counter(block for step in passing for block in step)
+        self.counts = Counter(block for step in passing for block in step)
+        """The number of passing steps that execute each block."""
         self._steps = max(len(passing), 1)
 
-    def suspects(
-        self,
-        steps: Sequence[Set[int]],
-        weights: Sequence[float],
-        description: str,
-        stack: Collection[str] = (),
-    ) -> list[SuspectFunction]:
-        """Return the functions that the ``steps`` of a finding execute, most suspicious first.
+    def suspects(self, run: WeightedRun, stack: Collection[str] = ()) -> list[SuspectFunction]:
+        """Return the functions that the ``run`` of a finding executes, most suspicious first.
 
         ``stack`` has the names of the functions on the stack of a crash.
         """
         heaviest: dict[int, float] = {}
-        for step, weight in zip(steps, weights, strict=True):
+        for step, weight in zip(run.steps, run.weights, strict=True):
             heaviest |= {block: weight for block in step if weight > heaviest.get(block, 0)}
-        stems = _stems(description)
+        stems = _stems(run.description)
         by_function = defaultdict[SourceFunction, list[tuple[float, int]]](list)
         for block, weight in sorted(heaviest.items()):
             probe = self._table.probes[block]
             if function := self._table.function_at(probe.file, probe.line):
-                rarity = (LEAST_SHARE + self._counts[block] / self._steps) ** -RARITY_EXPONENT
+                rarity = (LEAST_SHARE + self.counts[block] / self._steps) ** -RARITY_EXPONENT
                 score = weight * rarity * _prior(self._code[block], function.name, stems)
                 score *= ON_STACK if function.name in stack else 1
+                name = function.name.rpartition(".")[2].lower()
+                score *= ON_TOPIC ** sum(bool(re.search(words, name)) for words in run.words)
                 by_function[function].append((score, block))
         suspects = (
             SuspectFunction(function, self._line_in(blocks), sum(score for score, _ in blocks))

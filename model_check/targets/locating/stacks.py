@@ -72,7 +72,8 @@ def project_stack(
     """
     stacks = []
     for thrown in re.split(f"(?m){_NEXT_STACK[language]}", printed):
-        for stack in reversed(thrown.split("\nCaused by")):  # Java prints the root cause last
+        # The root cause comes last in Java, and in Go if a deferred call has panicked again.
+        for stack in reversed(re.split(r"\nCaused by|\npanic\(", thrown)):
             sites = [*_panic_site(printed, stack, table)] + [
                 (_file_of(frame, table), frame["line"])
                 for frame in re.finditer(f"(?m){_FRAMES[language]}", stack)

@@ -228,7 +228,10 @@ func fallocate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	return 0, 0
 }
 
-func closeDescriptor(c wall.Call, _ *descriptor) (uintptr, syscall.Errno) {
+func closeDescriptor(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	if d.file != nil {
+		reportCall("close", d.path, "")
+	}
 	setDescriptor(c.Int(0), nil)
 	return c.Kernel()
 }

@@ -64,7 +64,7 @@ const (
 )
 
 // These begin a server's messages that are no Change.
-const failedMark, asksMark = 0xff, 0xfe
+const failedMark, asksMark, callMark = 0xff, 0xfe, 0xfd
 
 // A Change is a step of a server's work on its files. At least a microsecond passes before the
 // goroutine goes on, so the world can crash the server right there.
@@ -93,7 +93,7 @@ type Disk struct {
 	// OnFailure is called for the first error of each fault in a life. It must not block.
 	OnFailure func(Failure)
 
-	root         string
+	name, root   string
 	control      control
 	usualSync    time.Duration
 	stores, asks bool
@@ -116,7 +116,7 @@ func New(name string) (*Disk, error) {
 	for _, dir := range []string{filesDir + Dir, filesDir + temporaryDir, filesDir + homeDir, syncedDir} {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(root, dir), 0o700))
 	}
-	return &Disk{root: root, control: control{WorkingDir: workingDir}}, err
+	return &Disk{name: name, root: root, control: control{WorkingDir: workingDir}}, err
 }
 
 // Remove deletes the disk.
@@ -194,6 +194,8 @@ func (d *Disk) receive(data []byte) {
 		d.stores = true
 	case data[0] == asksMark:
 		d.asks = true
+	case data[0] == callMark:
+		OnCall(d.name, data[1:])
 	case data[0] == failedMark:
 		d.receiveFailure(data[1:])
 	case (d.isWatched || Kind(data[0]) == Paused) && d.OnChange != nil:

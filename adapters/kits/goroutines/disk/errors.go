@@ -155,6 +155,7 @@ func (s *strike) report(format string, values ...any) syscall.Errno {
 		errno, name = syscall.ENOSPC, "ENOSPC"
 	}
 	if s.isFirst {
+		reportCall("error", "", "")
 		data, _ := json.Marshal(Failure{s.calls, s.Number, name + " from " + fmt.Sprintf(format, values...)})
 		link.Send(link.Disk, append([]byte{failedMark}, data...))
 	}

@@ -268,6 +268,7 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 			}
 		}
 	}
+	reportCall("move", target, name)
 	changed(Change{Kind: Rename, File: target})
 	return 0, 0
 }

@@ -98,6 +98,7 @@ func pause() { wall.Wait(scheduler.Pause) }
 func changed(change Change) { changedFor(change, time.Microsecond) }
 
 func changedFor(change Change, duration time.Duration) {
+	reportCall(callNames[change.Kind], change.File, "")
 	if change.Site = scheduler.StackHash(); change.Kind == Synced {
 		change.Site += scheduler.Sleepers()
 	}

@@ -4,7 +4,10 @@
 
 package link
 
-import "runtime"
+import (
+	"fmt"
+	"runtime"
+)
 
 const mayWait = runtime.RaftrefMayWait
 
@@ -19,3 +22,16 @@ func read(fd int, b []byte) int { return runtime.RaftrefRead(fd, b) }
 func write(fd int, b []byte)    { runtime.RaftrefWrite(fd, b) }
 func usesCgo() bool             { return runtime.RaftrefCgo() }
 func end()                      { runtime.RaftrefEnd() }
+
+// withLocks adds to the text of all stacks a paragraph for each lock that a goroutine holds or awaits.
+func withLocks(text []byte) []byte {
+	for _, call := range runtime.RaftrefLockings() {
+		text = fmt.Appendf(text, "\nlock %x by %d:\n", call.Lock, call.Goroutine)
+		for frames, more := runtime.CallersFrames(call.Callers[:]), true; more; {
+			var frame runtime.Frame
+			frame, more = frames.Next()
+			text = fmt.Appendf(text, "%s(...)\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
+		}
+	}
+	return text
+}

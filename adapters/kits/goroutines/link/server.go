@@ -125,7 +125,7 @@ func receiveInputs() (inputs []record, horizon time.Duration) {
 			}
 			return inputs, next.time(1)
 		case kindStacks:
-			handOver(kindStacks, 0, stacks(true))
+			handOver(kindStacks, 0, withLocks(stacks(true)))
 		default:
 			inputs = append(inputs, next)
 		}

@@ -22,3 +22,5 @@ func read(int, []byte) int { panic(unpatched) }
 func write(int, []byte)    { panic(unpatched) }
 func usesCgo() bool        { return false }
 func end()                 { panic(unpatched) }
+
+func withLocks(text []byte) []byte { return text }

@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"os"
+	"strings"
 	"syscall"
 
+	"raftref/goroutines/disk"
 	"raftref/goroutines/steering"
 )
 
@@ -78,4 +80,11 @@ func (s *spectra) flush() {
 		steering.Note("spectrum", asJSON(step))
 	}
 	s.last = nil
+}
+
+func init() {
+	disk.OnCall = func(server string, report []byte) {
+		parts := strings.SplitN(string(report), "\x00", 4)
+		note("file_call", object{"server": server, "kind": parts[0], "file": parts[1], "earlier": parts[2], "stack": parts[3]})
+	}
 }

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from model_check.findings.location import Clue
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.threaded.sources import (
@@ -32,6 +34,10 @@ _FOREIGN = re.compile(
 them."""
 _BLOCKED = re.compile(r"goroutine \d+ [^\[\n]*\[(?:sync\.(?:RW)?Mutex|semacquire|chan send)")
 """Matches the head of a goroutine that waits for something which should soon be free."""
+_AT_LOCK = re.compile(r"goroutine \d+ [^\[\n]*\[sync\.(?:RW)?Mutex")
+_LOCKING = re.compile(r"lock (\w+) by (\d+):")
+"""Matches the head of a paragraph in which the kit names a lock, and its holder or a waiter."""
+_PAUSED = re.compile(r"\[sleep[^\n]*\n(?:.*\n){0,8}raftref/goroutines/(?:disk|scheduler)\.")
 _SPINNING = re.compile(r"goroutine \d+ [^\[\n]*\[preempted")
 """Matches the head of a goroutine in a loop that changes nothing."""
 LIMITS = "spin", "memory", "unsure"
@@ -110,13 +116,16 @@ def _failure(note: FailureNote) -> RunFinding:
 
 def _stall(note: StallNote) -> RunFinding:
     """Return a stall. Its frames are no stack, but the places at which the goroutines of one server
-    spin, or wait for a lock or a receiver. One of them may hold what the others wait for."""
+    spin, hold a lock that others wait for, or wait for a lock or a receiver."""
     server, blocked = next(iter(note.servers or ()), None), dict[tuple[str, str], str]()
-    text = note.text
+    text, clues = note.text, list[Clue]()
     for name, dump in (note.stacks or {}).items():
         stacks = [stack.strip() for stack in dump.split("\n\n")]
         spinning = [*filter(_SPINNING.match, stacks)]
-        for stack in (*spinning, *filter(_BLOCKED.match, stacks)):
+        clues = [Clue(it, "spins here") for it in spinning] + [*_lock_holders(stacks)]
+        goroutines = [it for it in stacks if not _LOCKING.match(it)]
+        first = (it for clue in clues for it in goroutines if clue.stack in it)
+        for stack in (*first, *filter(_BLOCKED.match, stacks)):
             for frame in own_frames(stack)[:1]:
                 blocked.setdefault((frame.function, frame.place), stack)
         for frame in own_frames("\n\n".join(spinning))[:1]:
@@ -126,4 +135,30 @@ def _stall(note: StallNote) -> RunFinding:
             break
     finding = observed_finding(PROGRESS, note.key, Moment(note.t, note.line, server, text))
     places = [StackFrame(*place) for place in blocked]
-    return replace(finding, evidence=Crash(places, "\n\n".join(blocked.values())))
+    return replace(finding, evidence=Crash(places, "\n\n".join(blocked.values()), clues))
+
+
+def _lock_holders(paragraphs: Sequence[str]) -> Iterator[Clue]:
+    """Yield the holders of the locks that goroutines wait for. A holder that waits for no lock
+    itself comes first, and then the one with the most waiters."""
+    stacks = {it.split()[1]: it for it in paragraphs if it.startswith("goroutine ")}
+    calls = [(head[1], head[2], it) for it in paragraphs if (head := _LOCKING.match(it))]
+    last = {owner: at for at, (_, owner, _) in enumerate(calls)}
+    waits = {owner: at for owner, at in last.items() if _AT_LOCK.match(stacks.get(owner, ""))}
+    waiters = Counter(calls[at][0] for at in waits.values())
+    held = [it for at, it in enumerate(calls) if waiters[it[0]] and at not in waits.values()]
+    for lock, owner, taken in sorted(held, key=lambda it: (it[1] in waits, -waiters[it[0]])):
+        stack, number = stacks.get(owner, ""), waiters[lock]
+        who = "a goroutine waits" if number == 1 else f"{number} goroutines wait"
+        # A function such as Node.lock takes the lock for its caller.
+        callers = (it for it in _FRAME.finditer(taken) if not _FOREIGN.match(it[2]))
+        taker = next((it for it in callers if not re.search(r"(?i)\.r?lock$", it[1])), None)
+        if not taker or _PAUSED.search(stack):
+            continue
+        taken = taken[taker.start() :]
+        if (at := stack.find(f"\n{taker[1]}(")) < 0:
+            yield Clue(taken, f"returned without releasing the lock that {who} for")
+        else:
+            # If it waits for a further lock, the fault is the call under the first lock.
+            yield Clue(stack[at:] if owner in waits else stack, f"holds the lock that {who} for")
+            yield Clue(taken, "took that lock")

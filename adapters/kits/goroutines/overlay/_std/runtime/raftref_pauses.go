@@ -32,12 +32,6 @@ var RaftrefPoints uint64
 // RaftrefSelf returns the state of the calling goroutine.
 func RaftrefSelf() *RaftrefGoroutine { return &getg().raftref }
 
-// RaftrefHold counts a lock or an unlock. One goroutine may unlock what another has locked.
-func RaftrefHold(change int32) {
-	state := &getg().raftref
-	state.Locks = max(state.Locks+change, 0)
-}
-
 // RaftrefPoint calls the hook. It returns whether the goroutine must not wait for a lock.
 func RaftrefPoint(kind int) bool {
 	gp := getg()

@@ -1,0 +1,100 @@
+"""The clues of a run with goroutines, on hand-made notes."""
+
+import json
+
+import pytest
+
+from model_check.recorded.threaded.sources import Moment, observed_finding
+from model_check.recorded.threaded.world.failures import failure_findings, own_frames
+from model_check.recorded.threaded.world.file_calls import DISK_CONDITIONS, file_clues
+from model_check.recorded.threaded.world.notes import StallNote
+from model_check.targets.assertions import failing_functions
+
+FINDING = observed_finding("RESTART-LOG", "", Moment(100, 0, 1, ""))
+LOST = "loses 9 unsynced bytes of log"
+WROTE = "wrote the 9 bytes of log that were lost"
+
+
+def noted(calls, event):
+    for time, words in enumerate(calls.split(", ")):
+        kind, file, earlier, *_ = *words.split(), "", ""
+        fields = {"kind": kind, "file": file, "earlier": earlier, "stack": str(time)}
+        yield "file_call", json.dumps({"t": time, "server": "1", **fields})
+    yield "event", json.dumps({"t": 50, "server": 1, "text": f"server 1 {event}"})
+
+
+@pytest.mark.parametrize(
+    ("calls", "event", "clues"),
+    [
+        ("write /d/log, sync /d/log, write /d/log, write /d/log", LOST, [("2", WROTE)]),
+        ("write /d/log, close /d/log", LOST, [("1", "closed log without a sync"), ("0", WROTE)]),
+        ("write /d/new, move /d/log /d/new, sync /d", LOST, [("0", WROTE)]),
+        ("write /d/log, sync /d/log", LOST, []),
+        ("write /d/catalog", LOST, []),
+        ("remove /d/a, sync /d", "loses the removal of a (its directory was not synced)", []),
+        (
+            "remove /d/a, sync /e",
+            "loses the removal of a (its directory was not synced)",
+            [("0", "removed a without a sync of its directory")],
+        ),
+        (
+            "error",
+            "gets EIO from a sync of log, which drops",
+            [("0", "got EIO from a sync of log")],
+        ),
+    ],
+)
+def test_a_call_is_named_if_no_sync_has_begun_after_it(calls, event, clues):
+    notes = [*noted(calls, event)]
+    assert [it[:2] for it in file_clues(notes, FINDING, DISK_CONDITIONS, set())] == clues
+    assert file_clues(notes, FINDING, set(), set()) == []
+    assert file_clues(notes, FINDING, {"lost write"}, {"another"}) == []
+
+
+def frames(*names):
+    return "".join(f"\nmain.{name}(...)\n\texample/raft.go:1" for name in names)
+
+
+WAITER = f"goroutine 1 [sync.Mutex.Lock]:{frames('tick')}"
+LOCKS = f"lock a by 2:{frames('(*Node).lock', 'vote')}\n\nlock a by 1:{frames('tick')}"
+
+
+@pytest.mark.parametrize(
+    ("holder", "function", "reason"),
+    [
+        (f"[chan send]:{frames('notify', 'vote')}", "notify", "holds the lock that a goroutine"),
+        (f"[IO wait]:{frames('serve')}", "vote", "returned without releasing the lock"),
+    ],
+)
+def test_the_holder_of_a_lock_comes_first(holder, function, reason):
+    dump = f"{WAITER}\n\ngoroutine 2 {holder}\n\n{LOCKS}"
+    (finding,) = failure_findings([StallNote(key="behind", text="", stacks={"1": dump})])
+    assert own_frames(finding.evidence.clues[0].stack)[0].function == function
+    assert finding.evidence.clues[0].reason.startswith(reason)
+
+
+def test_a_holder_that_only_waits_for_its_disk_is_not_named():
+    sync = "time.Sleep(1)\n\ttime/sleep.go:1\nraftref/goroutines/disk.wait(1)\n\traftref/a.go:1"
+    dump = f"{WAITER}\n\ngoroutine 2 [sleep]:\n{sync}{frames('vote')}\n\n{LOCKS}"
+    (finding,) = failure_findings([StallNote(key="behind", text="", stacks={"1": dump})])
+    assert finding.evidence.clues == []
+
+
+def test_only_functions_that_do_nothing_but_fail_are_skipped():
+    source = """package raft
+func sure(ok bool) {
+	if !ok {
+		panic("bug")
+	}
+}
+func recoverErr(value any) error { return convert(value) }
+func checkQuorum() { step() }
+func recoverLog() { read() }
+func persist() {
+	err := write()
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+"""
+    assert failing_functions("raft.go", source) == {"sure", "recoverErr"}

@@ -1,0 +1,64 @@
+"""The first place to look at in a Raft with goroutines is the line with a known part in the run."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from tests.integration.goroutines.test_workloads import STORE
+from tests.support.planted import plant
+from tests.support.projects import git
+
+EXAMPLE = "raft-check/example.go"
+QUEUE = """
+var tasks = make(chan bool, 1)
+
+func (n *Node) failClients() {
+	for range n.waiting {
+		tasks <- true
+	}
+}
+
+// Transport.
+"""
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    git("init")
+    assert run(["adapter", "new", "--lang", "go", "--threads"]) == 0
+
+
+def failed_report(*options):
+    assert run(["conform", "--workers=1", "--stop-at-first", "--json=report.json", *options]) == 1
+    return json.loads(Path("report.json").read_text())
+
+
+def first_place(*options):
+    place = failed_report(*options)["locations"][0]["functions"][0]
+    return f"{place['name']} {place['reason']}"
+
+
+@pytest.mark.parametrize(
+    ("case", "words"),
+    [("roll-without-sync", "disk.roll closed"), ("marker-not-synced", "disk.saveSnapshot removed")],
+)
+def test_the_function_that_omits_a_sync_is_named(monkeypatch, case, words):
+    shutil.copytree(STORE, "raft-check", dirs_exist_ok=True)
+    plant("raft-check/adapter.go", "Config{", "Config{DiskFaults: goroutines.ReorderedWrites, ")
+    monkeypatch.setenv("CASE", case)
+    assert first_place().startswith(words)
+
+
+def test_the_holder_of_a_lock_is_named():
+    plant(EXAMPLE, "\n// Transport.\n", QUEUE)
+    plant(EXAMPLE, "if term > n.term {", "if term > n.term {\n\t\tn.failClients()")
+    assert first_place().startswith("Node.failClients holds the lock that")
+
+
+def test_a_lock_that_is_never_released_is_named():
+    plant(EXAMPLE, '\t\tn.mu.Unlock()\n\t\treturn "", errNotLeader', '\t\treturn "", errNotLeader')
+    assert first_place().startswith("Node.Execute returned without releasing the lock")
