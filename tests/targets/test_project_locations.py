@@ -61,6 +61,14 @@ def test_a_script_needs_no_project_file_for_the_line_of_an_exception():
 
 
 @pytest.mark.expensive
+def test_the_line_that_assigns_the_wrong_vote_comes_first():
+    write({"adapter.py": VOTES_TWICE})
+    (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
+    first, line = location["functions"][0], line_of("adapter.py", "self.vote = source")
+    assert (first["line"], first["reason"]) == (line, "set voted_for to 2")
+
+
+@pytest.mark.expensive
 def test_a_function_that_only_raises_is_skipped_for_its_caller():
     helper = "def sure(holds):\n    if not holds:\n        raise OSError\n"
     write({"adapter.py": RAFT.replace("class ExampleServer", f"{helper}class ExampleServer")})

@@ -31,6 +31,7 @@ from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
+from model_check.targets.locating.assignments import assigning_lines
 from model_check.targets.locating.places import MOST_FUNCTIONS, SuspectPlaces
 from model_check.targets.locating.ranking import FunctionRanking, WeightedRun, step_weights
 from model_check.targets.locating.recording import (
@@ -124,8 +125,9 @@ class SourceLocator:
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
+        facts = assigning_lines(table, run, steps, breach) if breach and not crash else []
         weighted = WeightedRun(steps, weights, explanation)
-        location = self._places.location(cause, ranking, weighted, crash, (), diverging)
+        location = self._places.location(cause, ranking, weighted, crash, facts, diverging)
         return structs.replace(location, diverges_at=diverges_at)
 
     @cached_property
