@@ -367,7 +367,7 @@ class ThreadedCheck:
 
         def locations() -> Iterator[CauseLocation]:
             if causes := [cause for cause in outcome.causes if can_locate(cause.worst)]:
-                build = self.target.probed(self.options.settings, self.session)
+                build = self.target.probed_for_locating(self.options.settings, self.session)
                 with self.observer.status("locating the findings in the source") as update:
                     harness, scratch = outcome.result.search.harness, self.session.scratch()
                     yield from thread_locations(causes, harness, build, base, scratch, update)

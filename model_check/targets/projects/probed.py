@@ -39,6 +39,8 @@ from model_check.targets.projects.dependencies import (
     with_dependencies_if_needed,
 )
 from model_check.targets.projects.file import PROJECT_FILE, Project
+from model_check.targets.projects.go_dependency import with_raft_modules
+from model_check.targets.projects.go_modules import adapter_manifest
 from model_check.targets.projects.omissions import Omissions
 from model_check.targets.projects.probed_build import ProbedProject
 from model_check.targets.projects.protocol_code import SUFFIXES
@@ -89,7 +91,7 @@ def probed_project(
     """Return the ``adapter`` of ``project`` with probes. ``scratch`` must outlast its use.
 
     Unless it ``is_for_search``, Rust is not optimised: that would take longer than the few runs
-    that locate a finding.
+    that locate a finding. For those runs, a Raft that is a Go dependency gets probes too.
 
     Raises:
         TargetError: if its language has no probes, or it does not build or start with them.
@@ -97,14 +99,18 @@ def probed_project(
     omissions = Omissions(project)
     tree = project_tree(project, omissions)
     language = language_of(project, tree)
-    sources = sources_in(tree, language)
+    sources, dependencies = sources_in(tree, language), dict[str, str]()
     if language == "python":
         probed = _traced(adapter, project.root, sources, scratch)
     else:
         purpose = "with probes, which record the code that runs"
         say(f"building a copy of the project {purpose}{omissions.note}")
-        edited, table = _with_probes(tree, sources, language, scratch)
-        name, settings = "probes", [*WITH_LINE_NUMBERS]
+        name, settings, whole = "probes", [*WITH_LINE_NUMBERS], tree
+        if project.table.threads and not is_for_search and (manifest := adapter_manifest(project)):
+            program = project.directory / (project.program or "")
+            whole, dependencies = with_raft_modules(tree, project.root, manifest, program)
+            name = "locations" if dependencies else name
+        edited, table = _with_probes(whole, dependencies | sources, language, scratch)
         if language == "rust" and not is_for_search:
             name, settings = "locations", [*settings, "opt-level = 0"]
 
@@ -123,9 +129,8 @@ def probed_project(
         probed = with_dependencies_if_needed(project, edited, attempt, say)
     named = adapter_files(project, tree) if project.table.adapter_files else ()
     shared = {file: text for file, text in probed.table.sources.items() if file not in tree}
-    return replace(
-        probed, adapter_files=named, declared=project.table.protocol_code, shared_sources=shared
-    )
+    probed = replace(probed, shared_sources=shared, dependency_files=dependencies.keys())
+    return replace(probed, adapter_files=named, declared=project.table.protocol_code)
 
 
 def sources_in(tree: Tree, language: str) -> dict[str, str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from model_check.findings.location import CodePlace
@@ -24,13 +24,17 @@ class ProbedProject(ProbedBuild):
     adapter_files: Collection[str] = ()
     """The files that the project file calls the adapter's."""
     declared: ProtocolCode | None = None
+    dependency_files: Collection[str] = ()
+    """The files of a Raft on which the project only depends."""
     python_command: tuple[str, ...] = ()
     """For a Python adapter, its command without the tracer."""
     python_files: Mapping[Path, str] = field(default_factory=dict)
     """The name in the table of each file that Python may load."""
 
     def _code(self, hit: Iterable[int]) -> ProjectCode:
-        return project_code(self.table, hit, self.adapter_files, self.declared or ProtocolCode())
+        own = (it for it in hit if self.table.probes[it].file not in self.dependency_files)
+        code = project_code(self.table, own, self.adapter_files, self.declared or ProtocolCode())
+        return replace(code, files={*code.files, *self.dependency_files})
 
     def protocol_code(self, hit: Iterable[int]) -> CodeFilter:
         """Return the Raft's code in the packages of which some probes were ``hit``."""

@@ -11,6 +11,7 @@ from tests.integration.goroutines.test_workloads import STORE
 from tests.support.planted import plant
 from tests.support.projects import git
 
+APPLICATION = Path(__file__).with_name("hashicorp_application")
 EXAMPLE = "raft-check/example.go"
 QUEUE = """
 var tasks = make(chan bool, 1)
@@ -30,6 +31,15 @@ def project(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     git("init")
     assert run(["adapter", "new", "--lang", "go", "--threads"]) == 0
+
+
+@pytest.fixture
+def application():
+    Path(EXAMPLE).unlink()
+    manifest = Path("raft-check/go.mod").read_text()
+    shutil.copytree(APPLICATION, "raft-check", dirs_exist_ok=True)
+    requirements = (APPLICATION / "go.mod").read_text().partition("\nrequire")
+    Path("raft-check/go.mod").write_text(manifest + "".join(requirements[1:]))
 
 
 def failed_report(*options):
@@ -62,3 +72,14 @@ def test_the_holder_of_a_lock_is_named():
 def test_a_lock_that_is_never_released_is_named():
     plant(EXAMPLE, '\t\tn.mu.Unlock()\n\t\treturn "", errNotLeader', '\t\treturn "", errNotLeader')
     assert first_place().startswith("Node.Execute returned without releasing the lock")
+
+
+def test_a_raft_that_is_a_dependency_is_named(application):
+    plant("raft-check/store.go", "raftboltdb.NewBoltStore(", "unsynced(")
+    with Path("raft-check/store.go").open("a") as file:
+        file.write(
+            "\nfunc unsynced(path string) (*raftboltdb.BoltStore, error) {\n"
+            "\treturn raftboltdb.New(raftboltdb.Options{Path: path, NoSync: true})\n}\n"
+        )
+    places = failed_report()["locations"][0]["functions"]
+    assert any(it["file"].startswith("github.com/hashicorp/raft@v1.7.2/") for it in places)
