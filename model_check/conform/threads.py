@@ -40,7 +40,7 @@ from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.cause import Cause, numbered
 from model_check.findings.controls import why_inconclusive
-from model_check.findings.known import unknown_first
+from model_check.findings.known import known_text, unknown_first
 from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
@@ -63,6 +63,7 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
+from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
@@ -283,6 +284,8 @@ class ThreadedCheck:
             return
         run, finding = group.run, group.finding
         compared = f", not yet compared with {search.base.name}" if search.base else ""
+        if known := dependency_bug_of(finding.signature, search.harness.program):
+            compared += f" ({known_text(known)})"
         words = f"a violation of {finding.rule} in run {number}{compared}: {finding.summary}"
         name = f"{number}-{finding.rule}.{'json' if run.world else 'ndjson'}"
         given = [name] if run.world else [str(run.seed), *_option_words(run)]
@@ -366,7 +369,8 @@ class ThreadedCheck:
         """Return ``outcome`` with the places in the target's source at which to look."""
 
         def locations() -> Iterator[CauseLocation]:
-            if causes := [cause for cause in outcome.causes if can_locate(cause.worst)]:
+            own = (it for it in outcome.causes if not any(bug.dependency for bug in it.known))
+            if causes := [cause for cause in own if can_locate(cause.worst)]:
                 build = self.target.probed_for_locating(self.options.settings, self.session)
                 with self.observer.status("locating the findings in the source") as update:
                     harness, scratch = outcome.result.search.harness, self.session.scratch()
@@ -392,6 +396,8 @@ def _named(
     if group.exceeded:
         return cause
     run, found = group.run, replace(group.finding.signature, needs=group.needs)
+    if of_dependency := dependency_bug_of(found, harness.program):
+        return replace(cause, known=of_dependency)
 
     def is_shown_by(command: tuple[str, ...]) -> bool:
         other = replace(harness, command=command)

@@ -19,9 +19,12 @@ class KnownMatch:
     kind: KnownKind
     is_confirmed: bool
     """Whether a release that is known to have it shows the cause. If not, the cause may be new."""
+    dependency: str = ""
+    """The library that has it, with its version, if the target only depends on that library."""
 
     def __str__(self) -> str:
         words = f"known bug {self.name}" if self.kind == "bug" else f"{self.name}, {self.kind}"
+        words += f" of {self.dependency}" * bool(self.dependency)
         return words if self.is_confirmed else f"unconfirmed, but like {words}"
 
 

@@ -22,7 +22,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Annotated, Literal, Protocol
 
@@ -31,14 +31,28 @@ import msgspec
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import signature_in
 from model_check.findings.conditions import AFTER
-from model_check.findings.known import KnownKind
+from model_check.findings.known import KnownKind, KnownMatch
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import RunSignatures, Signature
 from model_check.targets.catalogue import libraries
 from model_check.targets.errors import TargetError
+from model_check.targets.go_program import linked_modules
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
+
+
+class StallSigns(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """How a bug stalls a server in an application of its library, in the kit for goroutines."""
+
+    repeats: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)]
+    """Patterns for the lines that the stalled server prints again and again until the end."""
+    earlier: str = ""
+    """A pattern for a line that this server has printed at any time."""
+    unless: str = "$^"
+    """A pattern for a line among its last that shows a fault of the application."""
+    versions: tuple[str, ...] = ()
+    """Further releases that have shown the bug, in an application."""
 
 
 class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=True):
@@ -71,6 +85,8 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     corrupts_state: bool = False
     """Whether its breach of a rule leaves wrong entries or members behind, on which correct code
     fails in many ways. It must not be set for a breach that ordinary runs make in passing."""
+    in_applications: StallSigns | None = None
+    """The signs by which the bug is named in a program that links the library."""
     finding: Annotated[list[dict[str, object]], msgspec.Meta(min_length=1)]
     """The violations that it causes, each as a signature with optional `step` and `needs`."""
 
@@ -133,6 +149,19 @@ def known_bugs_of(owner: _Owner) -> list[KnownBug]:
     if repeated := [name for name, count in names.items() if count > 1]:
         raise TargetError(f"{path}: two bugs are called {repeated[0]}; rename one")
     return bugs
+
+
+@lru_cache
+def dependency_bugs(program: Path) -> Sequence[tuple[KnownMatch, StallSigns]]:
+    """Return the known bugs that can be recognized in a Go ``program`` that links their library. A
+    library that a ``replace`` changes has none, since the change may be at fault."""
+    shipped, found = {library.package: library for library in libraries().values()}, []
+    for path, version, replacement in linked_modules(program):
+        for bug in known_bugs_of(shipped[path]) if path in shipped and not replacement else ():
+            if signs := bug.in_applications:
+                is_seen = version[1:] in (*bug.versions, *signs.versions)
+                found.append((KnownMatch(bug.name, bug.kind, is_seen, f"{path} {version}"), signs))
+    return found
 
 
 def signatures_of(bugs: Iterable[KnownBug]) -> tuple[Signature, ...]:

@@ -1,10 +1,14 @@
-"""The clues of a run with goroutines, on hand-made notes."""
+"""The clues of a run with goroutines, and the known bugs of a dependency, on hand-made notes."""
 
 import json
 
 import pytest
 
 from model_check.recorded.threaded.sources import Moment, observed_finding
+from model_check.recorded.threaded.world.dependency_bugs import (
+    dependency_bug_of,
+    with_dependency_bug,
+)
 from model_check.recorded.threaded.world.failures import failure_findings, own_frames
 from model_check.recorded.threaded.world.file_calls import DISK_CONDITIONS, file_clues
 from model_check.recorded.threaded.world.notes import StallNote
@@ -98,3 +102,29 @@ func persist() {
 }
 """
     assert failing_functions("raft.go", source) == {"sure", "recoverErr"}
+
+
+LOOP = "previous log term mis-match: ours=2 remote=4", "snapshot: creating new snapshot: path=a"
+NAMED = "known bug conflicting-snapshot of github.com/hashicorp/raft v1.7."
+
+
+@pytest.mark.parametrize(
+    ("version", "server", "lines", "names"),
+    [
+        ("v1.7.2", 3, LOOP * 3, [f"{NAMED}2"]),
+        ("v1.7.0", 3, LOOP * 3, [f"unconfirmed, but like {NAMED}0"]),
+        ("v1.7.2\n=>\t../fork\t(devel)", 3, LOOP * 3, []),
+        ("v1.7.2", 2, LOOP * 3, []),
+        ("v1.7.2", 3, LOOP, []),
+        ("v1.7.2", 3, [*LOOP * 3, *["the application is stuck"] * 30], []),
+        ("v1.7.2", 3, [*LOOP, 'failed to restore snapshot: error="bad JSON"'] * 9, []),
+    ],
+    ids=["tested", "untested", "fork", "another server", "once", "over", "own restore"],
+)
+def test_a_stall_has_a_name_only_with_the_signs_of_a_bug(tmp_path, version, server, lines, names):
+    (program := tmp_path / "adapter").write_text(f"\ndep\tgithub.com/hashicorp/raft\t{version}\t\n")
+    (output := tmp_path / "out").write_text("".join(f"[1 ms server {server}] {x}\n" for x in lines))
+    stall = observed_finding("Progress", "behind", Moment(1, 0, 3, ""))
+    found = with_dependency_bug(stall, output, program).signature
+    assert [*map(str, dependency_bug_of(found, program))] == names
+    assert stall.signature.covers(found)
