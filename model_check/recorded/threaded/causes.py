@@ -193,11 +193,6 @@ class FindingTally:
         self.run_counts: RunCounts = Counter()
 
     @property
-    def has_new_finding(self) -> bool:
-        """Whether some finding is not in the baseline, or is more frequent than it allows."""
-        return bool(self._kinds) or any(self._too_frequent())
-
-    @property
     def seen(self) -> frozenset[int]:
         """The indexes of the baseline's entries that have accepted a finding."""
         return frozenset(self._accepted)

@@ -43,11 +43,13 @@ from model_check.recorded.threaded.sources import (
     wire_finding,
 )
 from model_check.recorded.threaded.steps import broken_steps
+from model_check.recorded.threaded.world.dependency_bugs import with_dependency_bug
 from model_check.recorded.threaded.world.judges import WorldRun, judge_run
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.recorded.wire.files import check_wire_file
 from model_check.targets.errors import TargetError
+from model_check.targets.known_bugs import dependency_bugs
 
 _UNCONFIRMED = "READ-CONFIRMED"
 _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
@@ -188,7 +190,9 @@ def run_and_check(
         TargetError: if the harness cannot work.
     """
     spec = RunSpec(seed=seed, is_calm=manner.is_calm)
-    settings = {"OUTPUT": int(manner.is_detailed)} if harness.is_world else {}
+    settings = {}
+    if harness.is_world:  # the servers' output shows the known bugs of a dependency
+        settings["OUTPUT"] = int(manner.is_detailed or bool(dependency_bugs(harness.program)))
     start = partial(start_run, harness, spec, work_directory, options, manner.schedule, settings)
     first = records_of(start()) if manner.is_repeated else None
     ended, world = start(), None
@@ -197,6 +201,7 @@ def run_and_check(
         with without_collection():
             judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
         found, reasons, reached, world = judged
+        found = [with_dependency_bug(it, ended.printed, harness.program) for it in found]
         if first is not None and not ended.stopped_by:
             difference = first_difference(seed, first, records_of(ended))
             world = replace(world, is_repeated=True, difference=difference)

@@ -50,7 +50,9 @@ from model_check.recorded.threaded.harness import UPGRADE, Harness
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.scenes import HASTY, patient_seed, scene_seeds
+from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.upgrades import with_upgrades, with_versions
+from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
 from model_check.recorded.threaded.world.failures import LIMITS
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.scope import CheckScope
@@ -314,17 +316,23 @@ class _Batch:
         if is_slow and self._would_haste_help():
             self._excess_before_haste, is_slow = excess, False
         must_stop = is_slow and bool(run.inconclusive_reason)
-        fails = consequence_of(run.findings, search.fail_on).fails
+        fails = self._has_own(run.findings) and consequence_of(run.findings, search.fail_on).fails
         if must_stop or (fails and (search.stop_at_first or is_slow)):
-            must_stop |= comparison.has_new_kind() if comparison else self._tally.has_new_finding
+            found = (group.finding for group in self._tally.groups())
+            must_stop |= comparison.has_new_kind() if comparison else self._has_own(found)
         return must_stop or self._must_explain()
+
+    def _has_own(self, findings: Iterable[RunFinding]) -> bool:
+        """Return whether some finding is no known bug of a dependency, which ends no search."""
+        program = self._search.harness.program
+        return not all(dependency_bug_of(it.signature, program) for it in findings)
 
     def _would_haste_help(self) -> bool:
         """Return whether the search has failed, so that it needs no verdict on further stalls. An
         endless loop takes as long in a hasty run, and a base must get the same runs."""
         if self._excess_before_haste or self._comparison:
             return False
-        found = [group.finding for group in self._tally.groups()]
+        found = [it.finding for it in self._tally.groups() if self._has_own([it.finding])]
         has_failed = bool(found) and consequence_of(found, self._search.fail_on).fails
         return has_failed and not any(it.signature.key in LIMITS for it in found)
 
@@ -335,7 +343,7 @@ class _Batch:
             return False
         if (left or 0) > _SHARE_TO_EXPLAIN * seconds:
             return False
-        found = [group.finding for group in self._tally.groups()]
+        found = [it.finding for it in self._tally.groups() if self._has_own([it.finding])]
         if comparison := self._comparison:
             comparison.has_new_kind()
             found = [it for it in found if comparison.why_new(it.signature)]
@@ -354,6 +362,7 @@ class _Batch:
         groups = self._tally.groups()
         if self._search.harness.is_world:
             groups = without_foreign_harm(groups)
+            groups.sort(key=lambda it: not self._has_own([it.finding]))
         groups += undecided
         if not comparison:
             return groups, [""] * len(groups)

@@ -83,3 +83,12 @@ def test_a_raft_that_is_a_dependency_is_named(application):
         )
     places = failed_report()["locations"][0]["functions"]
     assert any(it["file"].startswith("github.com/hashicorp/raft@v1.7.2/") for it in places)
+
+
+def test_a_known_bug_of_the_dependency_is_named_and_ends_no_search(application):
+    report = failed_report("--option=log=short", "--option=bug=restore", "--seed=455273849249")
+    own, *known = report["causes"]
+    assert own["known"] == []
+    assert {it["dependency"] for cause in known for it in cause["known"]} == {
+        "github.com/hashicorp/raft v1.7.2"
+    }

@@ -73,8 +73,10 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     def is_shown_by(self, run: HarnessRun) -> bool:
         """Return whether ``run`` has the saved kind of finding."""
-        wanted = self.finding.violates, self.finding.key
-        return any((found.rule, found.signature.key) == wanted for found in run.findings)
+        rule, key = self.finding.violates, self.finding.key
+        keys = {found.signature.key for found in run.findings if found.rule == rule}
+        # A stall may have got the name of a dependency's bug since it was saved.
+        return key in keys or (rule == PROGRESS and any(it.startswith(f"{key}/") for it in keys))
 
     def same_until(self, run: HarnessRun) -> float | None:
         """Return the last time up to which ``run`` is known to equal the saved run; None if it does
