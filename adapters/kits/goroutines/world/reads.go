@@ -139,7 +139,7 @@ func (r *recovery) compareMachines() bool {
 		return true
 	}
 	if a, b := difference(); a != nil {
-		const format = "after the faults, both have caught up, but server %d has %s=%q and server %d has %s=%q"
+		const format = "replicas differ: both have caught up after the faults, but server %d has %s=%q and server %d has %s=%q"
 		note("finding", object{
 			"rule": "StateMachineSafety", "key": "machines-differ", "steps": []object{}, "format": format,
 			"summary": fmt.Sprintf(format, a.Servers[0], a.Key, a.answer.Value, b.Servers[0], b.Key, b.answer.Value),
