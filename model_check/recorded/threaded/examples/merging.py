@@ -2,10 +2,8 @@
 
 One bug shows in many ways. A missing sync loses a term in one run, a vote in another, and a
 committed entry in a third. So the groups whose examples need the loss of the same kind of file are
-one cause, and those that need different files are not.
-
-A cause lists all its groups, and a baseline gets an entry for each, so a wrong guess hides nothing
-for good.
+one cause, and those that need different files are not. A cause lists all its groups, and a baseline
+gets an entry for each, so a wrong guess hides nothing for good.
 """
 
 from __future__ import annotations

@@ -24,9 +24,8 @@ PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
 """Makes the run of the finding's seed with a schedule, in files of its own."""
 _Item: TypeAlias = dict[str, Any]
 _T = TypeVar("_T")
-_MILLISECOND, _SHORT_PATIENCE = 1_000_000, 15
-_RUNS_FOR_LOSSES = 16
-"""The runs beyond the budget that may tell which lost files a finding needs."""
+_MILLISECOND, _SHORT_PATIENCE = 1_000_000, 15  # in nanoseconds, and in election timeouts
+_RUNS_FOR_LOSSES = 16  # beyond the budget, since causes are told apart by their lost files
 _FEW_FAULTS, _SAMPLING = 5, 3
 """An example that keeps more faults gets this multiple of the budget, for random subsets."""
 
@@ -59,6 +58,7 @@ class _Shortener:
         steps: list[tuple[Callable[[], object], float]] = [
             (self._cut_end, 1),
             (lambda: any(map(self._attempt, _lighter_loads(self._schedule))), 1),
+            (self._start_later, 0.25),
             (lambda: _halve(lambda: self._schedule.faults, self._remove), 0.7),
             (self._spare_files, 0),
             (lambda: _halve(lambda: self._items(COMMANDS), self._remove), 1),
@@ -74,11 +74,8 @@ class _Shortener:
             self._confirm()
 
     def sample(self, most_runs: int) -> bool:
-        """Try random subsets of the faults, and return whether one has become the example.
-
-        If a finding needs luck, too, removing one fault fails as often as removing many. Each
-        subset has a crash that has lost data, or else the last fault, and mostly faults near it.
-        """
+        """Return whether a random subset of the faults around a loss, or the last fault, will do.
+        If a finding needs luck, too, removing one fault fails as often as removing many."""
         faults, random = [*enumerate(self._schedule.faults)], Random(self.runs)  # noqa: S311
         lossy = {loss.at for loss in _losses(self._group)}
         centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
@@ -86,7 +83,7 @@ class _Shortener:
         for _ in range(most_runs * (len(faults) > _FEW_FAULTS)):
             center, chance = max(random.choices(centers, k=2)), random.uniform(0.7, 0.95)
             far = [it for place, it in faults if random.random() > chance ** abs(place - center)]
-            if far and self._remove(far, tries_exact=False):
+            if far and self._remove(far, gap=0):
                 return True
         return False
 
@@ -127,15 +124,23 @@ class _Shortener:
         prefixes = [RunSchedule(at, tuple(it for it in items if it["at"] < at)) for at in ends]
         bisect_left(prefixes, 1, key=self._attempt)
 
-    def _remove(self, removed: Sequence[_Item], *, tries_exact: bool = True) -> bool:
-        (end, items, _), world = self._schedule, self._group.run.world
+    def _start_later(self) -> bool:
+        """Drop the time from the first fault to a later one. Some only pick a leader."""
+        first, *later = sorted({it["at"] for it in self._schedule.faults}) or [0]
+        spans = {at: [it for it in self._schedule.items if first <= it["at"] < at] for at in later}
+        return any(self._remove(spans[at], at - first) for at in reversed(later))
+
+    def _remove(self, removed: Sequence[_Item], gap: int | None = None) -> bool:
+        """Try without some items. With a ``gap``, later items are loose and that much earlier."""
+        (end, items, _), world, shift = self._schedule, self._group.run.world, gap or 0
         loose = tuple(
-            item | {"aim": note.aim} if item["at"] >= removed[0]["at"] else item
-            for item, note in zip(items, world.aims if world else (), strict=False)
-            if item not in removed
+            it | {"aim": note.aim, "at": it["at"] - shift} if it["at"] >= removed[0]["at"] else it
+            for it, note in zip(items, world.aims if world else (), strict=False)
+            if it not in removed
         )
-        attempts = [tuple(it for it in items if it not in removed)] * tries_exact
-        return any(self._attempt(RunSchedule(end, it)) for it in attempts + [loose] * bool(loose))
+        exact = tuple(it for it in items if it not in removed)
+        attempts = [exact] * (gap is None) + [loose] * bool(loose)
+        return any(self._attempt(RunSchedule(end - shift, it)) for it in attempts)
 
     def _spare_files(self) -> None:
         """Spare lost files, and turn power losses into kills. The finding needs what remains."""

@@ -173,8 +173,7 @@ def _with_last_disk_faults(story: list[StoryEvent]) -> list[StoryEvent]:
 def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
     """Return ``story`` with the last crash of ``server`` as decisive, and without the further
     attempts to start it after that crash."""
-    verbs = "is killed|had|loses|restarts|first reports|ends|stops"
-    outage = re.compile(rf"server {server} (?:{verbs})")
+    outage = re.compile(rf"server {server} (?:is killed|had|loses|restarts|first rep|ends|stops)")
     own = [it for it in story if it.kind in ("fault", "state") and outage.match(it.text)]
     crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
     since = own[crashes[-1] :] if crashes else own
