@@ -158,7 +158,7 @@ func undoable(changes []*nameChange, isKept func(*nameChange) bool) (rest []*nam
 }
 
 // loseNames undoes none, all or some of the unsynced changes of names.
-func (d *Disk) loseNames(random *rand.Rand) (losses Losses) {
+func (d *Disk) loseNames(random *rand.Rand, isSpared func(string) bool) (losses Losses) {
 	data, err := os.ReadFile(filepath.Join(d.root, namesFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -168,7 +168,9 @@ func (d *Disk) loseNames(random *rand.Rand) (losses Losses) {
 	keeps := []float64{0, 0, 0.3, 0.5, 1}[random.IntN(5)]
 	commonlyLost := undoable(changes, func(c *nameChange) bool { return c.IsFileSynced })
 	place := func(name string) string { return filepath.Join(d.root, private(name)) }
-	for _, c := range slices.Backward(undoable(changes, func(*nameChange) bool { return random.Float64() < keeps })) {
+	for _, c := range slices.Backward(undoable(changes, func(c *nameChange) bool {
+		return random.Float64() < keeps || isSpared != nil && isSpared(d.shortened(c.Names[0]))
+	})) {
 		name, what := c.Names[0], "removal of"
 		switch c.Kind {
 		case Create:

@@ -51,7 +51,7 @@ func (losses Losses) String() string {
 func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses Losses, err error) {
 	defer onIOError(func(problem error) { err = problem })
 	random := rand.New(rand.NewPCG(seed, 0))
-	losses = d.loseNames(random)
+	losses = d.loseNames(random, isSpared)
 	losses = append(losses, d.changeUnsynced(func(name string, live, synced content, h header) Loss {
 		if isSpared == nil || !isSpared(name) {
 			return loseUnsynced(live, synced, h, random)
