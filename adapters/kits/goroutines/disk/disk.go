@@ -135,8 +135,8 @@ func (d *Disk) Connect(options *link.Options, settings Settings) {
 	options.Receive[link.Disk] = d.receive
 }
 
-// Watch turns the calls of OnChange on or off. The server does not learn of it, since a replay watches
-// nothing, and any further input would move its garbage collections.
+// Watch turns the calls of OnChange on or off. The server does not learn of it, since any further input
+// would move its garbage collections, and a replay could differ.
 func (d *Disk) Watch(isWatched bool) { d.isWatched = isWatched }
 
 func (d *Disk) tell(p *link.Process) {

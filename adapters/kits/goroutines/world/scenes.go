@@ -50,6 +50,7 @@ var scenes = []scene{
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.followers()[:min(1, len(p.followers()))]) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.w.servers) }},
 	{servers: 3, threshold: 20, play: (*planner).removeLeader},
+	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
 }
 
 // sceneOf returns the scene of a seed, or nil.

@@ -107,6 +107,50 @@ func (p *planner) strike(s *server, it window) {
 	}
 }
 
+// interruptSnapshots is a scene that cuts the power after each change of a file that a plain write does
+// not make, one change after another. The other servers then leave in turn, so that the crashed server may
+// lead with what it has recovered.
+func (p *planner) interruptSnapshots() {
+	w, seen := p.w, map[string]bool{}
+	if !w.mayRestart() || w.Without&protocol.PowerLosses != 0 || !w.mayTakeSnapshots() && !w.has[protocol.Call] {
+		return
+	}
+	var struck *server
+	isLearning := true
+	p.onWatched = func(s *server, change disk.Change) {
+		step := stepVerbs[change.Kind] + formOf(change.File)
+		if change.Kind < disk.Sync && s.isReady() && struck == nil && !seen[step] {
+			if seen[step] = true; !isLearning {
+				struck = s
+				p.stage(item{Kind: power, Servers: ids(s), Lasts: w.unit / 10})
+			}
+		}
+	}
+	for round := 0; round <= 2*mostStrikes && p.awaitCalm(); round++ {
+		struck, isLearning = nil, round == 0
+		p.watchDisks(true)
+		for writes := 0; struck == nil && writes < map[bool]int{true: 1, false: 8}[isLearning]; writes++ {
+			p.write(p.leader, 0)
+			w.runFor(p.electionTime())
+			for _, s := range w.servers {
+				if !isLearning && struck == nil && s.offers(protocol.Call) {
+					p.callAt(s)
+					w.runFor(p.electionTime())
+				}
+			}
+		}
+		if p.watchDisks(false); struck == nil && !isLearning {
+			break
+		}
+		for _, s := range w.those(func(s *server) bool { return struck != nil && s != struck }) {
+			w.runFor(w.unit / 2)
+			p.stage(item{Kind: partition, Servers: ids(s), Lasts: 3 * w.unit / 2})
+			w.runFor(3 * w.unit / 2)
+		}
+	}
+	p.onWatched = nil
+}
+
 // crashAmidPauses pauses a goroutine at one lock or unlock after another, and crashes its server if
 // another goroutine syncs meanwhile. That one may store half an update, such as the index of an entry
 // without its effect. Each write has a key of its own, so that no later write hides its loss.

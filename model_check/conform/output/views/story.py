@@ -115,9 +115,12 @@ def told_cause(cause: Cause[FindingGroup], runs: int) -> AnswerCause:
     if finding.consequence and not finding.harm:  # a library's harness gives only its line
         later = f"the same run then {_HARM_WORDS[rule]} (line {finding.consequence[1]})"
     files = " and ".join(dict.fromkeys(loss.file for loss in group.lost_files or ()))
+    # The run shows only the order of the two. Another bug may have done the harm.
+    title, other = harm.summary, ("earlier", finding.summary)
+    if finding.signature.key in (LOST_WRITE, REPEATED_WRITE):
+        title, other = finding.summary, ("later", harm.summary)
     rows: list[AnswerRow] = [
-        # The run shows only the order of the two. Another bug may have done the harm.
-        ("earlier", finding.summary if finding.harm else ""),
+        other if finding.harm else ("", ""),
         ("consequence", later),
         ("risk", "" if rule in CONSEQUENCES else risk_of([finding.rule])),
         _rule_row(finding),
@@ -130,7 +133,7 @@ def told_cause(cause: Cause[FindingGroup], runs: int) -> AnswerCause:
     name = finding.rule if group.run.world else group.name
     return AnswerCause(
         severity=severity_of([finding.rule, rule], unseen=UNSEEN_REASONS),
-        title=harm.summary,
+        title=title,
         summary=f"{name}: {finding.summary}",
         briefer=[
             f"{name}: {_WAIT.sub('', finding.summary).partition(';')[0]}",
