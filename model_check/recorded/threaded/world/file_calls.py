@@ -13,6 +13,7 @@ from typing import Any
 from msgspec import json
 
 from model_check.findings.location import Clue
+from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import RunFinding
 
 REPORTING = "env", "RAFT_REF_FILE_CALLS=1"
@@ -29,6 +30,8 @@ def file_clues(
     """Return the calls behind the errors and losses that ``finding`` ``needs``, of ``only`` some
     files if any are given. Errors lead, then its own server, the latest event, and lost data."""
     lives, found = dict[str, list[Mapping[str, Any]]](), list[tuple[Any, Clue]]()
+    # An interrupted write is mostly the loader's to repair. But these findings show no faulty step.
+    is_only_clue = bool(only) and (finding.rule == PROGRESS or finding.server is None)
     for kind, note in ((k, json.decode(it)) for k, it in noted if k in ("file_call", "event")):
         calls, text = lives.setdefault(str(note.get("server")), []), note.get("text", "")
         order = note.get("server") != finding.server, -note["t"]
@@ -41,7 +44,7 @@ def file_clues(
         for size, file, change, name in _LOSS.findall(text) if "lost write" in needs else ():
             for call, did in _unsynced(calls, file or name, size, change):
                 is_left = call["kind"] == "close" or note["t"] - call["t"] > _TIME_TO_SYNC
-                if is_left and (not only or (file or name) in only):
+                if (is_left or is_only_clue) and (not only or (file or name) in only):
                     age = call["t"] if change else 0
                     found.append(((1, order, age), Clue(call["stack"], did)))
     return [clue for _, clue in sorted(found, key=lambda pair: pair[0])]
