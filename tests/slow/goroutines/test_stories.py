@@ -86,12 +86,15 @@ def test_data_that_all_servers_have_deleted_is_lost_and_no_stall(play):
     assert finding.summary.startswith("the acknowledged writes are lost: no file")
 
 
-@pytest.mark.parametrize(
-    ("case", "wanted"),
-    [*((it, 3) for it in ("keeps", "moves", "compresses", "encodes", "remembers")), ("deletes", 2)],
-)
-def test_data_that_some_server_may_still_have_is_not_lost(play, case, wanted):
-    made = next(made for made, servers in blackouts(play, case) if servers == wanted)
+def test_data_that_some_servers_have_deleted_is_named_with_them(play):
+    made = next(made for made, servers in blackouts(play, "deletes") if servers == 2)
+    (finding,) = made.findings
+    assert finding.summary.startswith("acknowledged writes are deleted at servers ")
+
+
+@pytest.mark.parametrize("case", ["keeps", "moves", "compresses", "encodes", "remembers"])
+def test_data_that_a_server_may_still_have_is_not_lost(play, case):
+    made = next(made for made, servers in blackouts(play, case) if servers == 3)
     assert [finding.rule for finding in made.findings] == ["Progress"]
 
 

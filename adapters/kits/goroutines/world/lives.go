@@ -41,8 +41,11 @@ type server struct {
 	clockOffset time.Duration
 	drift       float64
 	isUpgraded  bool
-	lastChange  disk.Change // as far as its files are watched
-	changedAt   time.Duration
+	// stores has its directories with values, if one of the looks has found any; see gone.go.
+	stores     []string
+	looks      int
+	lastChange disk.Change // as far as its files are watched
+	changedAt  time.Duration
 	health
 }
 

@@ -99,7 +99,6 @@ type world struct {
 	reached       map[string]bool
 	shortPatience time.Duration // set while a run is shortened
 	spared        []string      // the Spares of the latest item
-	stores        []string      // the directories in which files have held values; nil before findStores
 	// warnings has the first text of each kind.
 	warnings map[string]string
 }
