@@ -26,8 +26,8 @@ _OUTPUTS = Apply, Appended, NotLeader, ChangeRefused, ClientAnswer
 
 class ClientAnswers(HistoryProperty[NodeState, Event, Output, RaftStep, WriteHistory]):
     """If a server accepts a write at some index and term, the write is applied as that entry or not
-    at all. A write reported as committed is not lost, a refused write is never applied, and two
-    commands never share an entry (§8).
+    at all. A write reported as committed is not lost, no write takes effect twice, a refused write
+    is never applied, and two commands never share an entry (§8).
 
     A write is a command or a change of the members. No answer is always allowed. Only runs check
     this property, not explorations: each refusal would be a new state.

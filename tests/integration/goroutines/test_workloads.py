@@ -3,6 +3,7 @@
 No check here has a random run, unless its bug has no scene.
 """
 
+import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -52,11 +53,13 @@ def check(harness, tmp_path, monkeypatch):
         ("keeps-connection", "keeps a dead connection"),
         ("greets-without-deadline", "but with a healthy majority"),
         ("inflight-leak", "has not caught up"),
+        ("leaks", "has ever more open connections"),
+        ("swallows-read-error read-errors local", "replicas differ|write.* lost"),
         ("stands-in-memory no-messages", "before its restart, and now is in term"),
     ],
 )
 def test_a_bug_is_found(check, case, words):
-    assert words in check(case, 100).causes[0].worst.finding.summary
+    assert re.search(words, check(case, 100).causes[0].worst.finding.summary)
 
 
 @pytest.mark.parametrize(
@@ -64,7 +67,7 @@ def test_a_bug_is_found(check, case, words):
     [
         "delete cas local read-all lease drift wall-timer echoes-reads refuses-large",
         "retries sessions reports-repetitions",
-        "retries at-least-once no-apply",
+        "retries at-least-once no-apply read-errors leaves-to-finalizer",
     ],
 )
 def test_an_odd_but_correct_store_passes(check, case):

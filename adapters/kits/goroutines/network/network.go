@@ -159,6 +159,16 @@ func (n *Network) Swallow(server int) {
 	n.Changed()
 }
 
+// Dialled returns the number of open connections that a server has dialled.
+func (n *Network) Dialled(server int) (count int) {
+	for _, e := range n.host(server).endpoints {
+		if e == &e.dialer {
+			count++
+		}
+	}
+	return count
+}
+
 // KeptDead returns a server that has a dead connection open, and its peer. A connection on which it
 // has sent data comes first.
 func (n *Network) KeptDead() (server, peer int, exists bool) {

@@ -197,6 +197,33 @@ func (p *planner) failRecovery() {
 	})
 }
 
+// failEachRead is a scene that restarts a follower with an error at its first read, then at its second,
+// and so on. A server that goes on must still have all its data.
+func (p *planner) failEachRead() {
+	const mostReads = 40
+	w, key := p.w, p.key(p.written)
+	if w.DiskFaults&protocol.ReadErrors == 0 || !w.mayRestart() || len(p.followers()) < 2 {
+		return
+	}
+	s := p.followers()[0]
+	p.phases = 1  // readAt injects faults
+	for range 8 { // so that a snapshot has the first key
+		p.write(p.leader, 0)
+		w.runFor(p.electionTime())
+	}
+	for passing, hasStruck := 0, true; passing < mostReads && hasStruck && p.awaitCalm(); passing++ {
+		lives := s.lives
+		p.stage(item{Kind: readError, Servers: ids(s), Lasts: w.unit / 6, Fault: disk.Fault{Passing: passing}})
+		p.stage(item{Kind: kill, Servers: ids(s)})
+		w.runFor(w.unit / 2)
+		goesOn := s.isUp() && s.life.hasDiskError
+		if hasStruck = goesOn || !s.isUp() || s.lives > lives+1; goesOn {
+			p.writeBurst(6, p.electionTime()) // its next snapshot would keep the harm beyond a restart
+			p.readAt(s, []string{key})
+		}
+	}
+}
+
 // callAny makes one of a server's further calls, and gives it some time.
 func (p *planner) callAny(s *server) {
 	p.callAt(s)

@@ -97,6 +97,9 @@ func (w *world) goals() []goal {
 		add("additions of servers", "", "set Raft.AddServer", protocol.Add)
 	}
 	add("removals of servers", "", "set Raft.RemoveServer", protocol.Remove)
+	if w.has[protocol.Add] && w.has[protocol.Remove] {
+		add("the return of a removed server", "the kit never uses its id again", "")
+	}
 	if w.mayTakeSnapshots() {
 		add("different snapshot thresholds", "", "use s.SnapshotThreshold()", variedThreshold)
 		add("a snapshot that arrives after newer entries", "", "", outdatedSnapshot)

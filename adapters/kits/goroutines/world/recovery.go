@@ -53,7 +53,7 @@ func (w *world) awaitRecovery() {
 	r := w.newRecovery()
 	r.awaitStarts()
 	if r.rest() && r.awaitCommit() && r.awaitMembers() && r.readBack() && r.readAgain() && r.compareMachines() &&
-		r.readAll() && r.awaitChange() {
+		r.readAll() && r.awaitChange() && r.awaitSteadySockets() {
 		steering.Note("recovered", "")
 		if w.wasTooSlow {
 			steering.Note("cut", fmt.Sprintf("it has no faults, since the cluster has committed nothing in its first %v", w.patience()))
@@ -318,7 +318,7 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	if r.noteGone() {
 		return
 	}
-	waited := min(r.patience(), rounded(now()-r.began))
+	waited := rounded(min(r.patience(), now()-r.began))
 	text := fmt.Sprintf("%v after the faults have ended, ", waited)
 	if !r.hasFault {
 		text = fmt.Sprintf("in %v without any fault, ", waited)

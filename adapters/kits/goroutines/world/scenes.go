@@ -24,6 +24,8 @@ type scene struct {
 	// threshold is the result of Server.SnapshotThreshold.
 	threshold int
 	play      func(*planner)
+	// seeksLeaks lets the run go on for minutes if a server has many sockets; see leaks.go.
+	seeksLeaks bool
 }
 
 // Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
@@ -51,6 +53,8 @@ var scenes = []scene{
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.w.servers) }},
 	{servers: 3, threshold: 20, play: (*planner).removeLeader},
 	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
+	{servers: 3, threshold: 5, play: (*planner).failEachRead},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, 1, 0, 0) }, seeksLeaks: true},
 }
 
 // sceneOf returns the scene of a seed, or nil.

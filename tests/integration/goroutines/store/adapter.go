@@ -23,6 +23,9 @@ func main() {
 	if is("drift") {
 		config.ClockDrift = 0.1
 	}
+	if is("read-errors") {
+		config.DiskFaults = goroutines.ReadErrors
+	}
 	for word, fault := range map[string]goroutines.Faults{
 		"no-jumps": goroutines.ClockJumps, "no-large": goroutines.LargeCommands, "no-dead": goroutines.DeadConnections,
 	} {
