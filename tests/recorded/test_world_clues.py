@@ -33,6 +33,11 @@ def noted(calls, event):
         ("write /d/log, sync /d/log, write /d/log, write /d/log", LOST, [("2", WROTE)]),
         ("write /d/log, close /d/log", LOST, [("1", "closed log without a sync"), ("0", WROTE)]),
         ("write /d/new, move /d/log /d/new, sync /d", LOST, [("0", WROTE)]),
+        (
+            "write /d/a.tmp/log, move /d/a /d/a.tmp",
+            LOST.replace("log", "a/log"),
+            [("0", WROTE.replace("log", "a/log"))],
+        ),
         ("write /d/log, sync /d/log", LOST, []),
         ("write /d/catalog", LOST, []),
         ("remove /d/a, sync /d", "loses the removal of a (its directory was not synced)", []),
@@ -67,6 +72,7 @@ LOCKS = f"lock a by 2:{frames('(*Node).lock', 'vote')}\n\nlock a by 1:{frames('t
     ("holder", "function", "reason"),
     [
         (f"[chan send]:{frames('notify', 'vote')}", "notify", "holds the lock that a goroutine"),
+        (f"[select]:{frames('call', 'vote')}", "vote", "holds the lock that a goroutine"),
         (f"[IO wait]:{frames('serve')}", "vote", "returned without releasing the lock"),
     ],
 )

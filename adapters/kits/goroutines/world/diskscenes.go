@@ -206,11 +206,15 @@ func (p *planner) failEachRead() {
 		return
 	}
 	s := p.followers()[0]
-	p.phases = 1  // readAt injects faults
-	for range 8 { // so that a snapshot has the first key
-		p.write(p.leader, 0)
-		w.runFor(p.electionTime())
+	p.phases = 1 // readAt injects faults
+	// The writes come one by one, or the follower would lag, and the leader's snapshot would repair it.
+	passThreshold := func() {
+		for range w.snapshotThreshold() + 2 {
+			p.write(p.leader, 0)
+			w.runFor(p.electionTime())
+		}
 	}
+	passThreshold()
 	for passing, hasStruck := 0, true; passing < mostReads && hasStruck && p.awaitCalm(); passing++ {
 		lives := s.lives
 		p.stage(item{Kind: readError, Servers: ids(s), Lasts: w.unit / 6, Fault: disk.Fault{Passing: passing}})
@@ -218,7 +222,7 @@ func (p *planner) failEachRead() {
 		w.runFor(w.unit / 2)
 		goesOn := s.isUp() && s.life.hasDiskError
 		if hasStruck = goesOn || !s.isUp() || s.lives > lives+1; goesOn {
-			p.writeBurst(6, p.electionTime()) // its next snapshot would keep the harm beyond a restart
+			passThreshold() // its next snapshot would keep the harm beyond a restart
 			p.readAt(s, []string{key})
 		}
 	}

@@ -160,5 +160,7 @@ def _lock_holders(paragraphs: Sequence[str]) -> Iterator[Clue]:
             yield Clue(taken, f"returned without releasing the lock that {who} for")
         else:
             # If it waits for a further lock, the fault is the call under the first lock.
-            yield Clue(stack[at:] if owner in waits else stack, f"holds the lock that {who} for")
+            # That is also true of a call to a peer, which only its caller knows to hold a lock.
+            is_call = owner in waits or not _BLOCKED.match(stack)
+            yield Clue(stack[at:] if is_call else stack, f"holds the lock that {who} for")
             yield Clue(taken, "took that lock")

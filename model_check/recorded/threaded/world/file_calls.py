@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from pathlib import PurePosixPath
 from posixpath import dirname
 from typing import Any
 
@@ -55,7 +56,15 @@ def _unsynced(
 ) -> Iterator[tuple[Mapping[str, Any], str]]:
     """Yield the last close and the first write of a file that has lost ``size`` bytes, or the call
     for its lost ``change``, each with what it did; but no call after which a sync has begun."""
-    path = next((it["file"] for it in calls if it["file"].endswith(f"/{name}")), name)
+    # No call has the present name of a file whose directory was renamed since.
+    parts = name, *map(str, PurePosixPath(name).parents)
+    known = (
+        it["file"] + name[len(part) :]
+        for part in parts
+        for it in calls
+        if it["file"].endswith(f"/{part}")
+    )
+    path = next(known, name)
     since = dict[str, Mapping[str, Any]]()
     for call in reversed(calls):
         kind, file = call["kind"].replace("truncate", "write"), call["file"]
@@ -63,7 +72,8 @@ def _unsynced(
             break
         if file == path and (kind == "write" or kind not in since):
             since[kind] = call
-        path = call["earlier"] if (kind, file) == ("move", path) and not change else path
+        if kind == "move" and not change and f"{path}/".startswith(f"{file}/"):
+            path = call["earlier"] + path[len(file) :]
     if call_of_change := since.get(f"{change}e"):
         did = "renamed a file to" if change == "renam" else f"{change}ed"
         yield call_of_change, f"{did} {name} without a sync of its directory"

@@ -30,7 +30,7 @@ def with_remarks(finding: RunFinding, states: StateJudge, notes: Sequence[Note])
 def state_changes(notes: Sequence[Note]) -> Iterator[tuple[Note, str]]:
     """Yield each restored snapshot, each compaction and each state after a restart, in words."""
     for it in notes_of(AppliedNote, notes):
-        if it.restore:
+        if it.restore and it.index != 0:  # a first start may restore an empty state
             end = f" up to index {it.index}" if it.index else ""
             yield it, f"server {it.server} restores a snapshot{end}"
     starts: dict[LifeId, int] = {}
