@@ -18,8 +18,8 @@ from spec.monitor.run import RuleViolation
 
 _FIELDS = {
     "current_term": ("TERM-.*|RESTART-TERM", "(cur[a-z]*_?)?(term|epoch)"),
-    "voted_for": ("VOTE-(ONCE|REQUESTED|UP-TO-DATE|DURABLE)|RESTART-VOTE", "voted?(_?for)?"),
-    "log": ("(LEADER|LOG|FOLLOWER)-.*|COMMIT-STABLE|RESTART-LOG", "(raft_?)?logs?(_?entries)?"),
+    "voted_for": ("VOTE-(ONCE|REQUESTED|UP-TO-DATE|DURABLE)|RESTART-VOTE", r"voted?(_?for\w*)?"),
+    "log": ("(LEADER|LOG|FOLLOWER)-.*|COMMIT-STABLE|RESTART-LOG", "logs?(_?entries)?"),
     "commit_index": ("COMMIT-.*", r"(last_?)?commit(t?ed)?_?(index|idx|len[a-z]*)?"),
 }
 """By field, the patterns for the rules that restrict it, and for the names that Rafts give it."""
@@ -45,7 +45,7 @@ def assigning_lines(
             continue
         value = getattr(moment.outcome.state, field)
         if value != getattr(moment.before, field):
-            pattern = re.compile(_ASSIGNMENT.replace("NAME", _FIELDS[field][1]))
+            pattern = re.compile(_ASSIGNMENT.replace("NAME", f"(raft_?)?{_FIELDS[field][1]}"))
             found = [*_statements(table, steps[number], pattern, is_none=value is None)]
             found.sort(key=lambda pair: pair[0])
             did = "changed the log" if field == "log" else f"set {field} to {value}"

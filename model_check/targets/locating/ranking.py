@@ -37,6 +37,7 @@ execute it."""
 ON_STACK, ON_TOPIC = 3, 4
 """The factors for a function on the stack of a crash, and for one with a telling name."""
 _ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
+_TAKES_OFFICE = re.compile("(become|to|start|as)_?leader")
 _IS_IDLE = re.compile(r"[#)\]}]|print\(|[\w.]+\.(trace|debug|info|warn|warning|error|flush)\(")
 
 
@@ -113,6 +114,8 @@ class FunctionRanking:
                 score *= ON_STACK if function.name in stack else 1
                 name = function.name.rpartition(".")[2].lower()
                 score *= ON_TOPIC ** sum(bool(re.search(words, name)) for words in run.words)
+                if run.description.startswith("ELECT-") and _TAKES_OFFICE.search(name):
+                    score /= ON_TOPIC**2  # its caller has decided that the election is won
                 by_function[function].append((score, block))
         suspects = (
             SuspectFunction(function, self._line_in(blocks), sum(score for score, _ in blocks))
