@@ -359,12 +359,11 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
         why = result.stopped_by or ("a failure of the adapter" if is_broken else "a finding")
         left = f"{len(result.unfinished_searches)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
-    reasons = (
-        search.incomplete if search.is_skipped else search.remark for search in result.results
-    )
-    # After a failing finding, it is of no use to know what would have kept the check from passing.
-    has_failed = result.search_findings and not result.is_tolerated
-    for reason, number in Counter(() if has_failed else filter(None, reasons)).items():
+    reasons = [it.incomplete if it.is_skipped else it.remark for it in result.results]
+    # After a failing finding, it matters only whether a search may have dropped further findings.
+    if result.search_findings and not result.is_tolerated:
+        reasons = [it.inconclusive_reason for it in result.results if it.has_gone_on]
+    for reason, number in Counter(filter(None, reasons)).items():
         searches, is_skipped = count(number, "search", "searches"), reason.startswith("skipped")
         yield "limits", f"{searches}: {reason}", *[f"{searches} skipped"] * is_skipped
     if not result.search_findings and (missed := len(result.missed_situations)):

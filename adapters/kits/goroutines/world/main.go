@@ -38,7 +38,7 @@
 //	history.go   the clients' operations, for the check of linearizability
 //	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
-//	scenes.go    scripted runs; majority.go judges their lasting faults
+//	scenes.go    scripted runs, with commandscenes.go; majority.go judges their lasting faults
 //	disks.go     errors, damage and stops; diskaims.go and diskscenes.go plan them
 //	recovery.go  the fault-free phase, with reads.go and gone.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
