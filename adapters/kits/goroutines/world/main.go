@@ -39,8 +39,8 @@
 //	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	scenes.go    scripted runs, with commandscenes.go; majority.go judges their lasting faults
-//	disks.go     errors, damage and stops; diskaims.go and diskscenes.go plan them
-//	recovery.go  the fault-free phase, with reads.go and gone.go; traffic.go ends a costly one early
+//	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
+//	recovery.go  the fault-free phase, with reads.go, gone.go and leaks.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
 //	notes.go     the notes, with reach.go; output.go has the servers' output, and spectra.go their executed code
 package main
