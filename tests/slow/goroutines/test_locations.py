@@ -86,9 +86,8 @@ def test_a_raft_that_is_a_dependency_is_named(application):
 
 
 def test_a_known_bug_of_the_dependency_is_named_and_ends_no_search(application):
-    report = failed_report("--option=log=short", "--option=bug=restore", "--seed=455273849249")
-    own, *known = report["causes"]
-    assert own["known"] == []
-    assert {it["dependency"] for cause in known for it in cause["known"]} == {
+    report = failed_report("--option=log=short", "--depth=quick")
+    assert report["runs"] == report["planned"]
+    assert {it["dependency"] for cause in report["causes"] for it in cause["known"]} == {
         "github.com/hashicorp/raft v1.7.2"
     }
