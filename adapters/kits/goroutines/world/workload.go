@@ -22,7 +22,7 @@ func (p *planner) Propose(count int) {
 				p.call(s, delay, item{Kind: protocol.Delete, Key: p.usedKey()})
 			} else if p.hasComparisons && p.w.mayUse(protocol.CompareAndSet) && p.Chance(0.3) {
 				p.compareAndSet(s, delay)
-			} else if p.largest > 0 && p.padded < 3*p.largest && p.Chance(0.15) {
+			} else if p.largest > 0 && p.padded < 2*p.largest && p.Chance(0.15) {
 				p.writeLarge(s, p.largest>>p.Intn(4)-p.Intn(p.largest/16))
 			} else {
 				p.write(s, delay)
@@ -134,7 +134,7 @@ func (w *world) drawLargest() int {
 	if !w.mayPad() || !d.Chance(0.25) {
 		return 0
 	}
-	if d.Chance(0.05) {
+	if d.Chance(0.02) {
 		return 1200 << 10
 	}
 	return int(d.Pick(600, 5<<10, 5<<10, 20<<10, 80<<10))
