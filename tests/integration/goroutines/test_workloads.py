@@ -83,3 +83,9 @@ def test_a_pass_names_the_faults_that_are_off(check):
         "dead connections": "the adapter switches them off",
         "large commands": "the adapter fails on a Value of 300 bytes",
     }
+
+
+def test_large_commands_that_are_all_refused_count_as_left_out(check):
+    result = check("refuses-padding")
+    assert not result.causes
+    assert "large commands" in {it.what for it in result.scope.unreached}

@@ -141,7 +141,6 @@ func (w *world) call(it *item) *operation {
 	}
 	if it.Size > 0 {
 		w.noteCondition(largeCommand)
-		w.reach(largeCommand)
 	}
 	if it.Kind == protocol.Read || it.Kind == protocol.CompareAndSet {
 		note("read", object{"key": it.Key})
@@ -164,6 +163,9 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 	// A late error may come from a leader that is only cut off.
 	if s.life.role == "" && op.Value != "" && (!answer.HasFailed || now()-op.At < w.unit) {
 		s.life.seemsLeader = !answer.HasFailed
+	}
+	if op.Size > 0 && !answer.HasFailed { // a refusal is correct, but tests nothing
+		w.reach(largeCommand)
 	}
 	switch {
 	case answer.HasFailed:

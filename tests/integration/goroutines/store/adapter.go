@@ -49,7 +49,7 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 		if is("five-bytes") {
 			_ = [5]byte([]byte(c.Value)[len(c.Value)-5:])[len(c.Value)-1]
 		}
-		if is("refuses-large") && len(c.Value) > 16<<10 {
+		if is("refuses-large") && len(c.Value) > 16<<10 || is("refuses-padding") && len(c.Value) > 5 {
 			return errors.New("the command is too large")
 		}
 		_, err := node.Submit(ctx, Operation{Key: c.Key, Value: c.Value})
