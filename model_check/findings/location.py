@@ -20,7 +20,7 @@ class CodePlace(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     changed: bool = False
     """Whether the function differs from that in the base of `--against`."""
     reason: str = ""
-    """What this line has done in the run, such as `closed raft.log without a sync`; empty if only
+    """This line's part in the run, such as `closed raft.log without a sync`; empty if only
     statistics name it."""
 
     def __str__(self) -> str:

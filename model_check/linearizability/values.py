@@ -45,7 +45,7 @@ _MODELS: dict[str, set[type]] = {
     "set": {InsertLine, MembersLine},
 }
 ONLY_ADDING = "counter", "set"
-"""The models for which other initial values would excuse a repeated or invented addition."""
+"""The models that try no other initial value, since that would hide a repeated addition."""
 _FRACTION = re.compile(r"-?(?:0|[1-9][0-9]*+)(?=.)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 
 

@@ -78,7 +78,7 @@ const (
 	Snapshots = protocol.Snapshots
 	// ClockJumps step the time of day of a server forwards or back, as NTP may.
 	ClockJumps = protocol.ClockJumps
-	// LargeCommands have up to a few MiB. The Raft may refuse them, but must then go on working.
+	// LargeCommands have up to 1.2 MiB. The Raft may refuse them, but must then go on working.
 	LargeCommands = protocol.LargeCommands
 	// DeadConnections swallow all data while new connections work, as behind a firewall that has
 	// lost its state. Without Resets, there are none.

@@ -208,7 +208,7 @@ class _LinesOfKey:
         return found
 
     def harm(self) -> str:
-        """What is wrong with operations that have no order; empty if counting cannot say."""
+        """Return the harm in a history that is not linearizable; empty if counts show none."""
         if MembersLine in self._kinds:
             return "; ".join(set_harms(self._lines))
         harms = counter_harms(self._lines, self._initial) if AddLine in self._kinds else ()

@@ -49,7 +49,7 @@ def assigning_lines(
             found = [*_statements(table, steps[number], pattern, is_none=value is None)]
             found.sort(key=lambda pair: pair[0])
             did = "changed the log" if field == "log" else f"set {field} to {value}"
-            best = [place for doubts, place in found if doubts == found[0][0]]
+            best = [place for rank, place in found if rank == found[0][0]]
             reason = did if len(best) == 1 else f"may have {did}"
             return [structs.replace(place, reason=reason) for place in best]
     return []
@@ -58,7 +58,8 @@ def assigning_lines(
 def _statements(
     table: ProbeTable, blocks: Set[int], pattern: re.Pattern[str], *, is_none: bool
 ) -> Iterator[tuple[tuple[bool, bool], CodePlace]]:
-    """Yield the statements that match, each after two doubts: another value, and a mere setter."""
+    """Yield each statement that matches, after its rank. A statement ranks lower if it seems to
+    assign another value, or if it is in a setter, whose caller has chosen the value."""
     for probe in (table.probes[block] for block in sorted(blocks)):
         lines = table.sources[probe.file].split("\n") if probe.file.endswith(".py") else []
         for line in probe.lines if lines else ():
