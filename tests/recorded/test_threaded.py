@@ -456,7 +456,7 @@ def test_what_needs_an_adapter_is_refused(words, error, capsys):
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("start", [search._reduce_settings, search._with_kept_files])
+@pytest.mark.parametrize("start", [search.reduce_settings, search._with_kept_files])
 def test_the_signal_of_the_budget_loses_no_finding(start, checked, monkeypatch):
     with alarm_at_call(monkeypatch, start, 1) as deadline:
         monkeypatch.setattr("model_check.cli.conform.deadline_of", lambda _: deadline)

@@ -17,7 +17,7 @@ The harness also notes *conditions*: events such as a failed write, which help t
 A finding's ``needs`` are the conditions that its run had met by then. *Unusual* conditions are
 rare, and identify races; see `model_check.findings.races`.
 
-- `search`: the entry point, which makes all runs in parallel.
+- `search`: the entry point, which has `planning` make the runs and `batch` collect them.
 - `harness`: the program of a run. `world` checks those of a user's own Raft.
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
 - `sources`: turns each record into findings.

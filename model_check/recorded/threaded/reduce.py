@@ -14,19 +14,63 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
-from itertools import count
+from itertools import chain, count, repeat
+from pathlib import Path
 from random import Random
 from typing import TypeAlias
 
+from model_check.findings.races import accepts
 from model_check.findings.settings import changed_settings
+from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded.causes import FindingGroup
-from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings, varied
+from model_check.recorded.threaded.planning import RUNS, ThreadedSearch
+from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings, run_and_check, varied
 
+REDUCING_RUNS = 100, 50, 25, 6
+"""The most runs for reducing the settings of the first cause, the second, and so on."""
+REDUCING_RUNS_IF_KNOWN = 2
+"""The most runs for reducing a known bug at ``--depth quick``, unless it is reduced first."""
 _TRIES = 16
 """The number of failed attempts to drop a setting, after which it is kept."""
 
 MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
 """Makes the run of a seed with some options, in files of its own."""
+
+
+def reduce_settings(
+    groups: list[FindingGroup],
+    search: ThreadedSearch,
+    directory: Path,
+    deadline: Deadline,
+    on_progress: Callable[[str], None],
+) -> None:
+    """Give the ``groups`` examples with fewer non-default settings, the unknown ones first."""
+    numbers = count(1)
+
+    def make_run(seed: int, options: Mapping[str, str]) -> HarnessRun:
+        deadline.check()
+        number = next(numbers)
+        on_progress(f"reducing the settings of finding {rank + 1} of {len(groups)}: run {number}")
+        prefix = f"reduced-{number}"  # the example of another group may have the same seed
+        (directory / prefix).mkdir()
+        run = run_and_check(search.harness, seed, directory / prefix, search.unusual, options)
+        files = {
+            source: path.rename(directory / f"{prefix}-{path.name}")
+            for source, path in run.files.items()
+        }
+        return replace(run, files=files)
+
+    def is_known(place: int) -> bool:
+        found = groups[place].finding.signature
+        return any(accepts(bug, found, search.unusual) for bug in search.known)
+
+    limits = chain(REDUCING_RUNS, repeat(REDUCING_RUNS[-1]))
+    for rank, place in enumerate(sorted(range(len(groups)), key=is_known)):
+        limit = next(limits)
+        if rank and search.runs <= RUNS["quick"] and is_known(place):
+            limit = min(limit, REDUCING_RUNS_IF_KNOWN)
+        for simpler in simpler_examples(groups[place], search.options, make_run, limit):
+            groups[place] = simpler
 
 
 def simpler_examples(

@@ -10,8 +10,8 @@ import pytest
 
 from model_check.findings.settings import changed_settings
 from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.planning import DIRECTED, DISK_FAULTS
 from model_check.recorded.threaded.runs import RefusedSettings, run_and_check, varied
-from model_check.recorded.threaded.search import DIRECTED, DISK_FAULTS
 from model_check.targets.build import adapter_variants, built
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror, read_files
