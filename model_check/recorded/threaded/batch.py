@@ -17,6 +17,7 @@ from model_check.kernel.deadline import Deadline, enforced, interrupts_deferred
 from model_check.kernel.worker_processes import workers
 from model_check.recorded.runner.series import RunProgress
 from model_check.recorded.threaded.against import FrequencyComparison
+from model_check.recorded.threaded.calm import long_value_doubt
 from model_check.recorded.threaded.causes import (
     FindingGroup,
     FindingTally,
@@ -52,6 +53,7 @@ class Batch:
         self.comparison: FrequencyComparison | None = None
         self.limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
         self._unjudged: list[str] = []
+        self._long_value_doubt: str | None = None
         self._shown: set[Signature] = set()
         self._excess_before_haste = 0
         """The excess cost at which the runs have become hasty, if they have."""
@@ -80,6 +82,9 @@ class Batch:
                         self._on_progress,
                         tolerates_some=search.fail_on != "any",
                     )
+                if not search.harness.takes_long_values:
+                    given = search.harness, search.options, self._directory
+                    self._long_value_doubt = long_value_doubt(*given)
                 runs = self._planned(runner, untaken)
                 for run in self._progress.track(runs, deadline, self._on_progress):
                     with interrupts_deferred():
@@ -197,6 +202,11 @@ class Batch:
         yield from self.comparison.undecided if self.comparison else ()
         if self._search.harness.is_world and not (self.stopped_by or unjudged):
             yield from self.scope.obstacles(self.reached)
+        if self._long_value_doubt:
+            yield (
+                f"a long value does not come back ({self._long_value_doubt}): fix that, or add "
+                "LargeCommands to Config.Without if the adapter takes only short values"
+            )
 
 
 def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, HarnessRun]]) -> None:

@@ -13,15 +13,18 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import RefusedSettings, start_run
-from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.sources import STALE_READ, Crash, RunFinding
 from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
 from model_check.recorded.threaded.world.messages import doubted_rules
 
 CALM_RUNS = 4
+_ANSWERS = CLIENT_ANSWERS, STALE_READ
+_CALL_OF_ADAPTER = "\nraftref/goroutines."
 
 
 class Calibration(NamedTuple):
@@ -51,26 +54,19 @@ def calibrated(
         TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name,
         naming_long_runs(Path(name), on_progress) as show,
     ):
-
-        def judged(seed: int, control: str = "") -> JudgedRun:
-            spec, settings = RunSpec(seed=seed, is_calm=True), {"OUTPUT": 0, "CONTROL": control}
-            ended = start_run(harness, spec, Path(name), options, settings=settings)
-            return judge_run(ended, harness, Path(name, "history"))
-
         for seed in range(CALM_RUNS):
             show(f"{seed} of {CALM_RUNS} runs without faults")
-            run = judged(seed)
+            run = _calm_run(harness, options, Path(name), seed)
             scenes, checks = run.world.scenes, checks | run.world.checks
-            if _fails(run):
+            if _failures(run):
                 return Calibration(harness, scenes=scenes)  # even without faults
             for finding in run.found:
                 seen.setdefault(finding.rule, []).append(finding)
-        try:
-            harness = replace(harness, takes_long_values=not _fails(judged(0, "long-value")))
-        except RefusedSettings:
-            harness = replace(harness, takes_long_values=False)
+        takes_long_values = long_value_doubt(harness, options, Path(name)) is None
+        harness = replace(harness, takes_long_values=takes_long_values)
         if "applied entries" in checks:
-            harness = replace(harness, skips_repetitions=judged(0, "retry").world.skips_repetitions)
+            retried = _calm_run(harness, options, Path(name), control="retry")
+            harness = replace(harness, skips_repetitions=retried.world.skips_repetitions)
     common = [findings[0] for findings in seen.values() if 2 * len(findings) >= CALM_RUNS]
     if not common:
         return Calibration(harness, scenes=scenes)
@@ -81,5 +77,38 @@ def calibrated(
     )
 
 
-def _fails(run: JudgedRun) -> bool:
-    return any(finding.judge != "wire" for finding in run.found)
+def long_value_doubt(harness: Harness, options: Mapping[str, str], directory: Path) -> str | None:
+    """Return None if runs can have long values: those work, or show a bug for the search to report.
+    Return an empty text if the adapter takes only short values, and the evidence if either the
+    adapter or the Raft may be at fault."""
+    harness = replace(harness, takes_long_values=True)
+    try:
+        run = _calm_run(harness, options, directory, control="long-value")
+    except RefusedSettings as refusal:
+        return str(refusal).partition(": ")[0]
+    if not (found := _failures(run)) or not run.world.schedule:
+        return None
+    if all(map(_is_of_short_glue, found)):
+        return ""
+    value = next((it["value"] for it in run.world.schedule.items if it.get("size")), None)
+    own = [it for it in found if it.rule in _ANSWERS and value and value in str(it.moments)]
+    return own[0].summary if own == found else None
+
+
+def _is_of_short_glue(finding: RunFinding) -> bool:
+    """Return whether a value is only cut, or the adapter's function panics before it calls any."""
+    if isinstance(crash := finding.evidence, Crash):
+        return len(crash.stack) == 1 and _CALL_OF_ADAPTER in crash.traceback.partition("\n\n")[0]
+    return finding.rule in _ANSWERS and " cut to " in finding.summary
+
+
+def _calm_run(
+    harness: Harness, options: Mapping[str, str], directory: Path, seed: int = 0, control: str = ""
+) -> JudgedRun:
+    spec, settings = RunSpec(seed=seed, is_calm=True), {"OUTPUT": 0, "CONTROL": control}
+    ended = start_run(harness, spec, directory, options, settings=settings)
+    return judge_run(ended, harness, directory / "history")
+
+
+def _failures(run: JudgedRun) -> list[RunFinding]:
+    return [finding for finding in run.found if finding.judge != "wire"]

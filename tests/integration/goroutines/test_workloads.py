@@ -6,16 +6,20 @@ No check here has a random run, unless its bug has no scene.
 import re
 import shutil
 from dataclasses import replace
+from itertools import repeat
 from pathlib import Path
 
 import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded.calm import calibrated
+from model_check.recorded.threaded.runs import RunManner, run_and_check
+from model_check.recorded.threaded.scenes import scene_seeds
 from model_check.recorded.threaded.search import ThreadedSearch, search_runs
 from tests.support.go_world import WorldBuilder
 
 pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
+SLOW_DISK_SCENE = 18
 STORE = Path(__file__).with_name("store")
 
 
@@ -48,6 +52,9 @@ def check(harness, tmp_path, monkeypatch):
         ("restore-merges delete", "although a delete was confirmed before"),
         ("compares-first cas", "succeeds, which fits no order"),
         ("large-entry", "the largest command"),
+        ("panics-at-300", "panics: the length does not fit"),
+        ("stalls-at-300", "the largest command"),
+        ("forgets-at-300", "lost|is newer and was confirmed before"),
         ("lease wall-clock", "is newer and was confirmed before"),
         ("lease tight drift no-jumps", "is newer and was confirmed before"),
         ("keeps-connection", "keeps a dead connection"),
@@ -83,6 +90,39 @@ def test_a_pass_names_the_faults_that_are_off(check):
         "dead connections": "the adapter switches them off",
         "large commands": "the adapter fails on a Value of 300 bytes",
     }
+
+
+@pytest.mark.parametrize("case", ["five-bytes", "cuts-values", "drops-long-values no-large"])
+def test_glue_for_short_values_keeps_its_pass(check, case):
+    result = check(case)
+    assert (result.causes, result.inconclusive_reasons) == ((), [])
+    assert "large commands" in {it.what for it in result.scope.unreached}
+
+
+@pytest.mark.parametrize("case", ["drops-long-values", "garbles-long-values"])
+def test_a_long_value_that_the_glue_or_the_raft_may_have_lost_costs_the_pass(check, case):
+    result = check(case)
+    assert not result.causes
+    (reason,) = result.inconclusive_reasons
+    assert "add LargeCommands to Config.Without" in reason
+
+
+@pytest.mark.parametrize("glue", ["", "reports-repetitions"])
+def test_a_pass_says_if_repeated_applications_were_not_judged(check, glue):
+    left_out = {it.what for it in check(f"retries sessions {glue}").scope.checks_left_out}
+    assert ("commands applied twice" in left_out) == bool(glue)
+
+
+@pytest.mark.parametrize("case", ["", "needs-all"])
+def test_the_scene_of_a_slow_disk_fails_a_leader_that_waits_for_all(
+    harness, tmp_path, monkeypatch, case
+):
+    monkeypatch.setenv("CASE", case)
+    seed = scene_seeds(SLOW_DISK_SCENE, repeat(0))[-1]
+    run = run_and_check(harness, seed, tmp_path, frozenset(), manner=RunManner(is_detailed=True))
+    assert [it["kind"] for it in run.world.schedule.faults] == ["slow-disk"]
+    assert [it.signature.key for it in run.findings] == ["majority-no-commit"] * bool(case)
+    assert not run.inconclusive_reason
 
 
 def test_large_commands_that_are_all_refused_count_as_left_out(check):

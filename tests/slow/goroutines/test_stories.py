@@ -86,10 +86,17 @@ def test_data_that_all_servers_have_deleted_is_lost_and_no_stall(play):
     assert finding.summary.startswith("the acknowledged writes are lost: no file")
 
 
-def test_data_that_some_servers_have_deleted_is_named_with_them(play):
+def test_data_that_a_majority_has_deleted_is_named_with_its_servers(play):
     made = next(made for made, servers in blackouts(play, "deletes") if servers == 2)
     (finding,) = made.findings
-    assert finding.summary.startswith("acknowledged writes are deleted at servers ")
+    assert finding.summary.startswith("a majority has deleted acknowledged writes: no file and no")
+
+
+def test_a_minority_that_has_erased_its_store_only_stalls(play):
+    made = next(made for made, servers in blackouts(play, "deletes") if servers == 1)
+    (finding,) = made.findings
+    assert finding.rule == "Progress"
+    assert f"no file and no answer of server {emptied(made).pop()} has" in finding.summary
 
 
 @pytest.mark.parametrize("case", ["keeps", "moves", "compresses", "encodes", "remembers"])

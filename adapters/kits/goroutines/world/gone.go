@@ -35,10 +35,10 @@ func (w *world) findStores() {
 	}
 }
 
-// noteGone reports whether a stalled cluster has a member without any value left, and if so notes that. A
-// snapshot may hide its values, but a compaction leaves some file beside the log, and gzip, zstd, Snappy and
-// LZ4 leave a mark.
-func (r *recovery) noteGone() bool {
+// gone describes the members of a stalled cluster that have no value left, if there are any. Only a majority
+// of them shows a loss, since a follower may erase its store to get a snapshot. A snapshot may hide its values,
+// but a compaction leaves some file beside the log, and gzip, zstd, Snappy and LZ4 leave a mark.
+func (r *recovery) gone() (text string, isLoss bool) {
 	index := slices.IndexFunc(r.operations, func(op *operation) bool {
 		return op.isAcknowledged() && !slices.ContainsFunc(r.operations, func(it *operation) bool { return it.Kind == protocol.Delete && it.Key == op.Key })
 	})
@@ -51,7 +51,7 @@ func (r *recovery) noteGone() bool {
 	}
 	empty := r.those(func(s *server) bool { return s.stores != nil && s.isMember() && !s.isDamaged && isEmpty(s) })
 	if index < 0 || len(empty) == 0 {
-		return false
+		return "", false
 	}
 	write, first := r.operations[index], len(r.operations)
 	for _, kind := range []string{protocol.Read, protocol.Local, protocol.ReadAll} {
@@ -64,14 +64,14 @@ func (r *recovery) noteGone() bool {
 	if r.world.await(callTimeout*r.unit, func() bool {
 		return slices.ContainsFunc(r.operations[first:], func(op *operation) bool { return op.hasSucceeded() && op.answer.Value != "" })
 	}) {
-		return false
+		return "", false
 	}
-	harm, whose := "the acknowledged writes are lost", "any server"
-	if len(r.those(isEmpty)) < len(r.servers) {
-		whose = serverNames(ids(empty...))
-		harm = "acknowledged writes are deleted at " + whose
+	text = "no file and no answer of " + serverNames(ids(empty...)) + " has " + write.Value +
+		" or any other value, and no file is left there in " + slices.Min(empty[0].stores)
+	if len(r.those(isEmpty)) == len(r.servers) {
+		return "the acknowledged writes are lost: " + text, true
+	} else if 2*len(empty) > len(r.those((*server).isMember)) {
+		return "a majority has deleted acknowledged writes: " + text, true
 	}
-	note("finding", object{"rule": "ClientAnswers", "key": "lost-write", "summary": harm + ": no file and no answer of " + whose + " has " +
-		write.Value + " or any other value, and no file is left there in " + slices.Min(empty[0].stores)})
-	return true
+	return "; " + text, false
 }

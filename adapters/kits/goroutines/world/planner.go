@@ -116,7 +116,9 @@ func (w *world) plan() {
 	p.skewClocks()
 	switch {
 	case control() == longValue:
-		p.writeLarge(p.leader, longValueSize)
+		if w.mayPad() {
+			p.writeLarge(p.leader, longValueSize)
+		}
 		w.runFor(w.unit)
 	case control() == retry:
 		p.loseReplies()

@@ -315,7 +315,9 @@ func (r *recovery) lastErrors(kinds ...string) (text string) {
 
 // stall notes that the cluster has not recovered, with the goroutines of the servers concerned.
 func (r *recovery) stall(key string, concerned []*server, format string, values ...any) {
-	if r.noteGone() {
+	gone, isLoss := r.gone()
+	if isLoss {
+		note("finding", object{"rule": "ClientAnswers", "key": "lost-write", "summary": gone})
 		return
 	}
 	waited := rounded(min(r.patience(), now()-r.began))
@@ -326,7 +328,7 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	if lost := r.lost(); len(lost) > 0 {
 		key, text = "majority-"+key, fmt.Sprintf("in %v without %s, but with a healthy majority, ", waited, serverNames(ids(lost...)))
 	}
-	text += fmt.Sprintf(format, values...) + r.retries
+	text += fmt.Sprintf(format, values...) + r.retries + gone
 	if largest := r.largestCommand(); largest != nil {
 		text += fmt.Sprintf("; the largest command, %s, has %d bytes", largest.Value, largest.Size)
 	}

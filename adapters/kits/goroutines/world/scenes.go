@@ -42,7 +42,7 @@ var scenes = []scene{
 	{servers: 3, threshold: 20, play: (*planner).delaySnapshot},
 	{servers: 3, threshold: neverCompacts, play: (*planner).loseReplies},
 	{servers: 3, threshold: 5, play: (*planner).deleteUnseen},
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(3<<10, 40<<10, 70<<10, 1100<<10) }},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }},
 	{servers: 3, threshold: 2, play: func(p *planner) { p.growCommands(20<<10, 20<<10, 70<<10, 200<<10) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(-1) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(1) }},

@@ -43,6 +43,7 @@ class CheckScope:
     _lacks: Counter[LeftOut] = field(default_factory=Counter)
     _wire_obstacles: Counter[str] = field(default_factory=Counter)
     _unjudged_gaps: int = 0
+    _skips_repetitions: bool = False
 
     def add(self, run: WorldRun | None) -> None:
         """Count a run, unless another harness has made it."""
@@ -65,6 +66,7 @@ class CheckScope:
             self._left_out = {it: own[it] for it in own if before is None or it in before}
         self._wire_obstacles.update(filter(None, [run.wire_obstacle]))
         self._unjudged_gaps += run.has_unjudged_gap
+        self._skips_repetitions |= run.skips_repetitions
 
     def obstacles(self, reached: Mapping[str, int]) -> Iterator[str]:
         """Yield the reasons why these runs, which have ``reached`` such events, justify no pass."""
@@ -116,6 +118,12 @@ class CheckScope:
         elif self._unjudged_gaps:
             why = f"a snapshot may explain them in {self._unjudged_gaps:,} runs"
             yield LeftOut(what="skipped entries", why=why, how="call Restore, or report the Log")
+        if self._skips_repetitions:
+            why, how = (
+                "Apply also gets skipped retries",
+                "call Apply only if a command takes effect",
+            )
+            yield LeftOut(what="commands applied twice", why=why, how=how)
         lacking = self._wire_obstacles.total()
         if lacking and not self.mostly_judges_messages:
             what = f"messages of {lacking:,} runs" if self.checks["messages"] else "messages"

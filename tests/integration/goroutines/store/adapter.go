@@ -49,6 +49,15 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 		if is("five-bytes") {
 			_ = [5]byte([]byte(c.Value)[len(c.Value)-5:])[len(c.Value)-1]
 		}
+		if is("cuts-values") {
+			c.Value = c.Value[:byte(len(c.Value))]
+		}
+		if is("drops-long-values") && len(c.Value) > 5 {
+			return nil
+		}
+		if is("garbles-long-values") && len(c.Value) > 5 {
+			c.Value = "NaN"
+		}
 		if is("refuses-large") && len(c.Value) > 16<<10 || is("refuses-padding") && len(c.Value) > 5 {
 			return errors.New("the command is too large")
 		}
