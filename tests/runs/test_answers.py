@@ -6,10 +6,13 @@ import msgspec
 import pytest
 
 from model_check.cli.main import run as command
+from model_check.findings.consequence import client_harm
 from model_check.kernel.counterexample import replay
+from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.story import story
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.runs.consequences.dependence import BlamedBreaches
 from model_check.runs.healing.healed import Healed, RunHealer
 from model_check.runs.run import NEW_COMMAND, Run, RunMove
 from model_check.stateful.machines import step_machine
@@ -92,6 +95,40 @@ def test_a_wrong_answer_is_found_and_confirmed(name, steps, words):
     assert run.violated == again.violation.property == "ClientAnswers"
     assert words in again.violation.explanation
     assert any("answers that a write is" in each.text for each in story(again, None, {}))
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("name", "steps", "harm"),
+    [
+        ("refuses_when_deposed", "kept", "a refused write takes effect"),
+        ("refuses_too_late_when_busy", "busy", "a refused write takes effect"),
+        ("names_the_term_of_its_log", "kept", "tells a client the wrong outcome of its write"),
+    ],
+)
+def test_the_headline_is_the_harm_to_the_client(name, steps, harm):
+    run = on_core(name, steps)
+    again = replay(run.servers.setup.system(), [each.action for each in run.moves])
+    assert ExplainedRun(again, BlamedBreaches(None)).headline("violates").endswith(f": {harm}")
+
+
+@pytest.mark.parametrize(
+    ("explanation", "harm"),
+    [
+        ("a write takes effect twice: 'v1' is committed at 1 and 2", "a write takes effect twice"),
+        ("S1 acknowledged 'v1', which is not committed", "an acknowledged write is not committed"),
+        (
+            "S1 answered that 'v1' is committed at index 2, but 'v2' at index 2 is committed",
+            "another entry replaces an acknowledged write",
+        ),
+        (
+            "S1 answered that 'v1' is accepted at index 2, but 'v2' at index 2 is committed",
+            "tells a client the wrong outcome of its write",
+        ),
+    ],
+)
+def test_only_a_harm_that_the_explanation_shows_is_named(explanation, harm):
+    assert client_harm(explanation) == harm
 
 
 @pytest.mark.expensive

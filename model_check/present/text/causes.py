@@ -16,12 +16,14 @@ from typing import Any
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.consequence import (
+    CLIENT_ANSWERS,
     CONSEQUENCES,
     DATA_DAMAGE,
     MAY_GO_UNSEEN,
     OF_LEADERS,
     THROWS,
     Consequence,
+    client_harm,
 )
 from model_check.findings.lesser_consequences import (
     NOT_YET_APPLIED,
@@ -129,6 +131,8 @@ class ExplainedRun:
             return risk_of([name])
         if self._lesser_consequence:
             return self._lesser_consequence.words
+        if name == CLIENT_ANSWERS:
+            return client_harm(explanation)
         return (
             consequence_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
         )
