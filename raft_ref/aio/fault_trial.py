@@ -70,12 +70,12 @@ def _large_sizes(setup: Setup) -> tuple[int, str]:
     most, why = len(LARGE_SIZES), ""
     if setup.traits.uses_datagrams:
         most, why = _SIZES_IN_DATAGRAMS, "a datagram holds 64 KiB"
-    count, is_slight_whole = 0, False
+    count = 0
     try:
         with spare_cluster(setup, _NO_SNAPSHOTS) as cluster:
-            leader = elect(cluster)
-            is_slight_whole = bool(leader and _is_seen(cluster, leader, "v1", SLIGHTLY_PADDED))
-            while leader and is_slight_whole and count < most:
+            if not (leader := elect(cluster)) or not _takes_padding(cluster, leader):
+                return 0, "a slightly longer command reaches no log whole"
+            while count < most:
                 if _is_seen(cluster, leader, f"v{count + 2}", LARGE_SIZES[count]) is False:
                     raise NewTrait
                 count += 1
@@ -83,7 +83,16 @@ def _large_sizes(setup: Setup) -> tuple[int, str]:
         most, why = count, "the kit cannot read their messages"
     except Exception:  # noqa: S110 - the check meets it again
         pass
-    return (most, why) if is_slight_whole else (0, "a slightly longer command already fails")
+    return most, why
+
+
+def _takes_padding(cluster: dict[int, Machine], leader: Machine) -> bool:
+    """Whether a slightly padded command reaches the leader's log. If so, the user's class has
+    passed it on, and any later failure is the Raft's."""
+    with suppress(Exception):
+        _is_seen(cluster, leader, "v1", SLIGHTLY_PADDED)
+    state = leader.process.state
+    return any(each["command"] == "v1" for each in state.between(0, state.last_index))
 
 
 def _is_seen(cluster: dict[int, Machine], leader: Machine, command: str, size: int) -> bool | None:

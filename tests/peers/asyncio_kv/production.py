@@ -193,6 +193,27 @@ class ShortValues(Server):
         return await super().client_write(key, f"v{int(value[1:])}")
 
 
+class SkipsPaddedEntry(LimitsBatches):
+    async def request(self, peer, method, request):
+        if method == "append_entries" and "....." in json.dumps(request):
+            request["entries"].clear()
+        return await super().request(peer, method, request)
+
+
+class FollowerFailsOnPadding(Server):
+    class raft(Store):  # noqa: N801
+        def append_entries(self, request):
+            assert "....." not in json.dumps(request), "the entry does not fit"
+            return super().append_entries(request)
+
+
+class LeaderFailsOnPadding(Server):
+    class raft(Store):  # noqa: N801
+        def save(self):
+            assert "....." not in repr(vars(self).get("log")), "the entry does not fit"
+            super().save()
+
+
 class PacksLarge(Server):
     """A large request travels in an encoding of its own."""
 
