@@ -3,7 +3,7 @@
 import json
 import shlex
 from dataclasses import replace
-from itertools import islice
+from itertools import islice, product
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -208,6 +208,36 @@ def test_a_story_has_the_rare_warnings_of_the_servers_and_its_page_all_lines(wor
     page = Page(Path("page.html"))
     assert [page.text.count(it[-12:]) for _, it in lines] == [1] * 9 + [0]
     assert page.text.count("server 1 crashes") == 1
+
+
+def test_a_story_lacks_the_warnings_that_a_passing_run_has_too(world, answer):
+    usual, rare = "[1.000 ms server 2] [WRN] no TLS on port 1\n", "[2.000 ms server 2] [WRN] torn\n"
+    passing = healthy().restart(2).given(usual.replace("port 1", "port 3"))
+    world(healthy().given(), forgetting().given(usual + rare * 2), passing)
+    text = answer(1, CONFORM)
+    assert ("[WRN] torn" in text, "no TLS" in text) == (True, False)
+
+
+@pytest.mark.parametrize("why", ["", "the adapter switches them off"])
+def test_an_unsynced_write_is_told_only_if_power_losses_are_on(why, world, answer):
+    notes = healthy().note("event", server=1, text="server 1 had not synced its last write to log")
+    notes.restart(1).state(1, term=2, role="leader", log="")
+    world(notes.given(left_out=[{"what": "power losses", "why": why}]))
+    assert ("had not synced" in answer(1, CONFORM)) == (not why)
+
+
+def test_a_long_story_of_a_double_vote_keeps_both_votes(world, answer):
+    script = two_votes()
+    script.records = [it | {"t": 1000 * (it not in led().records)} for it in script.records]
+    notes = healthy(script)
+    for number in range(30):
+        server = number % 3 + 1
+        notes.note("event", server=server, text=f"server {server} loses byte {number} of log")
+        notes.state(server, term=number + 2, role="leader").state(server, role="follower")
+    for server, does in product((1, 2), ("is killed", "had lost a link", "restarts")):
+        notes.note("event", server=server, text=f"server {server} {does}")
+    world(notes.given("".join(f"[50.000 ms server 2] [WRN] {it}\n" for it in "abc")))
+    assert flat(answer(1, CONFORM)).count("it votes for") == 2
 
 
 def test_a_replay_says_whether_it_still_fits(world, answer, capsys):

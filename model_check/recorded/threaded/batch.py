@@ -57,6 +57,8 @@ class Batch:
         self._shown: set[Signature] = set()
         self._excess_before_haste = 0
         """The excess cost at which the runs have become hasty, if they have."""
+        self.passed: HarnessRun | None = None
+        """The run with the most restarts among those without a finding."""
         self.stopped_by = ""
         """The interrupt or the limit that has ended the runs early."""
 
@@ -124,6 +126,8 @@ class Batch:
         self.scope.add(world)
         if run.inconclusive_reason:
             self._unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
+        elif not run.findings:
+            self.passed = max(self.passed or run, run, key=lambda it: it.reached.get("restarts", 0))
         run = _add_run(run, search, self.tally, self.comparison)
         for group in self.tally.groups() if run.findings else ():
             is_first = (group.runs == 1 or group.exceeded) and not group.finding.limit
@@ -173,9 +177,8 @@ class Batch:
             found = [it for it in found if comparison.why_new(it.signature)]
         return bool(found) and consequence_of(found, search.fail_on).fails
 
-    def new_groups(self) -> tuple[list[FindingGroup], list[str]]:
-        """Return the groups that are not old, those that are new first, and for each the result of
-        its comparison."""
+    def new_groups(self) -> list[FindingGroup]:
+        """Return the groups that are not old, those that are new first."""
         comparison, undecided = self.comparison, []
         if comparison:
             comparison.end()
@@ -189,9 +192,10 @@ class Batch:
             groups.sort(key=lambda it: not self._has_own([it.finding]))
         groups += undecided
         if not comparison:
-            return groups, [""] * len(groups)
+            return groups
         found = (group.finding.signature for group in groups)
-        return groups, [comparison.why_new(it) or comparison.why_undecided(it) for it in found]
+        whys = (comparison.why_new(it) or comparison.why_undecided(it) for it in found)
+        return [replace(it, why_new=why) for it, why in zip(groups, whys, strict=True)]
 
     def inconclusive_reasons(self) -> Iterator[str]:
         """Yield the reasons why the runs are no complete check."""

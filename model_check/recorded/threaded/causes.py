@@ -75,6 +75,17 @@ class FindingGroup:
     needs_both_versions: bool = False
     lost_files: tuple[LossNote, ...] | None = None
     """The losses of unsynced data without which the example passes; None if that was not tried."""
+    by_losses: Mapping[frozenset[str], FindingGroup] = field(default_factory=dict, repr=False)
+    """Its findings, by the kinds of files that their runs had lost. Their records may be gone."""
+    why_new: str = ""
+    """The result of its comparison with the base."""
+    usual_output: str = field(default="", repr=False)
+    """The servers' output in a run that has passed."""
+
+    @property
+    def lost_forms(self) -> frozenset[str]:
+        """The kinds of files whose loss the example is known to need."""
+        return frozenset(loss.form for loss in self.lost_files or ())
 
     @property
     def runs(self) -> int:
@@ -139,12 +150,16 @@ class FindingGroup:
 
     def merged(self, other: FindingGroup) -> FindingGroup:
         """Return the union of both groups, with the example of this group."""
+        by_losses = dict(self.by_losses)
+        for forms, part in other.by_losses.items():
+            _merge_into(by_losses, forms, part)
         return replace(
             self,
             run_bits=self.run_bits | other.run_bits,
             needs=self.needs & other.needs,
             common_settings=self.common_settings & other.common_settings,
             followers=self.followers + other.followers,
+            by_losses=by_losses,
         )
 
 
@@ -212,6 +227,9 @@ class FindingTally:
                 common_settings=run.changed_options,
                 followers=Counter(finding.later_rules),
             )
+            if run.world:
+                lost = (it.form for it in run.world.losses if it.t <= finding.time)
+                group = replace(group, by_losses={frozenset(lost): group})
             if indexes := [
                 index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)
             ]:

@@ -31,7 +31,7 @@ from model_check.recorded.threaded.causes import (
 )
 from model_check.recorded.threaded.examples.keeping import (
     findings_directory,
-    shortened_examples,
+    shorten_examples,
     with_saved_runs,
 )
 from model_check.recorded.threaded.examples.merging import merged
@@ -103,7 +103,7 @@ def search_runs(
         batch = Batch(search, Path(name), deadline, show)
         batch.make_runs()
         with deadline.finishing():
-            groups, why_new = batch.new_groups()
+            groups = batch.new_groups()
         # A search that ends after one run is taken for the replay of a seed, which a library's
         # harness shows unchanged.
         is_replay = batch.runs == 1 and not (
@@ -113,7 +113,10 @@ def search_runs(
         if search.shortens and not (batch.stopped_by or is_replay):
             # This only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), deadline.sparing(spare), enforced(deadline):
-                _simplify(groups, search, Path(name), deadline, show)
+                if search.harness.is_world:
+                    shorten_examples(groups, search.harness, Path(name), deadline, show)
+                else:
+                    reduce_settings(groups, search, Path(name), deadline, show)
         if search.base:
             others = search.harness, search.base, Path(name), deadline, show
             with deadline.sparing(spare / 2):
@@ -121,12 +124,18 @@ def search_runs(
         with deadline.finishing():
             show(f"saving the runs of {len(groups)} findings")
             late = deadline.with_overtime()
-            groups, unrepeated = _kept_and_repeated(groups, search, Path(name), late)
+            if search.harness.is_world:
+                given = search.harness, Path(name), search.keep, late, batch.passed
+                groups, unrepeated = with_saved_runs(groups, *given)
+            else:
+                groups = _with_kept_files(groups, search.keep)
+                lost = (it for it in groups if not _repeats(it, search, Path(name), late))
+                unrepeated = {it.run.seed for it in lost}
     new = {group.finding.limit.name for group in groups if group.finding.limit}
     return ThreadedResult(
         search=search,
         runs=batch.runs,
-        causes=numbered(causes_of(groups, why_new, search)),
+        causes=numbered(causes_of(groups, search)),
         seen=batch.tally.seen,
         reached=dict(batch.reached),
         inconclusive_reasons=[*batch.inconclusive_reasons()],
@@ -139,44 +148,18 @@ def search_runs(
 
 
 def causes_of(
-    groups: Sequence[FindingGroup], why_new: Sequence[str], search: ThreadedSearch
+    groups: Sequence[FindingGroup], search: ThreadedSearch
 ) -> Iterator[Cause[FindingGroup]]:
-    """Yield the causes of the ``groups``, for each of which ``why_new`` has a text."""
-    texts = dict(zip(map(id, groups), why_new, strict=True))
+    """Yield the causes of the ``groups``."""
     is_world = search.harness.is_world
     parts = ([it for it in groups if it.is_undecided == flag] for flag in (False, True))
     for own in chain(*map(merged, parts)) if is_world else ([group] for group in groups):
         consequence = consequence_of([it.finding for it in own], search.fail_on)
         yield Cause(
             findings=tuple(own),
-            why_new="; ".join(filter(None, (own[0].versions, texts[id(own[0])]))),
+            why_new="; ".join(filter(None, (own[0].versions, own[0].why_new))),
             consequence=consequence if is_world else None,
         )
-
-
-def _simplify(
-    groups: list[FindingGroup],
-    search: ThreadedSearch,
-    directory: Path,
-    deadline: Deadline,
-    on_progress: Callable[[str], None],
-) -> None:
-    """Give the ``groups`` simpler examples, as far as the harness allows."""
-    if not search.harness.is_world:
-        reduce_settings(groups, search, directory, deadline, on_progress)
-        return
-    for place, it in shortened_examples(groups, search.harness, directory, deadline, on_progress):
-        groups[place] = it
-
-
-def _kept_and_repeated(
-    groups: list[FindingGroup], search: ThreadedSearch, directory: Path, deadline: Deadline
-) -> tuple[list[FindingGroup], set[int]]:
-    """Return the groups with files that last, and the seeds of the examples that do not repeat."""
-    if search.harness.is_world:
-        return with_saved_runs(groups, search.harness, directory, search.keep, deadline)
-    groups = _with_kept_files(groups, search.keep)
-    return groups, {it.run.seed for it in groups if not _repeats(it, search, directory, deadline)}
 
 
 def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:

@@ -53,6 +53,16 @@ func giveUp() goroutines.Raft {
 func start(s *goroutines.Server) (goroutines.Raft, error) {
 	os.Chdir(s.Dir)
 	os.WriteFile("lock", []byte(strings.Repeat("x", s.Life)), 0o600)
+	if is("needs-name") && s.Life > 1 { // a second missing sync, with the same panic
+		if name, _ := os.ReadFile("name"); len(name) == 0 {
+			return giveUp(), nil
+		}
+	} else if is("needs-name") {
+		os.WriteFile("name", []byte("a server"), 0o600)
+	}
+	if is("starts-thrice") && s.Life > 3 { // a second bug, which needs no loss
+		return giveUp(), nil
+	}
 	if settings, _ := os.ReadFile("settings.1.tmp"); s.Life == 1 {
 		os.WriteFile("settings.1.tmp", []byte("three servers"), 0o600)
 		os.Mkdir("store", 0o700)

@@ -9,6 +9,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
+from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.runs import RunManner, run_and_check
 from model_check.recorded.threaded.world.notes import RunSchedule
@@ -151,3 +152,18 @@ def test_one_missing_sync_is_one_cause(check):
 def test_two_missing_syncs_are_two_causes(check):
     _, causes = check("no-sync panics")
     assert sorted(it["violates"] == "Totality" for it in causes) == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("case", "files"),
+    [("needs-name", {"settings.1.tmp", "name"}), ("starts-thrice", {"settings.1.tmp", ""})],
+)
+def test_two_bugs_with_one_violation_are_two_causes(harness, tmp_path, monkeypatch, case, files):
+    monkeypatch.setenv("CASE", f"panics {case}")
+    wanted = search.ThreadedSearch(
+        harness=harness, unusual=frozenset({"lost write"}), runs=60, keep=tmp_path
+    )
+    groups = [it.worst for it in search.search_runs(wanted, Deadline()).causes]
+    assert [it.finding.signature.key for it in groups] == ["panic: no settings in giveUp"] * 2
+    assert {" ".join(loss.file for loss in it.lost_files) for it in groups} == files
+    assert not groups[0].run_bits & groups[1].run_bits

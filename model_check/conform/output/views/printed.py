@@ -35,11 +35,13 @@ def printed_lines(run: HarnessRun, until: float) -> list[PrintedLine]:
         return [PrintedLine(float(it[1]), int(it[2]), it[3]) for it in found]
 
 
-def chosen_lines(lines: Sequence[PrintedLine]) -> list[PrintedLine]:
-    """Return the last line of each of the rarest kinds of warnings and errors, in their order.
-    Among equally rare kinds, the later ones are closer to the finding."""
+def chosen_lines(lines: Sequence[PrintedLine], usual_output: str) -> list[PrintedLine]:
+    """Return the last line of each of the rarest kinds of warnings and errors, in their order,
+    but no kind that the ``usual_output`` has. Among equally rare kinds, the later ones are closer
+    to the finding."""
+    usual = {without_numbers(it[3]) for it in _LINE.finditer(usual_output)}
     alarming = [it for it in lines if _ALARM.search(it.text) and not _OF_NETWORK.search(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
     times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
-    rarest = sorted(last, key=lambda kind: (times[kind], -last[kind].time))[:MOST_CHOSEN]
-    return sorted(last[kind] for kind in rarest)
+    rarest = sorted(last.keys() - usual, key=lambda kind: (times[kind], -last[kind].time, kind))
+    return sorted(last[kind] for kind in rarest[:MOST_CHOSEN])

@@ -7,7 +7,7 @@ from operator import itemgetter
 
 from model_check.conform.output.views.printed import chosen_lines, printed_lines
 from model_check.findings.cause import Cause
-from model_check.findings.consequence import CONSEQUENCES
+from model_check.findings.consequence import CONSEQUENCES, client_harm
 from model_check.findings.promises import is_promise
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
@@ -50,7 +50,7 @@ def harm_words(finding: RunFinding) -> str:
     harm = finding.harm or finding
     for each in harm, finding:
         if each.signature.key in (LOST_WRITE, REPEATED_WRITE):
-            words = f"{re.split('[:;] ', each.summary)[0]} ({each.rule})"
+            words = f"{client_harm(each.summary)} ({each.rule})"
             return words if each is finding else f"{words}, after a run breaks {finding.rule}"
     if is_promise(rule):
         return "a run breaks a documented promise"
@@ -81,7 +81,8 @@ def steps_of(group: FindingGroup) -> list[KeyStep]:
     finding = group.finding
     if timed := timed_steps(group):
         *timed, last = timed
-        for time, server, text in chosen_lines(printed_lines(group.run, until=last[0])):
+        printed = printed_lines(group.run, until=last[0])
+        for time, server, text in chosen_lines(printed, group.usual_output):
             said = KeyStep(time_text(time), f"server {server} prints: {text}")
             timed.append((time, said._replace(weight=_WEIGHTS["evidence"])))
         return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]

@@ -16,6 +16,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.user_cache import new_result_directory
 from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.examples.merging import split_by_losses
 from model_check.recorded.threaded.examples.saved import saved_text
 from model_check.recorded.threaded.examples.shorten import shorter_examples, shown_by
 from model_check.recorded.threaded.harness import Harness
@@ -38,26 +39,30 @@ def played(run: HarnessRun, harness: Harness, directory: Path, manner: RunManner
     return run_and_check(harness, run.seed, own, run.unusual, run.options, manner)
 
 
-def shortened_examples(
-    groups: Sequence[FindingGroup],
+def shorten_examples(
+    groups: list[FindingGroup],
     harness: Harness,
     directory: Path,
     deadline: Deadline,
     on_progress: Callable[[str], None],
-) -> Iterator[tuple[int, FindingGroup]]:
-    """Yield the position of a group with a shorter example for it, as often as one is found."""
+) -> None:
+    """Give the ``groups`` shorter examples, and then split those that hide a second bug."""
+    limits, attempts = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1])), count(1)
 
     def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
         deadline.check()
-        attempt = f"run {next(attempts)} of at most {limit}"
-        on_progress(f"shortening finding {place + 1} of {len(groups)}: {attempt}")
+        on_progress(f"shortening finding {place + 1} of {len(groups)}: run {next(attempts)}")
         return played(run, harness, directory, RunManner(schedule))
 
-    limits = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1]))
-    for place, (group, limit) in enumerate(zip([*groups], limits, strict=False)):
-        attempts = count(1)
-        for shorter in shorter_examples(group, partial(play, group.run), limit):
-            yield place, shorter
+    def shorter(group: FindingGroup) -> Iterator[FindingGroup]:
+        return shorter_examples(group, partial(play, group.run), next(limits))
+
+    for place, group in enumerate([*groups]):
+        for example in shorter(group):
+            groups[place] = example
+    for place, group in enumerate([*groups]):
+        groups[place], *others = split_by_losses(group, play, shorter)
+        groups += others
 
 
 def names_file(keep: Path) -> bool:
@@ -87,24 +92,31 @@ def with_saved_runs(
     directory: Path,
     keep: Path | None,
     deadline: Deadline,
+    passed: HarnessRun | None = None,
 ) -> tuple[list[FindingGroup], set[int]]:
     """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
-    has not shown again. That replay adds the servers' output, if the ``deadline`` allows."""
-    kept, unrepeated = list[FindingGroup](), set[int]()
+    has not shown again. That replay adds the servers' output, if the ``deadline`` allows, and
+    so does that of a run which has ``passed``."""
+    kept, unrepeated, usual = list[FindingGroup](), set[int](), ""
     file = keep if keep and names_file(keep) else None
     folder = findings_directory(None if file else keep) if groups else directory
     for number, group in enumerate(groups, start=1):
         assert group.run.world is not None
-        manner = RunManner(group.run.world.schedule, is_detailed=True)
+        manner, again = RunManner(group.run.world.schedule, is_detailed=True), None
         try:
             with enforced(deadline), deadline.phase("repeating a run"):
                 again = shown_by(played(group.run, harness, directory, manner), group)
+                if again and passed and again.run.files["harness"].stat().st_size:
+                    made, passed = (
+                        played(passed, harness, directory, RunManner(is_detailed=True)),
+                        None,
+                    )
+                    usual = made.files["harness"].read_text("utf-8", "replace")
             if again is None:
                 unrepeated.add(group.run.seed)
         except KeyboardInterrupt as interrupt:  # the finding must not be lost
             deadline.interrupted(interrupt)
-            again = None
-        example = again or group
+        example = replace(again or group, usual_output=usual)
         text = saved_text(example, harness)
         stem = _free_stem(folder, number, example.finding.rule, text)
         files = {

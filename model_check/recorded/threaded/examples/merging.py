@@ -2,24 +2,29 @@
 
 One bug shows in many ways. A missing sync loses a term in one run, a vote in another, and a
 committed entry in a third. So the groups whose examples need the loss of the same kind of file are
-one cause, and those that need different files are not. A cause lists all its groups, and a baseline
-gets an entry for each, so a wrong guess hides nothing for good.
+one cause, and those that need different files are not, even if they violate the same. A cause lists
+all its groups, and a baseline gets an entry for each, so a wrong guess hides nothing for good.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
+from model_check.findings.base import kind_of
 from model_check.findings.consequence import CLIENT_ANSWERS, CONSEQUENCES, SAFETY_VIOLATIONS
 from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.examples.shorten import shown_by, sparing
+from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import STALE_READ
 from model_check.recorded.threaded.world.messages import UNELECTED
+from model_check.recorded.threaded.world.notes import RunSchedule
 
 _CRASHES = "bad-record", "torn-record", "read-error", "sync-error", "write-error", "power", "kill"
 """The kinds of faults that test what a server has stored, the hardest first."""
 _MOST_FAULTS = 8
 """A run with more faults was not shortened enough to show that it needs its crashes."""
+_MOST_TRIED = 3
 _ABOVE_THE_LOG = CLIENT_ANSWERS, STALE_READ, "StateMachineOrder"
 """The violations that a Raft can show although its committed log is intact."""
 
@@ -50,8 +55,7 @@ def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
     before a violation that is no worse than that rule's consequence, since it explains more."""
     causes: list[list[FindingGroup]] = []
     for group in sorted(groups, key=lambda it: (it.severity, it.finding.rule in CONSEQUENCES)):
-        own = _lost_forms(group)
-        fitting = (it for it in causes if not own or own & (_lost_forms(*it) or own))
+        fitting = (cause for cause in causes if _fits(group, cause))
         alike = (cause for cause in fitting if any(_share_cause(group, it) for it in cause))
         if cause := next(alike, None):
             cause.append(group)
@@ -60,9 +64,36 @@ def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
     return causes
 
 
-def _lost_forms(*groups: FindingGroup) -> set[str]:
-    """Return the kinds of files whose loss the examples are known to need."""
-    return {loss.form for group in groups for loss in group.lost_files or ()}
+def _fits(group: FindingGroup, cause: Sequence[FindingGroup]) -> bool:
+    """Return whether no experiment has told ``group`` from ``cause``."""
+    own, others = group.lost_forms, {form for it in cause for form in it.lost_forms}
+    is_split = kind_of(group.finding.signature) in (kind_of(it.finding.signature) for it in cause)
+    return not (is_split or (own and others and own.isdisjoint(others)))
+
+
+def split_by_losses(
+    group: FindingGroup,
+    play: Callable[[HarnessRun, RunSchedule], HarnessRun],
+    shorter: Callable[[FindingGroup], Iterable[FindingGroup]],
+) -> list[FindingGroup]:
+    """Return ``group``, and a second group if another of its runs needs other losses than its
+    example. Only its most frequent sets of lost files are tried."""
+    own = group.lost_forms
+    parts = [it for forms, it in group.by_losses.items() if forms != own]
+    others = sorted((it for it in parts if it.run.seed != group.run.seed), key=lambda it: -it.runs)
+    for part in others[:_MOST_TRIED] if _is_explained(group) and not group.exceeded else ():
+        if other := shown_by(play(part.run, sparing(part, own)), part):
+            *_, other = shorter(other)
+            if not _is_explained(other) or other.lost_forms == own:
+                break
+            other = replace(other, why_new=group.why_new, is_undecided=group.is_undecided)
+            return [replace(group, run_bits=group.run_bits & ~other.run_bits), other]
+    return [group]
+
+
+def _is_explained(group: FindingGroup) -> bool:
+    """Return whether its needed losses are known. A long run may need one only for its timing."""
+    return group.lost_files is not None and _crash(group) is not None
 
 
 def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:

@@ -178,10 +178,16 @@ def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
         other = replace(group.with_example(run, finding), needs=group.needs & found.needs)
         is_alike = kind_of(found) == kind_of(wanted) and found.needs & run.unusual <= wanted.needs
         if is_alike and other.severity <= group.severity:
-            forms, losses = {it.form for it in group.lost_files or ()}, _losses(other)
+            forms, losses = group.lost_forms, _losses(other)
             needed = tuple(it for it in losses if it.form in forms)
             return replace(other, lost_files=needed if needed or not losses else None)
     return None
+
+
+def sparing(group: FindingGroup, forms: Iterable[str]) -> RunSchedule:
+    """Return the example's schedule, in which no crash loses these kinds of files."""
+    (end, items, _), spared = _schedule(group), {"spares": sorted(forms)}
+    return RunSchedule(end, tuple(it | spared if it["kind"] == "power" else it for it in items))
 
 
 def _schedule(group: FindingGroup) -> RunSchedule:

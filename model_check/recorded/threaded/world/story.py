@@ -10,7 +10,15 @@ from typing import Literal, NamedTuple, TypeAlias
 from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.messages import UNELECTED
-from model_check.recorded.threaded.world.notes import COMMANDS, AimNote, EventNote, ItemNote, Note
+from model_check.recorded.threaded.world.notes import (
+    COMMANDS,
+    AimNote,
+    EventNote,
+    ItemNote,
+    Note,
+    WorldNote,
+    notes_of,
+)
 from model_check.recorded.threaded.world.remarks import state_changes
 
 EventKind: TypeAlias = Literal[
@@ -61,12 +69,16 @@ def time_text(milliseconds: float) -> str:
 
 def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[StoryEvent]:
     """Yield all faults, commands, states and elections. ``leaders`` has each term's election."""
+    left_out = (it for world in notes_of(WorldNote, notes) for it in world.left_out or ())
+    needs_no_sync = any(it.what == "power losses" and it.why for it in left_out)
     yield from (StoryEvent(it.t, "state", text, line=it.line) for it, text in state_changes(notes))
     for note in notes:
         if type(note) is ItemNote and not note.skipped:
             kind: EventKind = "command" if note.kind in COMMANDS else "fault"
             yield StoryEvent(note.t, kind, note.text, line=note.line)
         elif isinstance(note, EventNote | AimNote) and note.text:
+            if needs_no_sync and " had not synced " in note.text:
+                continue
             is_of_client = getattr(note, "value", "") or _OF_CLIENT.match(note.text)
             effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
             yield StoryEvent(
@@ -107,7 +119,9 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         *earlier, last = each.moments
         # A message comes before the notes that count its line.
         early = 0.5 * (each.judge == "wire")
-        story += (StoryEvent(it.time, "evidence", it.text, line=it.line - early) for it in earlier)
+        for it in earlier:
+            event = StoryEvent(it.time, "evidence", it.text, is_decisive=True, line=it.line - early)
+            story.append(event)
         story.append(
             StoryEvent(last.time, "violation", last.text, each.rule, line=last.line - early)
         )
