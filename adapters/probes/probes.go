@@ -4,6 +4,7 @@ package raftrefprobes
 import (
 	"os"
 	"syscall"
+	"unsafe"
 )
 
 var hits = mapFile(os.Getenv("RAFT_REF_PROBES"))
@@ -25,9 +26,13 @@ func mapFile(path string) []byte {
 	defer syscall.Close(file)
 	var status syscall.Stat_t
 	check(syscall.Fstat(file, &status))
-	memory, err := syscall.Mmap(file, 0, int(status.Size), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
-	check(err)
-	return memory
+	// syscall.Mmap would add to a map, and so change the random numbers of a Raft that maps files.
+	address, _, errno := syscall.Syscall6(syscall.SYS_MMAP, 0, uintptr(status.Size),
+		syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED, uintptr(file), 0)
+	if errno != 0 {
+		check(errno)
+	}
+	return (*(**[1 << 30]byte)(unsafe.Pointer(&address)))[:status.Size]
 }
 
 func check(err error) {

@@ -7,10 +7,12 @@ replaced: Go writes them only when a process exits, and not after each step or a
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from pathlib import Path
 
 from model_check.targets.checkout import mirror, read_files
 from model_check.targets.probes.table import RUNTIMES, ProbeTable, SourceProbe
+from model_check.targets.source_code import function_at
 from model_check.targets.toolchain import CompileError, Toolchain
 
 _PACKAGE, _COUNTERS = "raftrefprobes", "raftRefCounters"
@@ -20,6 +22,9 @@ _LINKED_FILES = (
     "{{end}}{{end}}"
 )
 _GENERATED = re.compile(r"^// Code generated .* DO NOT EDIT\.", re.MULTILINE)
+_MAKES_MAP = re.compile(r"make\(map\[|[=:] map\[|return map\[")
+_INLINED_LINES = 25
+"""The length up to which the compiler may inline a function."""
 
 
 def add_go_probes(go: Toolchain, module: str) -> ProbeTable:
@@ -64,9 +69,10 @@ def with_go_probes(
     call, imported = "_cover_atomic_.Hit", f'_cover_atomic_ "{module}/{_PACKAGE}"'
     if module is None:
         prefix = f"raftRef{first}"
-        call, imported = f"{prefix}Hit", f'({prefix}os "os"; {prefix}syscall "syscall")'
+        imports = "; ".join(f'{prefix}{it} "{it}"' for it in ("os", "syscall", "unsafe"))
+        call, imported = f"{prefix}Hit", f"({imports})"
         runtime = (RUNTIMES / "probes.go").read_text("utf-8").partition("\n)")[2]
-        code += re.sub(r"\b(?=(?:Hit|hits|mapFile|check|os|syscall)\b)", prefix, runtime)
+        code += re.sub(r"\b(?=(?:Hit|hits|mapFile|check|os|syscall|unsafe)\b)", prefix, runtime)
     code = re.sub(
         rf"_cover_atomic_\.AddUint32\(&{_COUNTERS}\.Count\[(\d+)\], 1\)",
         lambda counter: f"{call}({first + int(counter[1])})",
@@ -79,3 +85,18 @@ def with_go_probes(
         last_column, column = divmod(int(columns, 16), 1 << 16)
         probes.append(SourceProbe(file, int(line), int(last_line), column, last_column, int(size)))
     return code, probes
+
+
+def sparing_maps(code: str, text: str, probes: Sequence[SourceProbe], first: int) -> str:
+    """Return the ``code`` of a file without the probes in short functions that make a map.
+
+    A probe may keep such a function from being inlined. Its map then moves from the stack to the
+    heap, where it draws other random numbers, so that a seed gives another run.
+    """
+    lines = text.split("\n")
+    for number, probe in enumerate(probes, first):
+        function = function_at(probe.file, text, probe.line)
+        body = lines[function.line : function.last_line] if function else []
+        if len(body) <= _INLINED_LINES and any(map(_MAKES_MAP.search, body)):
+            code = code.replace(f"raftRef{first}Hit({number})", "")
+    return code

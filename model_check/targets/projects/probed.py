@@ -27,7 +27,7 @@ from model_check.targets.errors import TargetError
 from model_check.targets.git import repository_root
 from model_check.targets.go import find_go
 from model_check.targets.probes.basic_blocks import with_block_probes
-from model_check.targets.probes.go import COVER_OPTIONS, with_go_probes
+from model_check.targets.probes.go import COVER_OPTIONS, sparing_maps, with_go_probes
 from model_check.targets.probes.python import PythonTracer
 from model_check.targets.probes.table import RUNTIMES, VARIABLE, ProbeTable, SourceProbe
 from model_check.targets.processes import run_tool
@@ -106,11 +106,14 @@ def probed_project(
         purpose = "with probes, which record the code that runs"
         say(f"building a copy of the project {purpose}{omissions.note}")
         name, settings, whole = "probes", [*WITH_LINE_NUMBERS], tree
-        if project.table.threads and not is_for_search and (manifest := adapter_manifest(project)):
+        repeats_runs = bool(project.table.threads) and not is_for_search
+        if repeats_runs and (manifest := adapter_manifest(project)):
             program = project.directory / (project.program or "")
             whole, dependencies = with_raft_modules(tree, project.root, manifest, program)
             name = "locations" if dependencies else name
-        edited, table = _with_probes(whole, dependencies | sources, language, scratch)
+        edited, table = _with_probes(
+            whole, dependencies | sources, language, scratch, repeats_runs=repeats_runs
+        )
         if language == "rust" and not is_for_search:
             name, settings = "locations", [*settings, "opt-level = 0"]
 
@@ -171,12 +174,13 @@ def language_of(project: Project, tree: Tree) -> str:
 
 
 def _with_probes(
-    tree: Tree, sources: Mapping[str, str], language: str, scratch: Path
+    tree: Tree, sources: Mapping[str, str], language: str, scratch: Path, *, repeats_runs: bool
 ) -> tuple[Tree, ProbeTable]:
     insert = _go_inserter(scratch) if language == "go" else with_block_probes
     edited, probes = dict(tree), list[SourceProbe]()
     for name, text in sources.items():
         code, found = insert(name, text, len(probes))
+        code = sparing_maps(code, text, found, len(probes)) if repeats_runs else code
         edited[name] = TreeFile(code.encode(errors="surrogateescape"))
         probes += found + [SourceProbe(name, 0, 0)] * (-len(found) % _ALIGNMENT)
     for name in _crate_roots(tree, sources) if language == "rust" else ():
