@@ -61,7 +61,10 @@ def with_locations(
     except (*_ERRORS, KeyboardInterrupt) as error:
         reason = str(error) or "interrupted"
     causes = tuple(replace(cause, location=found.get(cause.number)) for cause in outcome.causes)
-    is_complete = len(found) == len(causes)
+    empty = [number for number, it in found.items() if not (it.functions or it.stack)]
+    if empty and not reason:
+        reason = f"the run of cause {empty[0]} shows no line of the Raft's own source"
+    is_complete = len(found) - len(empty) == len(causes)
     return replace(outcome, causes=causes, why_unlocated="" if is_complete else reason)
 
 

@@ -2,20 +2,20 @@
 
 A crash has its stack. A run of the world is also repeated on the build with probes, and the world
 notes the blocks of code that each step executes; see `model_check.conform.thread_suspects`. If
-the finding needs a fault of a disk, a further repetition reports the calls on files. A repetition
-counts only if its records are those of the finding's run.
+the finding needs a fault of a disk, a further repetition reports the calls on files. The
+times of the finding's events apply to a repetition only if its records are the same.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from itertools import count, islice
 from pathlib import Path
 
 import msgspec
 
-from model_check.conform.thread_suspects import ProbedStep, weighted_run
+from model_check.conform.thread_suspects import SHORTENED, weighted_run
 from model_check.findings.cause import Cause
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import MIN_SAMPLES
@@ -33,6 +33,7 @@ from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import recording_hits
 from model_check.targets.locating.places import SuspectPlaces
 from model_check.targets.locating.ranking import FunctionRanking
+from model_check.targets.locating.slicing import ProbedStep
 from model_check.targets.probed import ProbedBuild
 
 OTHER_RUNS = 3
@@ -54,7 +55,7 @@ def thread_locations(
     scratch: Path,
     on_progress: Callable[[str], None],
 ) -> Iterator[CauseLocation]:
-    """Yield the location of each cause. ``scratch`` is an empty directory."""
+    """Yield the location of each cause, and then a better one. ``scratch`` must be empty."""
     if not (harness.is_world and build.table.probes):
         for cause in causes if build.table.sources else ():
             yield build.crash_location(cause.number, _traceback(cause.worst))
@@ -63,41 +64,52 @@ def thread_locations(
     command = recording_hits(build.command, build.table, hits)
     probed, numbers = replace(harness, command=command, writable=(hits,)), count(1)
 
-    def steps_of(ended: EndedRun | None) -> list[ProbedStep]:
+    def steps_of(ended: EndedRun) -> list[ProbedStep]:
         on_progress(f"locating the findings: run {next(numbers)} of {OTHER_RUNS + len(causes)}")
-        spectra = ended.notes.get("spectrum", ()) if ended else ()
-        return [msgspec.json.decode(it, type=ProbedStep) for it in spectra]
+        notes = map(msgspec.json.decode, ended.notes.get("spectrum", ()))
+        return [ProbedStep(it["t"], it["server"], frozenset(it["blocks"])) for it in notes]
 
-    options, settings = causes[0].worst.run.options, {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": 1}
-    specs = (RunSpec(seed=seed) for seed in islice(seeds_from(1), OTHER_RUNS))
-    others = (start_run(probed, spec, scratch, options, None, settings) for spec in specs)
-    # Each kind of step counts once, or all but heartbeats would seem rare.
-    usual = {step.blocks for ended in others for step in steps_of(ended)}
-    ranking, places = FunctionRanking(build.table, [*usual]), SuspectPlaces(build, base)
+    def location(cause: Cause[FindingGroup], usual: Set[frozenset[int]]) -> CauseLocation:
+        run, crash, facts = evidence[cause.number]
+        ranking = FunctionRanking(build.table, [*(usual or {*map(frozenset, run.steps)})])
+        return places.location(cause.number, ranking, run, crash, facts)
+
+    places, evidence = SuspectPlaces(build, base), {}
     for cause in causes:
         group, finding = cause.worst, cause.worst.finding
         assert group.run.world is not None
         clues = [*finding.evidence.clues] if isinstance(finding.evidence, Crash) else []
         needs, schedule = group.needs & finding.signature.needs, group.run.world.schedule
-        if schedule and len(schedule.faults) > FEW_FAULTS and group.runs < MIN_SAMPLES:
+        if schedule and len(schedule.faults) <= FEW_FAULTS:
+            needs |= {SHORTENED}
+        elif schedule and group.runs < MIN_SAMPLES:
             needs &= group.run.unusual  # it may have met the others by chance
         needs |= group.run.unusual if group.lost_files else set()
-        reporting = replace(harness, command=(*REPORTING, *harness.command))
-        if needs & DISK_CONDITIONS and (ended := _repeated(group, reporting, scratch, {})):
+        if needs & DISK_CONDITIONS:
+            reporting = replace(harness, command=(*REPORTING, *harness.command))
+            ended, is_same = _repeated(group, reporting, scratch, {})
             files = {loss.file for loss in group.lost_files or ()}
-            clues += file_clues(ended.noted, finding, needs, files)
-        steps = steps_of(_repeated(group, probed, scratch, {"SPECTRA": 1}))
-        run = weighted_run(finding, needs, steps, group.run.world.events)
+            clues += file_clues(ended.noted, finding, needs, files) if is_same else ()
+        ended, is_same = _repeated(group, probed, scratch, {"SPECTRA": 1})
+        run = weighted_run(finding, needs, steps_of(ended), group.run.world.events)
+        if not is_same:  # the rule still tells the effects, but no longer when they happen
+            run = run._replace(slice=run.slice._replace(spans={}))
         # The stack of a stall shows a goroutine that waits, and not the one that it waits for.
         crash = "" if finding.rule == PROGRESS else _traceback(group)
-        facts = filter(None, map(places.place_of, clues))
-        yield places.location(cause.number, ranking, run, crash, facts)
+        evidence[cause.number] = run, crash, [*filter(None, map(places.place_of, clues))]
+        yield location(cause, set())  # the budget may end during the other runs
+    options, settings = causes[0].worst.run.options, {"SPECTRA": 1, "OUTPUT": 0, "BRIEF": 1}
+    specs = (RunSpec(seed=seed) for seed in islice(seeds_from(1), OTHER_RUNS))
+    others = (start_run(probed, spec, scratch, options, None, settings) for spec in specs)
+    # Each kind of step counts once, or all but heartbeats would seem rare.
+    usual = {step.blocks for ended in others for step in steps_of(ended)}
+    yield from (location(cause, usual) for cause in causes)
 
 
 def _repeated(
     group: FindingGroup, harness: Harness, scratch: Path, settings: Mapping[str, int]
-) -> EndedRun | None:
-    """Return the example's run on ``harness``; None if it differs before the finding."""
+) -> tuple[EndedRun, bool]:
+    """Return the example's run on ``harness``, and whether it is the same up to the finding."""
     run, finding = group.run, group.finding
     assert run.world is not None
     end = schedule.end / 1e6 if (schedule := run.world.schedule) else 0
@@ -105,7 +117,7 @@ def _repeated(
     settings = {**settings, "OUTPUT": 0, "BRIEF": int(finding.time < end)}
     ended = start_run(harness, RunSpec(seed=run.seed), scratch, run.options, schedule, settings)
     difference = first_difference(run.seed, run.world.records, records_of(ended))
-    return None if difference and difference.time < min(finding.time, end) else ended
+    return ended, not (difference and difference.time < min(finding.time, end))
 
 
 def _traceback(group: FindingGroup) -> str:

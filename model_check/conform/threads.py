@@ -14,7 +14,8 @@ from __future__ import annotations
 
 import shlex
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import chain
@@ -67,6 +68,7 @@ from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_o
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import KnownBug, signatures_of
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
@@ -163,6 +165,7 @@ class ThreadedCheck:
                 search = replace(search, harness=search.harness.upgrading_from(base))
         search = replace(search, without_upgrades=self._without_upgrades(base))
         search = replace(search, on_finding=partial(self._show_finding, search))
+        search = replace(search, before_shortening=self._build_probes)
         result = self._with_baseline_updated(self._named_result(search))
         outcome = self._outcome(self._with_controls(result, harness, doubt))
         reached_code = measurement.finish(fails=bool(outcome.causes))
@@ -364,6 +367,12 @@ class ThreadedCheck:
         words = "conform", "replay", str(run.seed), *self.target.arguments, *_option_words(run)
         replay = shlex.join(["raft-ref", *words])
         return structs.replace(limit, settings=settings_phrase(run.settings), replay=replay)
+
+    def _build_probes(self, groups: Sequence[FindingGroup]) -> None:
+        """Make the build that locates ``groups``. Unlike shortening, it cannot be cut short."""
+        if self.target.has_sources and groups:
+            with suppress(TargetError, OSError):  # `_located` reports it
+                self.target.probed_for_locating(self.options.settings, self.session)
 
     def _located(self, outcome: ThreadedOutcome, base: BuiltBase | None = None) -> ThreadedOutcome:
         """Return ``outcome`` with the places in the target's source at which to look."""

@@ -1,45 +1,64 @@
-"""The ranking of the functions of a Raft with goroutines, on hand-made steps."""
+"""The places in a Raft with goroutines follow from the rule and the story, on hand-made steps."""
 
 from pathlib import Path
 
 import pytest
 
-from model_check.conform.thread_suspects import ProbedStep, weighted_run
+from model_check.conform.thread_suspects import SHORTENED, weighted_run
 from model_check.recorded.threaded.sources import Moment, observed_finding
 from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.locating.places import SuspectPlaces
 from model_check.targets.locating.ranking import FunctionRanking
+from model_check.targets.locating.slicing import ProbedStep
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 from model_check.targets.projects.probed_build import ProbedProject
 
-NAMES = "long_ago", "first", "start", "last", "handleRead"
-SOURCE = "package raft\n" + "".join(f"func {name}() {{\n\twork()\n}}\n" for name in NAMES)
+CODE = {
+    "longAgo": "work()",
+    "truncate": "work()",
+    "grant": "r.vote, reply.Granted = args.ID, true",
+    "run": "index, data := r.applied, r.fsm.Snapshot()",
+    "resolve": "r.pending[applied] <- result",
+    "apply": "r.lastApplied++",
+    "handleRead": "work()",
+}
+SOURCE = "package raft\n" + "".join(f"func {it}() {{\n\t{CODE[it]}\n}}\n" for it in CODE)
 TABLE = ProbeTable(
-    {"raft.go": SOURCE}, [SourceProbe("raft.go", line, line) for line in range(3, 16, 3)]
+    {"raft.go": SOURCE}, [SourceProbe("raft.go", 3 * at + 3, 3 * at + 3) for at in range(len(CODE))]
 )
 STEPS = [
-    ProbedStep(1, 2, frozenset({0})),
-    ProbedStep(10, 1, frozenset({1})),
-    *[ProbedStep(15, 1, frozenset())] * 4,
-    ProbedStep(20, 1, frozenset({2})),
-    *[ProbedStep(25, 1, frozenset())] * 4,
-    ProbedStep(30, 1, frozenset({3, 4})),
+    ProbedStep(1, 2, frozenset({0, 2})),
+    ProbedStep(10, 1, frozenset({1, 3, 4})),
+    ProbedStep(30, 1, frozenset({5, 6})),
 ]
+ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
+SNAPSHOT = StoryEvent(9, "fault", "an operator calls snapshot at server 1")
 
 
-@pytest.mark.parametrize(
-    ("rule", "names"),
-    [
-        ("ClientAnswers", ["first", "last", "handleRead", "start"]),
-        ("RESTART-LOG", ["first", "start", "last", "handleRead"]),
-        ("LinearizableReads", ["handleRead", "last", "first"]),
-    ],
-)
-def test_the_rule_tells_which_steps_and_names_matter(rule, names):
-    finding = observed_finding(rule, "", Moment(10, 0, 1, "a"), Moment(30, 0, 1, "b"))
-    events = [StoryEvent(20, "fault", "server 1 restarts")]
+def names(rule, key="", events=(), needs=frozenset(), earlier="a"):
+    finding = observed_finding(rule, key, Moment(10, 0, 1, earlier), Moment(30, 0, 1, "b"))
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
-    ranking = FunctionRanking(TABLE, [*{step.blocks for step in STEPS}])
-    run = weighted_run(finding, set(), STEPS, events)
-    location = SuspectPlaces(build, None).location(1, ranking, run)
-    assert [it.name for it in location.functions] == names
+    ranking = FunctionRanking(TABLE, [step.blocks for step in STEPS])
+    run = weighted_run(finding, needs, STEPS, events)
+    return [it.name for it in SuspectPlaces(build, None).location(1, ranking, run).functions]
+
+
+def test_without_an_effect_the_names_and_the_steps_of_the_finding_count():
+    found = names("LinearizableReads")
+    assert found[0] == "handleRead"
+    assert "longAgo" not in found
+
+
+@pytest.mark.parametrize(("events", "first"), [([], "resolve"), ([ELECTION], "grant")])
+def test_a_write_that_is_lost_after_an_election_points_to_that_election(events, first):
+    assert names("ClientAnswers", "lost-write", events)[0] == first
+
+
+@pytest.mark.parametrize(("needs", "first"), [(set(), "apply"), ({SHORTENED}, "run")])
+def test_a_snapshot_counts_only_in_a_shortened_run(needs, first):
+    assert names("StateMachineOrder", "skipped", [SNAPSHOT], needs)[0] == first
+
+
+def test_a_log_that_a_restart_has_changed_points_to_the_store():
+    restart = StoryEvent(10.5, "fault", "server 1 restarts")
+    assert names("LogMatching", "", [restart], earlier="server 1 comes back with")[0] == "truncate"

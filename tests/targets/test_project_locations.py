@@ -65,7 +65,7 @@ def test_the_line_that_assigns_the_wrong_vote_comes_first():
     write({"adapter.py": VOTES_TWICE})
     (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
     first, line = location["functions"][0], line_of("adapter.py", "self.vote = source")
-    assert (first["line"], first["reason"]) == (line, "set voted_for to 2")
+    assert (first["line"], first["reason"]) == (line, "grants the vote")
 
 
 @pytest.mark.expensive
@@ -83,6 +83,16 @@ def test_a_dependency_in_any_folder_is_not_named():
     plant("adapter.py", "self.vote = source", "self.vote = __import__('codec').load()")
     (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
     assert {each["file"] for each in location["stack"] + location["functions"]} == {"adapter.py"}
+
+
+@pytest.mark.expensive
+def test_an_answer_without_a_place_says_why(raft_ref, monkeypatch):
+    monkeypatch.setattr(
+        "model_check.targets.locating.ranking.FunctionRanking.suspects", lambda *_: []
+    )
+    write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
+    _, printed = raft_ref("conform", "replay", "run.txt", "--", sys.executable, "adapter.py")
+    assert "the run of cause 1 shows no line of the Raft's own source" in " ".join(printed.split())
 
 
 def test_locating_ends_with_the_budget(raft_ref, monkeypatch):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -84,6 +84,7 @@ class ThreadedSearch:
     """The words for a check in which no run has had an upgrade."""
     on_finding: Callable[[FindingGroup, int], None] = lambda *_: None
     """Is called at the first sight of each group, with the number of its run."""
+    before_shortening: Callable[[Sequence[FindingGroup]], None] = lambda _: None
 
 
 def seeds_from(seed: int) -> Iterator[int]:

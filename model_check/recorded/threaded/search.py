@@ -114,6 +114,7 @@ def search_runs(
             # This only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), deadline.sparing(spare), enforced(deadline):
                 if search.harness.is_world:
+                    search.before_shortening(groups)
                     shorten_examples(groups, search.harness, Path(name), deadline, show)
                 else:
                     reduce_settings(groups, search, Path(name), deadline, show)

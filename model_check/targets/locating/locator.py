@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import cached_property
+from itertools import count
 from tempfile import NamedTemporaryFile
 
 from msgspec import structs
@@ -31,7 +32,6 @@ from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
-from model_check.targets.locating.assignments import assigning_lines
 from model_check.targets.locating.places import MOST_FUNCTIONS, SuspectPlaces
 from model_check.targets.locating.ranking import FunctionRanking, WeightedRun, step_weights
 from model_check.targets.locating.recording import (
@@ -40,6 +40,8 @@ from model_check.targets.locating.recording import (
     passing_spectra,
     run_spectra,
 )
+from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
+from model_check.targets.locating.topics import topic_of
 from model_check.targets.probed import ProbedBuild
 from spec.monitor.run import RuleViolation
 
@@ -115,7 +117,7 @@ class SourceLocator:
         assert run.violation is not None
         violated, explanation = run.violation.property, run.violation.explanation
         crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
-        weights = step_weights(run, breach.action if breach else len(run.moments))
+        decisive = breach.action if breach else len(run.moments)
         # A traceback quotes the callers' code, which would then seem to fit the finding's words.
         explanation = explanation.partition("\nTraceback ")[0]
         if breach is not None:
@@ -125,9 +127,14 @@ class SourceLocator:
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
-        facts = assigning_lines(table, run, steps, breach) if breach and not crash else []
-        weighted = WeightedRun(steps, weights, explanation)
-        location = self._places.location(cause, ranking, weighted, crash, facts, diverging)
+        topic = topic_of(breach.rule.id if breach else violated)
+        servers = None, *(moment.node for moment in run.moments)
+        last = Span(servers[decisive], decisive)  # the number of an action is its time
+        spans = windows(last, last, since=decisive - 1, restart=decisive)
+        effects = Slice(topic.effects, [*map(ProbedStep, count(), servers, steps)], spans)
+        weights = step_weights(run, decisive)
+        weighted = WeightedRun(steps, weights, explanation, [topic.words], slice=effects)
+        location = self._places.location(cause, ranking, weighted, crash, diverging=diverging)
         return structs.replace(location, diverges_at=diverges_at)
 
     @cached_property

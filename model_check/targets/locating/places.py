@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 
 from msgspec import structs
 
@@ -66,7 +66,7 @@ class SuspectPlaces:
         """Return the location of a ``cause``, given the output of its ``crash``, if any.
 
         Changed functions lead, first those that run in the ``diverging`` step. The ``facts``
-        follow, and then the site of the crash.
+        follow, and then the site of the crash or the lines that the rule is about.
         Without facts, that site precedes all else.
         """
         build, changed = self.build, self.changed.keys()
@@ -77,6 +77,7 @@ class SuspectPlaces:
             for it in ranking.suspects(run, [frame.name for frame in stack])
             if code(*it.function[:2]) or (it.function in changed and build.has_only_the_raft)
         ]
+        effects = run.slice.places(cache(ranking.code_of), [it.function for it in ranked])
         least, first = ranked[0].score * run.least_share if ranked else 0, changed & diverging
         ranked = [it for it in ranked if it.score >= least or it.function in changed]
         ranked.sort(key=lambda it: (it.function not in first, it.function not in changed))
@@ -84,6 +85,9 @@ class SuspectPlaces:
         known = dict[tuple[str, int], CodePlace]()
         for place in (it for it in facts if len(known) < MOST_FACTS):
             known.setdefault((place.file, place.line), place)
+        for place in (it for it in effects if len(known) < MOST_FACTS and not crash):
+            if all((it.file, it.name) != (place.file, place.name) for it in known.values()):
+                known[place.file, place.line] = place
         named = {(it.file, it.name) for it in known.values()}
         places = [it for it in places if it.changed or (it.file, it.name) not in named]
         site = [it for it in stack[:1] if (it.file, it.line) not in known]

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence, Set
+from collections.abc import Collection, Mapping, Sequence, Set
 from math import sqrt
 from typing import NamedTuple
 
@@ -24,6 +24,7 @@ from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY
 from model_check.stepped.protocol.observed import AdapterReplay
+from model_check.targets.locating.slicing import ExecutedCode, Slice
 from model_check.targets.probes.table import ProbeTable
 from model_check.targets.source_code import SourceFunction, code_lines
 
@@ -37,7 +38,6 @@ execute it."""
 ON_STACK, ON_TOPIC = 3, 4
 """The factors for a function on the stack of a crash, and for one with a telling name."""
 _ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
-_TAKES_OFFICE = re.compile("(become|to|start|as)_?leader")
 _IS_IDLE = re.compile(r"[#)\]}]|print\(|[\w.]+\.(trace|debug|info|warn|warning|error|flush)\(")
 
 
@@ -62,6 +62,7 @@ class WeightedRun(NamedTuple):
     """Patterns for words that the name of the faulty function probably has."""
     least_share: float = 0
     """The share of the highest score below which a function has only run at some time."""
+    slice: Slice = Slice()
 
 
 def step_weights(run: AdapterReplay, decisive: int) -> list[float]:
@@ -91,7 +92,9 @@ class FunctionRanking:
     """Ranks the functions of one build, given the blocks that each ``passing`` step executes."""
 
     def __init__(self, table: ProbeTable, passing: Sequence[Set[int]]) -> None:
-        self._table, self._code = table, _code_of_blocks(table)
+        self._table = table
+        self._lines = {file: code_lines(file, text) for file, text in table.sources.items()}
+        self._code = _code_of_blocks(table, self._lines)
         self.counts = Counter(block for step in passing for block in step)
         """The number of passing steps that execute each block."""
         self._steps = max(len(passing), 1)
@@ -110,18 +113,28 @@ class FunctionRanking:
             probe = self._table.probes[block]
             if function := self._table.function_at(probe.file, probe.line):
                 rarity = (LEAST_SHARE + self.counts[block] / self._steps) ** -RARITY_EXPONENT
-                score = weight * rarity * _prior(self._code[block], function.name, stems)
+                score = (
+                    weight * rarity * _prior([*self._code[block].values()], function.name, stems)
+                )
                 score *= ON_STACK if function.name in stack else 1
                 name = function.name.rpartition(".")[2].lower()
                 score *= ON_TOPIC ** sum(bool(re.search(words, name)) for words in run.words)
-                if run.description.startswith("ELECT-") and _TAKES_OFFICE.search(name):
-                    score /= ON_TOPIC**2  # its caller has decided that the election is won
                 by_function[function].append((score, block))
         suspects = (
             SuspectFunction(function, self._line_in(blocks), sum(score for score, _ in blocks))
             for function, blocks in by_function.items()
         )
         return sorted(suspects, key=lambda suspect: -suspect.score)
+
+    def code_of(self, block: int) -> ExecutedCode:
+        """Return the function of a block with the lines that run in it."""
+        probe = self._table.probes[block]
+        if not (function := self._table.function_at(probe.file, probe.line)):
+            return {}
+        # In Go, a condition shares its line with the block that it guards.
+        lines, last = self._lines[probe.file], probe.last_line if probe.column else function.line
+        shared = {at: "".join(lines[at - 1 : at]) for at in (function.line, last)}
+        return {function: self._code[block] | shared}
 
     def _line_in(self, scored: Sequence[tuple[float, int]]) -> int:
         """Return the first line of the block with the highest score; in Python, its first line that
@@ -162,7 +175,9 @@ def _stems(text: str) -> set[str]:
     return {word[:5].lower() for word in re.findall(r"[A-Za-z][a-z]{3,}|[A-Z]{4,}", text)}
 
 
-def _code_of_blocks(table: ProbeTable) -> defaultdict[int, list[str]]:
+def _code_of_blocks(
+    table: ProbeTable, lines: Mapping[str, Sequence[str]]
+) -> defaultdict[int, dict[int, str]]:
     """Return the lines of each block, without those of inner blocks and those of mere brackets."""
     owners: dict[tuple[str, int], int] = {}
     # Each probe spans one block. The longest come first, so inner blocks take over their lines.
@@ -170,9 +185,9 @@ def _code_of_blocks(table: ProbeTable) -> defaultdict[int, list[str]]:
         enumerate(table.probes), key=lambda numbered: numbered[1].line - numbered[1].last_line
     ):
         owners |= {(probe.file, line): block for line in range(probe.line, probe.last_line + 1)}
-    lines = {file: code_lines(file, text) for file, text in table.sources.items()}
-    code = defaultdict[int, list[str]](list)
+    code = defaultdict[int, dict[int, str]](dict)
     for (file, line), block in owners.items():
         # A //line directive in Go may name a line that the file does not have.
-        code[block] += (text for text in lines[file][line - 1 : line] if text.strip("(){};,"))
+        if (text := "".join(lines[file][line - 1 : line])).strip("(){};,"):
+            code[block][line] = text
     return code

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform import thread_locations
+from model_check.recorded.threaded import search
 from tests.integration.goroutines.test_workloads import STORE
 from tests.support.planted import plant
 from tests.support.projects import git
@@ -91,3 +93,60 @@ def test_a_known_bug_of_the_dependency_is_named_and_ends_no_search(application):
     assert {it["dependency"] for cause in report["causes"] for it in cause["known"]} == {
         "github.com/hashicorp/raft v1.7.2"
     }
+
+
+MAPS = """
+// voters returns a map that stays on its caller's stack only if this function is inlined.
+func voters(peers []int) map[int]bool {
+	found := make(map[int]bool)
+	for _, peer := range peers {
+		if peer > 0 {
+			found[peer] = true
+		} else if peer < 0 {
+			found[-peer] = false
+		}
+	}
+	return found
+}
+
+// jitter depends on the random numbers that maps have drawn, also the map of package syscall.
+func jitter() time.Duration {
+	protection, flags := syscall.PROT_READ, syscall.MAP_ANON|syscall.MAP_PRIVATE
+	if memory, err := syscall.Mmap(-1, 0, 4096, protection, flags); err == nil {
+		syscall.Munmap(memory)
+	}
+	for peer := range voters([]int{1, 2, 3, 4, 5}) {
+		return time.Duration(peer) * time.Millisecond
+	}
+	return 0
+}
+
+// Transport.
+"""
+
+
+def test_probes_do_not_change_a_run(monkeypatch):
+    repeated, are_same = thread_locations._repeated, []
+
+    def noting(*arguments):
+        ended, is_same = repeated(*arguments)
+        are_same.append(is_same)
+        return ended, is_same
+
+    monkeypatch.setattr(thread_locations, "_repeated", noting)
+    plant(EXAMPLE, "\n// Transport.\n", MAPS)
+    plant(EXAMPLE, '\t"sync"\n', '\t"sync"\n\t"syscall"\n')
+    plant(
+        EXAMPLE, "time.Now().Add(minElectionTimeout", "time.Now().Add(jitter() + minElectionTimeout"
+    )
+    plant(EXAMPLE, "isFree && isUpToDate", "isFree && (isUpToDate || true)")
+    assert first_place() == "Node.RequestVote grants the vote"
+    assert all(are_same)
+
+
+def test_the_probes_are_built_before_a_run_is_shortened(monkeypatch, capsys):
+    before = []
+    monkeypatch.setattr(search, "shorten_examples", lambda *_: before.append(capsys.readouterr().err))
+    plant(EXAMPLE, "isFree && isUpToDate", "isFree && (isUpToDate || true)")
+    assert first_place() == "Node.RequestVote grants the vote"
+    assert "with probes" in before[0]
