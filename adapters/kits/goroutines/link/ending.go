@@ -17,14 +17,16 @@ type Kind string
 
 // The kinds of endings.
 const (
-	Panic     Kind = "panic"
-	Fatal     Kind = "fatal"      // a fatal error of the runtime, or a signal
-	Exit      Kind = "exit"       // os.Exit, log.Fatal, or the return of main
-	Spin      Kind = "spin"       // `for {}`, or the limit scheduler.Settings.Spin while it holds a lock
-	Unsure    Kind = "unsure"     // that limit without a lock: the loop may only wait for another goroutine
-	Memory    Kind = "memory"     // the limit scheduler.Settings.Memory
-	Refused   Kind = "refused"    // Fail
-	NotLinked Kind = "not linked" // the program has never answered
+	Panic   Kind = "panic"
+	Fatal   Kind = "fatal"   // a fatal error of the runtime, or a signal
+	Exit    Kind = "exit"    // os.Exit, log.Fatal, or the return of main
+	Spin    Kind = "spin"    // `for {}`, or the limit scheduler.Settings.Spin while it holds a lock
+	Unsure  Kind = "unsure"  // that limit without a lock: the loop may only wait for another goroutine
+	Memory  Kind = "memory"  // the limit scheduler.Settings.Memory
+	Refused Kind = "refused" // Fail
+	// Unsupported says that the supervisor cannot do what a program needs.
+	Unsupported Kind = "unsupported"
+	NotLinked   Kind = "not linked" // the program has never answered
 )
 
 // An Ending says how a process has ended by itself.
@@ -42,7 +44,9 @@ type Ending struct {
 
 const (
 	refusedPrefix = "refused: "
-	exitPrefix    = "exit status "
+	// UnsupportedPrefix begins the last words for that Kind.
+	UnsupportedPrefix = "unsupported: "
+	exitPrefix        = "exit status "
 	// The layout of runtime.RaftrefOutput.last: a mark, the time, the number of bytes that were
 	// printed, and a ring with the last of them.
 	ringStart, ringSize = 24, 4096
@@ -88,6 +92,8 @@ func parseEnding(printed, report string) Ending {
 		ending.Kind, ending.Message = Panic, message
 	} else if message, found := strings.CutPrefix(head, refusedPrefix); found {
 		ending.Kind, ending.Message = Refused, message
+	} else if message, found := strings.CutPrefix(head, UnsupportedPrefix); found {
+		ending.Kind, ending.Message = Unsupported, message
 	} else if code, found := strings.CutPrefix(head, exitPrefix); found {
 		lines := strings.TrimSpace(printed)
 		ending.Kind, ending.Message = Exit, lines[strings.LastIndexByte(lines, '\n')+1:]

@@ -67,7 +67,12 @@ func Fail(message string) {
 		fmt.Fprintln(os.Stderr, "raft-ref:", message)
 		os.Exit(2)
 	}
-	sayLastWords(refusedPrefix + message)
+	End(refusedPrefix + message)
+}
+
+// End ends the process with last words, from which the world makes its Ending.
+func End(words string) {
+	sayLastWords(words)
 	os.Exit(2)
 }
 

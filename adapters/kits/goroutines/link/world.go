@@ -63,6 +63,9 @@ func World(seed uint64) {
 	if !scheduler.Patched {
 		Fail(unpatched)
 	}
+	// The programs that a supervisor has traced die with it, and then become children of the world.
+	const adoptOrphans = 36 // PR_SET_CHILD_SUBREAPER
+	syscall.RawSyscall(syscall.SYS_PRCTL, adoptOrphans, 1, 0)
 	scheduler.Seed(seed)
 	scheduler.Drive(func() {
 		for {
@@ -209,6 +212,13 @@ func (p *Process) reap() (status syscall.WaitStatus) {
 		if _, err := syscall.Wait4(p.pid, &status, 0, nil); err != syscall.EINTR {
 			return status
 		}
+	}
+}
+
+// AwaitOrphans returns once no process of the run is left. All servers must have been killed.
+func AwaitOrphans() {
+	for _, err := syscall.Wait4(-1, nil, syscall.WALL, nil); err != syscall.ECHILD; {
+		_, err = syscall.Wait4(-1, nil, syscall.WALL, nil)
 	}
 }
 

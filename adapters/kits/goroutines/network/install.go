@@ -20,7 +20,7 @@ func init() {
 		return
 	}
 	k := newKernel(func(frame []byte) { link.Send(link.Network, frame) })
-	net.RaftrefHost, wall.Socket = k, k.systemCall
+	own, net.RaftrefHost, wall.Socket = k, k, k.systemCall
 	link.Handle(link.Network, k.input)
 	link.OnStart(link.Network, func(settings []byte) {
 		k.OwnIP = loopback

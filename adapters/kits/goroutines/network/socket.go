@@ -90,6 +90,9 @@ func (d *direction) wait() {
 func (s *socket) wake() {
 	s.reads.wake()
 	s.writes.wake()
+	if OnInput != nil {
+		OnInput(s)
+	}
 }
 
 func (s *socket) send(f frame) {
@@ -162,6 +165,24 @@ func (s *socket) Connect(ctx context.Context, local, remote syscall.Sockaddr) er
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if err := s.dial(local, remote); err != nil || s.isConnected {
+		return err
+	}
+	defer context.AfterFunc(ctx, s.writes.wake)()
+	for !s.isConnected && !s.isBroken && ctx.Err() == nil {
+		s.writes.wait()
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if !s.isConnected {
+		return s.takeError()
+	}
+	return nil
+}
+
+// dial begins to connect. Only a UDP socket is connected at once.
+func (s *socket) dial(local, remote syscall.Sockaddr) error {
 	if s.isUnixgram {
 		return syscall.ENOENT
 	}
@@ -187,16 +208,6 @@ func (s *socket) Connect(ctx context.Context, local, remote syscall.Sockaddr) er
 		if value != defaultOptions[o] {
 			s.send(frame{kind: optionFrame, number: value, data: []byte{byte(o)}})
 		}
-	}
-	defer context.AfterFunc(ctx, s.writes.wake)()
-	for !s.isConnected && !s.isBroken && ctx.Err() == nil {
-		s.writes.wait()
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	if !s.isConnected {
-		return s.takeError()
 	}
 	return nil
 }

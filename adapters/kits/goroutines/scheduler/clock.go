@@ -114,6 +114,9 @@ func Advance(to time.Duration) {
 // stepsOfInstant is the cost of moving the clock, after which the server's state is read.
 const stepsOfInstant = 16
 
+// AddSteps counts work that passes no point.
+func AddSteps(count uint64) { *steps += count }
+
 // TakeSteps returns the work of the process since the last call. Each point is a step.
 func TakeSteps() (count uint64) {
 	count, *steps = *steps, 0

@@ -285,8 +285,8 @@ func (w *world) ended(s *server, ending link.Ending) {
 		w.stopped(s, ending)
 	case ending.Kind == link.Exit:
 		w.exited(s, ending)
-	case ending.Kind == link.Unsure:
-		w.fail(s, "unsure", ending)
+	case ending.Kind == link.Unsure, ending.Kind == link.Unsupported:
+		w.fail(s, string(ending.Kind), ending)
 	case !s.life.isStarted && !w.hasInjected:
 		w.refuse("server %d does not start, although there is no fault: %s", s.id, endingText(ending))
 	case ending.Kind == link.Spin:

@@ -204,6 +204,7 @@ func (w *world) exit(code int) {
 		}
 		s.disk.Remove()
 	}
+	link.AwaitOrphans()
 	flushOutput()
 	steering.Flush()
 	os.Exit(code)

@@ -1,0 +1,155 @@
+// This file has the calls on a socket as Linux offers them to a program that does its own waiting.
+
+package network
+
+import (
+	"bytes"
+	"cmp"
+	"syscall"
+)
+
+// A Socket is the server's half of a connection, a listener, or a UDP socket.
+type Socket = socket
+
+// OnInput, unless nil, is called when a socket may have new Events.
+var OnInput func(*Socket)
+
+// own is the kernel of this process.
+var own *kernel
+
+// OpenSocket returns a new socket, or nil if sockets of that kind are not simulated.
+func OpenSocket(family, sotype int) *Socket {
+	s := own.open(family, sotype)
+	if s != nil {
+		s.local = addressOf(s.local.protocol, nil)
+	}
+	return s
+}
+
+func errnoOf(err error) syscall.Errno {
+	errno, _ := err.(syscall.Errno)
+	return errno
+}
+
+// Bind is bind(2). The world does not tell the versions of IP apart, so a socket for all addresses of IPv6 alone
+// gets an address that no peer has.
+func (s *socket) Bind(local syscall.Sockaddr, isOnlyIPv6 bool) syscall.Errno {
+	bound := addressOf(s.local.protocol, local)
+	switch {
+	case s.isKnown || s.local.port != 0:
+		return syscall.EINVAL
+	case isOnlyIPv6 && bound.ip.IsUnspecified() && s.kernel.isInUse(bound, s.sharesPort):
+		bound.port = s.kernel.freePort(bound)
+	case bound.protocol == tcp && bound.port == 0:
+		bound.port = s.kernel.ephemeralPort()
+	case bound.protocol == tcp && s.kernel.isInUse(bound, s.sharesPort):
+		return syscall.EADDRINUSE
+	}
+	if s.local = bound; bound.protocol != tcp { // only a Unix socket has a file from now on
+		return s.StartListening()
+	}
+	return 0
+}
+
+// StartListening is listen(2).
+func (s *socket) StartListening() syscall.Errno {
+	if s.isListening {
+		return 0
+	}
+	return errnoOf(s.Listen(s.local.sockaddr(s.family)))
+}
+
+// Dial is connect(2).
+func (s *socket) Dial(remote syscall.Sockaddr) syscall.Errno {
+	switch {
+	case s.isListening && s.local.protocol == udp:
+		s.remote, s.isConnected = addressOf(udp, remote), true
+		return 0
+	case s.isConnected || s.isListening:
+		return syscall.EISCONN
+	case s.isBroken:
+		return cmp.Or(s.takeError(), syscall.ECONNABORTED)
+	case s.isKnown:
+		return syscall.EALREADY
+	}
+	if err := s.dial(s.local.sockaddr(s.family), remote); err != nil || s.isConnected {
+		return errnoOf(err)
+	}
+	return syscall.EINPROGRESS
+}
+
+// TryAccept is accept(2).
+func (s *socket) TryAccept() (accepted *Socket, errno syscall.Errno) {
+	if !s.isListening || s.isReadShut {
+		return nil, syscall.EINVAL
+	}
+	if len(s.backlog) == 0 {
+		return nil, syscall.EAGAIN
+	}
+	accepted, s.backlog = s.backlog[0], s.backlog[1:]
+	return accepted, 0
+}
+
+// Receive is recvfrom(2).
+func (s *socket) Receive(p []byte, isPeek bool) (count int, sender syscall.Sockaddr, errno syscall.Errno) {
+	if s.local.protocol != udp && (s.isListening || !s.isKnown) {
+		return 0, nil, syscall.ENOTCONN
+	}
+	source := s
+	if isPeek && s.Available() > 0 {
+		source = &socket{datagrams: s.datagrams, received: *bytes.NewBuffer(s.received.Bytes()), unreported: -window}
+	}
+	count, from, errno := source.read(p)
+	if from.port != 0 {
+		sender = from.sockaddr(s.family)
+	}
+	return count, sender, errno
+}
+
+// Send is sendto(2).
+func (s *socket) Send(p []byte, receiver syscall.Sockaddr) (int, syscall.Errno) {
+	to := s.remote
+	switch {
+	case s.local.protocol == udp:
+		if s.StartListening(); receiver != nil {
+			to = addressOf(udp, receiver)
+		}
+	case s.isUnixgram, s.isConnected, s.isBroken:
+	case s.isKnown && !s.isListening:
+		return 0, syscall.EAGAIN
+	default:
+		return 0, syscall.EPIPE
+	}
+	return s.write(p, to)
+}
+
+// Available returns the number of bytes that the next read can get.
+func (s *socket) Available() int {
+	if len(s.datagrams) > 0 {
+		return len(s.datagrams[0].data)
+	}
+	return s.received.Len()
+}
+
+// TakeError returns the option SO_ERROR.
+func (s *socket) TakeError() syscall.Errno { return s.takeError() }
+
+// Events returns the result of poll(2), as tcp_poll in Linux computes it.
+func (s *socket) Events() (events uint32) {
+	isNew, hasEnd := !s.isKnown && s.local.protocol != udp, s.hasReceivedFin || s.isBroken || s.isReadShut
+	for _, each := range [...]struct {
+		event uint32
+		holds bool
+	}{
+		{syscall.EPOLLIN, hasEnd || s.received.Len()+len(s.datagrams)+len(s.backlog) > 0},
+		{syscall.EPOLLOUT, isNew || s.isBroken || s.isWriteShut || s.local.protocol == udp || s.isConnected && s.unread < window},
+		{syscall.EPOLLRDHUP, hasEnd},
+		{syscall.EPOLLHUP, isNew || s.hasEnded() || s.isReadShut && s.isWriteShut},
+		{syscall.EPOLLERR, s.err != 0},
+	} {
+		if each.holds {
+			events |= each.event
+		}
+	}
+	return events
+}

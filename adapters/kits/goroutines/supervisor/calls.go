@@ -1,0 +1,168 @@
+// This file serves a thread's system calls by a table of handlers, and has those that describe the machine.
+
+package supervisor
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"runtime"
+	"strings"
+	"syscall"
+
+	"raftref/goroutines/scheduler"
+)
+
+// harmless are the calls that concern only the caller's own memory, signal handlers and limits, and never block.
+// They do not stop a thread. Nor does an mmap without a file.
+const harmless = `rt_sigprocmask mprotect madvise munmap brk rt_sigaction rt_sigreturn rt_sigpending sigaltstack arch_prctl
+	set_robust_list mincore getuid geteuid getgid getegid getgroups getresuid getresgid getrlimit setrlimit clock_getres
+	sched_get_priority_max sched_get_priority_min pkey_alloc pkey_free pkey_mprotect get_mempolicy`
+
+// A handler returns the result of a call, in which an error is negative. It may also panic with the error.
+type handler func(t *thread, a args) int64
+
+const (
+	// byKernel is the result of a handler that leaves the thread as it is, so that the kernel makes the call.
+	byKernel = math.MinInt64 + iota
+	// restart lets a signal handler run, after which the thread makes the call again, as with SA_RESTART.
+	restart
+)
+
+// stepsOfCall is the cost of a stop, as a number of steps of a goroutine.
+const stepsOfCall = 16
+
+var (
+	handlers = make([]handler, len(names))
+	// logsCalls adds each call to the servers' output, for work on the supervisor.
+	logsCalls = os.Getenv("RAFT_REF_LOG_CALLS") != ""
+)
+
+// on sets the handler of some calls.
+func on(list string, serve handler) {
+	for name := range strings.FieldsSeq(list) {
+		handlers[numberOf(name)] = serve
+	}
+}
+
+// alias serves a call as another, more general one, for which it computes the arguments.
+func alias(name, general string, convert func(a args) args) {
+	number := numberOf(general)
+	on(name, func(t *thread, a args) int64 { return handlers[number](t, convert(a)) })
+}
+
+func returns(result int64) handler { return func(*thread, args) int64 { return result } }
+
+// run serves the thread until it ends.
+func (t *thread) run() {
+	for {
+		t.resume(syscall.PTRACE_CONT)
+		scheduler.AddSteps(stepsOfCall)
+		a, number := t.regs.args(), t.regs.call
+		result := t.attempt(func() int64 { return t.serve(number, a) })
+		if logsCalls {
+			fmt.Printf("thread %d: %s%x = %d\n", t.id, names[number], a, result)
+		}
+		switch result {
+		case byKernel:
+			continue
+		case restart:
+			t.regs.rip -= uint64(len(systemCall))
+			result = int64(number)
+		}
+		t.regs.load(uint64(result), a)
+		t.setRegisters(&t.regs)
+	}
+}
+
+// attempt returns the result of a handler, or the error with which it panics.
+func (t *thread) attempt(serve func() int64) (result int64) {
+	defer func() {
+		switch problem := recover().(type) {
+		case nil:
+		case syscall.Errno:
+			result = failure(problem)
+		default:
+			unsupported(fmt.Sprintf("the supervisor has failed at %s (%v)", names[t.regs.call], problem), "please report that")
+		}
+	}()
+	return serve()
+}
+
+func (t *thread) serve(number uint64, a args) int64 {
+	if number >= uint64(len(names)) || names[number] == "" {
+		return failure(syscall.ENOSYS) // as on a kernel that is older than the call
+	}
+	if handlers[number] == nil {
+		t.refuse("")
+	}
+	if t.calls++; t.calls%64 == 0 { // the thread may be waiting for another
+		runtime.Gosched()
+	}
+	return handlers[number](t, a)
+}
+
+// refuse ends the run without a verdict, since the current call is not modelled, or not with such a detail.
+func (t *thread) refuse(detail string) {
+	unsupported(fmt.Sprintf("%s makes the system call %s%s, which is not modelled", t.name(), names[t.regs.call], detail),
+		"switch off the feature that needs it, or use a kit")
+}
+
+// pause lets a fault delay a thread of the server.
+func (t *thread) pause() {
+	if !t.isClient {
+		scheduler.Pause()
+	}
+}
+
+// memorySize is the memory of each machine. With one processor, runtimes neither spin nor start many threads.
+const memorySize = 8 << 30
+
+func init() {
+	// An older kernel lacks these calls, so programs fall back on others.
+	on(`rseq clone3 statx openat2 faccessat2 fchmodat2 epoll_pwait2 io_uring_setup pidfd_open membarrier copy_file_range splice
+		userfaultfd perf_event_open bpf io_pgetevents futex_waitv cachestat mbind set_mempolicy`, returns(failure(syscall.ENOSYS)))
+	// These only tune, or arrange processes that no terminal controls.
+	on(`sched_setaffinity sched_setscheduler sched_setparam sched_getscheduler setpriority ioprio_set ioprio_get fadvise64
+		readahead sync_file_range mlock mlock2 munlock mlockall munlockall setpgid`, returns(0))
+	const usualPriority = 20
+	on("getpriority", returns(usualPriority))
+	for name, output := range map[string]struct{ position, size int }{
+		"getrusage": {1, 144}, "times": {0, 32}, "getcpu": {0, 4}, "sched_getparam": {1, 4}, "getitimer": {1, 32}, "capget": {1, 12},
+	} {
+		on(name, func(t *thread, a args) int64 {
+			put(t.process, a[output.position], make([]byte, output.size)...)
+			return 0
+		})
+	}
+	on("sched_getaffinity", func(t *thread, a args) int64 {
+		put(t.process, a[2], uint64(1))
+		return 8
+	})
+	on("sysinfo", func(t *thread, a args) int64 {
+		seconds := int64((uptime + scheduler.Now()).Seconds())
+		put(t.process, a[0], syscall.Sysinfo_t{Uptime: seconds, Totalram: memorySize, Freeram: memorySize / 2, Procs: 1, Unit: 1})
+		return 0
+	})
+	on("uname", func(t *thread, a args) int64 {
+		var system syscall.Utsname
+		syscall.Uname(&system)
+		copy(bytesOf(system.Nodename[:]...), must(os.Hostname())+"\x00")
+		put(t.process, a[0], system)
+		return 0
+	})
+	on("getrandom", func(t *thread, a args) int64 { return t.fillRandomly(a[0], a[1]) })
+	on("prlimit64", func(t *thread, a args) int64 {
+		require(a.int(0) == 0 || a.int(0) == t.process.id, syscall.EPERM)
+		return t.inject("prlimit64", 0, a[1], a[2], a[3])
+	})
+	on("prctl", func(t *thread, a args) int64 {
+		switch a.int(0) {
+		case syscall.PR_SET_DUMPABLE, syscall.PR_SET_TSC: // which would hide the memory, or show the real clock
+			return 0
+		case syscall.PR_SET_SECCOMP:
+			t.refuse(" to install a filter")
+		}
+		return byKernel
+	})
+}

@@ -1,0 +1,176 @@
+// This file prepares a program that has just been loaded: its filter of system calls, its clocks and its random bytes.
+
+package supervisor
+
+import (
+	"bytes"
+	"crypto/rand"
+	"debug/elf"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"unsafe"
+
+	"raftref/goroutines/wall"
+)
+
+// Each process gets some pages below the addresses of any program.
+const (
+	page = 4096
+	// injector and clockReader are the addresses of injectorCode and clockCode.
+	injector, clockReader = 0x70000, 0x70020
+	// clocks has the monotonic time and the time of day in nanoseconds, and clockReadings counts the readings.
+	clocks, clockReadings = 0x71000, 0x71010
+	// zeros stays empty, and scratch takes the arguments of injected calls.
+	zeros, scratch = 0x71800, 0x72000
+)
+
+const (
+	systemCall = "\x0f\x05"
+	// injectorCode makes a call that the filter lets pass, and then stops with the result in rdi.
+	injectorCode = systemCall +
+		"\x48\x89\xc7" + // mov rdi, rax
+		"\x31\xc0" + systemCall // xor eax, eax
+	// clockCode is clock_gettime. Most stops would be for this call, so it copies the time. Each reading adds a
+	// nanosecond, and every 256th makes the call too, so that time passes in a loop that waits for it.
+	clockCode = "\xb8\x21\x08\x00\x00" + // mov eax, timesOfDay
+		"\x0f\xa3\xf8\x0f\x92\xc0\x0f\xb6\xc0" + // bt eax, edi; setc al; movzx eax, al
+		"\x48\x8b\x04\xc5\x00\x10\x07\x00" + // mov rax, [clocks + 8*rax]
+		"\x48\xff\x04\x25\x10\x10\x07\x00" + // inc qword [clockReadings]
+		"\x48\x03\x04\x25\x10\x10\x07\x00" + // add rax, [clockReadings]
+		"\x31\xd2\xb9\x00\xca\x9a\x3b\x48\xf7\xf1" + // xor edx, edx; mov ecx, 1e9; div rcx
+		"\x48\x89\x06\x48\x89\x56\x08\x31\xc0" + // mov [rsi], rax; mov [rsi+8], rdx; xor eax, eax
+		"\x80\x3c\x25\x10\x10\x07\x00\x00\x75\x07" + // cmp byte [clockReadings], 0; jne to the ret
+		"\xb8\xe4\x00\x00\x00" + systemCall + "\xc3" // mov eax, clock_gettime; syscall; ret
+)
+
+// filter returns the seccomp filter, which stops a thread at each call that is not harmless.
+func filter() []syscall.SockFilter {
+	const (
+		load, ifEqual, ifSet, finish             = 0x20, 0x15, 0x45, 0x06
+		number, architecture, address, fourthArg = 0, 4, 8, 40 // in struct seccomp_data
+		allow, stop, kill, amd64                 = 0x7fff0000, 0x7ff00000, 0x80000000, 0xc000003e
+	)
+	code := []syscall.SockFilter{
+		{Code: load, K: architecture}, {Code: ifEqual, K: amd64, Jt: 1}, {Code: finish, K: kill},
+		{Code: load, K: address}, {Code: ifEqual, K: injector + uint32(len(systemCall)), Jf: 3},
+		{Code: load, K: address + 4}, {Code: ifEqual, Jf: 1}, {Code: finish, K: allow},
+		{Code: load, K: number},
+	}
+	for _, name := range strings.Fields(harmless) {
+		code = append(code, syscall.SockFilter{Code: ifEqual, K: uint32(numberOf(name)), Jf: 1}, syscall.SockFilter{Code: finish, K: allow})
+	}
+	return append(code, []syscall.SockFilter{
+		{Code: ifEqual, K: uint32(numberOf("mmap")), Jf: 3},
+		{Code: load, K: fourthArg}, {Code: ifSet, K: syscall.MAP_ANONYMOUS, Jf: 1}, {Code: finish, K: allow},
+		{Code: finish, K: stop},
+	}...)
+}
+
+// begin runs the first thread of a program that the supervisor has started.
+func (t *thread) begin() {
+	t.awaitStop()
+	check(syscall.PtraceSetOptions(t.tid, traceOptions))
+	t.getRegisters()
+	t.prepareImage()
+	const noNewPrivileges, setFilter = 38, 1
+	code := filter()
+	put(t.process, scratch, uint64(len(code)), scratch+16)
+	put(t.process, scratch+16, code...)
+	if t.step("prctl", syscall.PR_SET_TSC, syscall.PR_TSC_SIGSEGV)|t.step("prctl", noNewPrivileges, 1)|t.step("seccomp", setFilter, 0, scratch) != 0 {
+		unsupported("this kernel forbids a filter of system calls", tracingRemedy)
+	}
+	t.run()
+}
+
+// step is inject for a thread that is stopped before its first instruction.
+func (t *thread) step(name string, given ...uint64) int64 {
+	var a args
+	copy(a[:], given)
+	saved, code := t.regs, t.peek(t.regs.rip, make([]byte, len(systemCall)))
+	t.patch(saved.rip, []byte(systemCall))
+	t.regs.load(numberOf(name), a)
+	t.setRegisters(&t.regs)
+	t.resume(syscall.PTRACE_SINGLESTEP)
+	t.patch(saved.rip, code)
+	result := int64(t.regs.rax)
+	t.regs = saved
+	t.setRegisters(&saved)
+	return result
+}
+
+// patch changes code, which the process itself cannot write.
+func (t *thread) patch(address uint64, code []byte) {
+	for at := 0; at < len(code); at += 8 {
+		word := t.peek(address+uint64(at), make([]byte, 8))
+		copy(word, code[at:])
+		raw(syscall.SYS_PTRACE, syscall.PTRACE_POKETEXT, uintptr(t.tid), uintptr(address)+uintptr(at), uintptr(order.Uint64(word)))
+	}
+}
+
+func (t *thread) prepareImage() {
+	const noReplace, vdsoAddress, randomBytes = 0x100000, 33, 25 // MAP_FIXED_NOREPLACE, AT_SYSINFO_EHDR, AT_RANDOM
+	t.hasImage, t.mappings, t.mapped = false, nil, nil
+	if t.transfer(readsMemory, t.regs.rip, make([]byte, 1)) == 0 {
+		unsupported("this kernel forbids reading the memory of "+t.name(), "make that file readable; or "+tracingRemedy)
+	}
+	protection, flags := syscall.PROT_READ|syscall.PROT_WRITE|syscall.PROT_EXEC, syscall.MAP_PRIVATE|syscall.MAP_ANONYMOUS|noReplace
+	if t.step("mmap", injector, scratch+2*page-injector, uint64(protection), uint64(flags)) != injector {
+		unsupported(fmt.Sprintf("%s has no room for code at the address %#x", t.name(), injector), "use a program for x86-64, with vm.mmap_min_addr at 65536")
+	}
+	t.hasImage, t.published = true, [2]int64{}
+	t.poke(injector, []byte(injectorCode))
+	t.poke(clockReader, []byte(clockCode))
+	for pair := range slices.Chunk([]byte(t.proc("auxv")), 16) {
+		switch address := order.Uint64(pair[8:]); order.Uint64(pair) {
+		case randomBytes:
+			t.fillRandomly(address, 16)
+		case vdsoAddress:
+			t.patchVDSO(address)
+		}
+	}
+}
+
+// patchVDSO replaces the functions by which a program would read the real clock without a system call; see vdso(7).
+func (t *thread) patchVDSO(address uint64) {
+	image := make([]byte, 4*page)
+	library := must(elf.NewFile(bytes.NewReader(image[:t.transfer(readsMemory, address, image)])))
+	moveToEAX := func(value uint64) []byte { return binary.LittleEndian.AppendUint32([]byte{0xb8}, uint32(value)) }
+	for _, symbol := range must(library.DynamicSymbols()) {
+		switch name, _ := strings.CutPrefix(symbol.Name, "__vdso_"); name {
+		case "clock_gettime":
+			t.patch(address+symbol.Value, append(moveToEAX(clockReader), "\xff\xe0"...)) // jmp rax
+		case "gettimeofday", "time", "getcpu":
+			t.patch(address+symbol.Value, append(moveToEAX(numberOf(name)), systemCall+"\xc3"...)) // ret
+		case "getrandom":
+			t.patch(address+symbol.Value, []byte("\x6a\xda\x58\xc3")) // push -ENOSYS; pop rax; ret
+		}
+	}
+}
+
+func (p *process) fillRandomly(address, size uint64) int64 {
+	data := make([]byte, min(size, 1<<20))
+	rand.Read(data) // which the kit has seeded
+	p.poke(address, data)
+	return int64(len(data))
+}
+
+// proc returns a file that the kernel has about the thread; see proc(5).
+func (t *thread) proc(name string) (text string) {
+	wall.Directly(func() {
+		data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", t.tid, name))
+		text = unsafe.String(unsafe.SliceData(data), len(data))
+	})
+	return text
+}
+
+func (t *thread) name() string {
+	if t.isClient {
+		return "the adapter"
+	}
+	program, _, _ := strings.Cut(t.proc("cmdline"), "\x00")
+	return program[strings.LastIndexByte(program, '/')+1:]
+}

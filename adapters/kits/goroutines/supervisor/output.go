@@ -1,0 +1,74 @@
+// This file takes what the programs print, and tells the world of their end.
+
+package supervisor
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+
+	"raftref/goroutines/link"
+)
+
+// silence is a descriptor on which nothing ever arrives. At the end of its input, a console would exit or spin.
+type silence struct{}
+
+func (*silence) read([]byte) (int, syscall.Errno)  { return 0, syscall.EAGAIN }
+func (*silence) write([]byte) (int, syscall.Errno) { return 0, syscall.EINVAL }
+func (*silence) events() uint32                    { return 0 }
+func (*silence) close()                            {}
+
+// An output is the standard output and error of a program.
+type output struct {
+	silence
+	// last has the end of the text, and passed counts its bytes that the world has got.
+	last   []byte
+	passed int
+}
+
+const keptOutput = 256 << 10 // Go prints the stacks of all goroutines after a fatal error
+
+func (*output) events() uint32 { return pollOut }
+
+// write passes whole lines on.
+func (o *output) write(data []byte) (int, syscall.Errno) {
+	if o.last = append(o.last, data...); len(o.last) > 2*keptOutput {
+		dropped := len(o.last) - keptOutput
+		o.last, o.passed = bytes.Clone(o.last[dropped:]), max(o.passed-dropped, 0)
+	}
+	end := o.passed + bytes.LastIndexByte(o.last[o.passed:], '\n') + 1
+	syscall.Write(syscall.Stdout, o.last[o.passed:end])
+	o.passed = end
+	return len(data), 0
+}
+
+var (
+	// goPanic matches the start of Go's report of a crash, which the world can read.
+	goPanic = regexp.MustCompile(`(?m)^(panic|fatal error): `)
+	// crashLine matches the line by which a program in C, C++, Rust, Java or Python explains its crash.
+	crashLine = regexp.MustCompile(`(?m)^(.*(Assertion .* failed|what\(\): )|Exception in thread|thread '.* panicked at .*\n|\w*Error: ).*`)
+)
+
+// end ends this life, since the client or the server has ended.
+func (o *output) end(status syscall.WaitStatus, isClient bool) {
+	o.write([]byte("\n"[:min(len(o.last)-o.passed, 1)]))
+	text := strings.TrimSpace(string(o.last))
+	if isClient {
+		link.Fail(fmt.Sprintf("the adapter has failed: %s", text[max(len(text)-2000, 0):]))
+	}
+	if found := goPanic.FindAllStringIndex(text, -1); found != nil && status.ExitStatus() == 2 {
+		link.End("panic: " + text[found[len(found)-1][1]:])
+	}
+	// A stack may follow the reason, but an old line is no reason.
+	reason := strings.Join(strings.Fields(crashLine.FindString(text[max(len(text)-4000, 0):])), " ")
+	if status.Signaled() {
+		link.End("panic: " + strings.TrimSuffix(fmt.Sprintf("signal %q: %s", status.Signal(), reason), ": "))
+	}
+	if reason != "" && !strings.HasSuffix(text, reason) {
+		fmt.Println(reason)
+	}
+	os.Exit(status.ExitStatus())
+}

@@ -1,0 +1,264 @@
+// This file stops and resumes threads by ptrace(2), and reads their memory.
+
+package supervisor
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"runtime"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"raftref/goroutines/scheduler"
+)
+
+const (
+	getSignalMask, setSignalMask = 0x420a, 0x420b
+	// The options report a stop by the filter, and each new thread, process and program. All end with the supervisor.
+	traceOptions = syscall.PTRACE_O_TRACESYSGOOD | syscall.PTRACE_O_TRACEFORK | syscall.PTRACE_O_TRACEVFORK |
+		syscall.PTRACE_O_TRACECLONE | syscall.PTRACE_O_TRACEEXEC | 0x80 | 0x100000
+	// stopAtExit is the signal of a stop at the end of a system call.
+	stopAtExit = syscall.SIGTRAP | 0x80
+	// spinLimit is the processor time for which a thread may compute without a system call.
+	spinLimit = 10 * time.Second
+
+	tracingRemedy = "set kernel.yama.ptrace_scope to 0 or 1, allow ptrace and seccomp in the container, and use no debugger on raft-ref"
+)
+
+// registers is the kernel's user_regs_struct.
+type registers struct {
+	_                                    [7]uint64
+	r10, r9, r8, rax, rcx, rdx, rsi, rdi uint64
+	call, rip                            uint64
+	_                                    [10]uint64
+}
+
+// args are the arguments of a system call.
+type args [6]uint64
+
+// int returns an argument of C's type int.
+func (a args) int(position int) int { return int(int32(a[position])) }
+
+func (r *registers) args() args { return args{r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9} }
+
+func (r *registers) load(number uint64, a args) {
+	const skipped = ^uint64(0)
+	r.call, r.rax, r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9 = skipped, number, a[0], a[1], a[2], a[3], a[4], a[5]
+}
+
+var (
+	order = binary.LittleEndian
+	// earlyStops has the new threads that have stopped before their parents have reported them.
+	earlyStops = map[int]bool{}
+)
+
+// raw makes a system call of the supervisor's own, past the kit's hooks. An error is negative.
+//
+//go:uintptrescapes
+func raw(trap uintptr, given ...uintptr) int64 {
+	var a [6]uintptr
+	copy(a[:], given)
+	return resultOf(syscall.RawSyscall6(trap, a[0], a[1], a[2], a[3], a[4], a[5]))
+}
+
+func resultOf(result, _ uintptr, errno syscall.Errno) int64 {
+	if errno != 0 {
+		return failure(errno)
+	}
+	return int64(result)
+}
+
+func failure(errno syscall.Errno) int64 { return -int64(errno) }
+
+// prepareTracing sets what the traced programs inherit, and the timer that interrupts a long wait for them.
+func prepareTracing() {
+	if runtime.GOARCH != "amd64" {
+		unsupported("the supervisor does not know the processor "+runtime.GOARCH, "run the check on x86-64, or use a kit")
+	}
+	const fixedAddresses = 0x40000
+	if raw(syscall.SYS_PERSONALITY, fixedAddresses) < 0 {
+		unsupported("this kernel forbids fixed addresses", "allow personality(2) in the container, as by --security-opt seccomp=unconfined")
+	}
+	check(syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{}))
+	// Only one thread runs at a time, and a switch between processors costs more than a stop.
+	var cpu uint32
+	var cpus [128]byte
+	raw(uintptr(numberOf("getcpu")), uintptr(unsafe.Pointer(&cpu)))
+	cpus[cpu/8%128] = 1 << (cpu % 8)
+	raw(syscall.SYS_SCHED_SETAFFINITY, 0, uintptr(len(cpus)), uintptr(unsafe.Pointer(&cpus)))
+	var action struct{ handler, flags, restorer, mask uint64 }
+	const restarts = 0x10000000 // SA_RESTART
+	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), 0, uintptr(unsafe.Pointer(&action)), 8)
+	action.flags &^= restarts
+	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), uintptr(unsafe.Pointer(&action)), 0, 8)
+	eachSecond := [2]syscall.Timeval{{Sec: 1}, {Sec: 1}}
+	raw(syscall.SYS_SETITIMER, 0, uintptr(unsafe.Pointer(&eachSecond)))
+}
+
+func (t *thread) ptrace(request int, address uintptr, data unsafe.Pointer) {
+	syscall.RawSyscall6(syscall.SYS_PTRACE, uintptr(request), uintptr(t.tid), address, uintptr(data), 0, 0)
+}
+
+func (t *thread) getRegisters()             { t.ptrace(syscall.PTRACE_GETREGS, 0, unsafe.Pointer(&t.regs)) }
+func (t *thread) setRegisters(r *registers) { t.ptrace(syscall.PTRACE_SETREGS, 0, unsafe.Pointer(r)) }
+
+// resume lets the thread run until a stop that is no signal, and returns whether that is an event, such as a call.
+// If the thread ends, so does its goroutine.
+func (t *thread) resume(request int) (isEvent bool) {
+	for signal := syscall.Signal(0); ; {
+		if t.isGone {
+			runtime.Goexit()
+		}
+		t.publishTime()
+		syscall.RawSyscall6(syscall.SYS_PTRACE, uintptr(request), uintptr(t.tid), 0, uintptr(signal), 0, 0)
+		status := t.awaitStop()
+		t.getRegisters()
+		switch signal = status.StopSignal(); {
+		case status.TrapCause() > 0:
+			return true
+		case signal == stopAtExit, signal == syscall.SIGTRAP && request == syscall.PTRACE_SINGLESTEP:
+			return false
+		case signal == syscall.SIGSEGV && t.readCounter():
+			signal = 0
+		}
+	}
+}
+
+// awaitStop waits for the running thread. If that has ended, it does not return.
+func (t *thread) awaitStop() (status syscall.WaitStatus) {
+	var began time.Duration
+	for !earlyStops[t.tid] {
+		tid, _, errno := syscall.RawSyscall6(syscall.SYS_WAIT4, ^uintptr(0), uintptr(unsafe.Pointer(&status)), syscall.WALL, 0, 0, 0)
+		switch {
+		case errno == syscall.EINTR && began == 0:
+			began = t.processorTime()
+		case errno == syscall.EINTR && t.processorTime() > began+spinLimit:
+			unsupported(fmt.Sprintf("a thread of %s computes for %v without a system call", t.name(), spinLimit),
+				"the loop is endless, or it waits for another thread. If it waits, let it call sched_yield or sleep")
+		case errno == syscall.EINTR:
+		case errno != 0:
+			check(errno)
+		case !status.Stopped():
+			if other := threads[int(tid)]; other != nil {
+				other.ended(status)
+			}
+			if t.isGone {
+				runtime.Goexit()
+			}
+		case int(tid) == t.tid:
+			return status
+		default:
+			earlyStops[int(tid)] = true
+		}
+	}
+	delete(earlyStops, t.tid)
+	return status
+}
+
+func (p *process) processorTime() time.Duration {
+	const scheduled = 2 // CPUCLOCK_SCHED
+	var used syscall.Timespec
+	raw(syscall.SYS_CLOCK_GETTIME, uintptr(^p.pid<<3|scheduled), uintptr(unsafe.Pointer(&used)))
+	return time.Duration(used.Nano())
+}
+
+// readCounter carries out the instruction rdtsc or rdtscp, if that has stopped the thread. The counter has 1 GHz.
+func (t *thread) readCounter() bool {
+	code := make([]byte, 3)
+	t.transfer(readsMemory, t.regs.rip, code)
+	switch {
+	case bytes.HasPrefix(code, []byte{0x0f, 0x31}):
+		t.regs.rip += 2
+	case bytes.Equal(code, []byte{0x0f, 0x01, 0xf9}):
+		t.regs.rip, t.regs.rcx = t.regs.rip+3, 0
+	default:
+		return false
+	}
+	t.dawdle(1)
+	t.counted++
+	ticks := uint64(uptime+scheduler.Now()) + t.counted
+	t.regs.rdx, t.regs.rax = ticks>>32, ticks&(1<<32-1)
+	t.setRegisters(&t.regs)
+	return true
+}
+
+// inject lets a thread that is stopped at a call make another call, and returns its result.
+func (t *thread) inject(name string, given ...uint64) int64 {
+	var a args
+	copy(a[:], given)
+	saved, mask, all := t.regs, uint64(0), ^uint64(0)
+	t.ptrace(getSignalMask, 8, unsafe.Pointer(&mask))
+	t.ptrace(setSignalMask, 8, unsafe.Pointer(&all))
+	t.regs.load(numberOf(name), a)
+	t.regs.rip = injector
+	t.setRegisters(&t.regs)
+	t.resume(syscall.PTRACE_CONT)
+	t.ptrace(setSignalMask, 8, unsafe.Pointer(&mask))
+	result := int64(t.regs.rdi)
+	t.regs = saved
+	return result
+}
+
+var readsMemory, writesMemory = uintptr(numberOf("process_vm_readv")), uintptr(numberOf("process_vm_writev"))
+
+// transfer copies bytes from or to the process, and returns how many lay in its memory.
+func (p *process) transfer(direction uintptr, address uint64, data []byte) int {
+	if len(data) == 0 {
+		return 0
+	}
+	own, other := syscall.Iovec{Base: &data[0], Len: uint64(len(data))}, [2]uint64{address, uint64(len(data))}
+	count, _, _ := syscall.RawSyscall6(direction, uintptr(p.pid), uintptr(unsafe.Pointer(&own)), 1, uintptr(unsafe.Pointer(&other)), 1, 0)
+	return max(int(count), 0)
+}
+
+// require ends the current call with an error, unless a condition holds.
+func require(holds bool, errno syscall.Errno) {
+	if !holds {
+		panic(errno)
+	}
+}
+
+func (p *process) peek(address uint64, data []byte) []byte {
+	require(p.transfer(readsMemory, address, data) == len(data), syscall.EFAULT)
+	return data
+}
+
+func (p *process) poke(address uint64, data []byte) {
+	require(p.transfer(writesMemory, address, data) == len(data), syscall.EFAULT)
+}
+
+func bytesOf[T any](values ...T) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(values))), uintptr(len(values))*unsafe.Sizeof(values[0]))
+}
+
+// getAll returns an array in the memory of a process.
+func getAll[T any](p *process, address, count uint64) []T {
+	require(count <= 1<<20, syscall.EINVAL)
+	values := make([]T, count)
+	p.peek(address, bytesOf(values...))
+	return values
+}
+
+func get[T any](p *process, address uint64) T { return getAll[T](p, address, 1)[0] }
+
+// put stores values in the memory of a process, unless the address is null.
+func put[T any](p *process, address uint64, values ...T) {
+	if address != 0 {
+		p.poke(address, bytesOf(values...))
+	}
+}
+
+// text returns a C string.
+func (p *process) text(address uint64) string {
+	for _, size := range [...]int{256, syscall.PathMax} {
+		data := make([]byte, size)
+		count := p.transfer(readsMemory, address, data)
+		if text, _, isWhole := bytes.Cut(data[:count], []byte{0}); isWhole {
+			return string(text)
+		}
+		require(count == size, syscall.EFAULT)
+	}
+	panic(syscall.ENAMETOOLONG)
+}

@@ -1,0 +1,234 @@
+// This file blocks threads in virtual time, and has the clocks, sleeps and futexes.
+
+package supervisor
+
+import (
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"raftref/goroutines/scheduler"
+)
+
+const (
+	// uptime is the monotonic clock at the start of a run. Programs take 0 for "never".
+	uptime = 24 * time.Hour
+	// timerSlack is how late Linux wakes a thread by default.
+	timerSlack = 50 * time.Microsecond
+	// timesOfDay has a bit for each clock that tells the date: CLOCK_REALTIME, its coarse form, and CLOCK_TAI.
+	timesOfDay     = 0x821
+	realTime       = 0
+	monotonic      = 1
+	never          = scheduler.Never
+	longestTimeout = 50 * 365 * 24 * time.Hour
+)
+
+var (
+	// wallClock is the time of day at the start of the run, by the clock as it is set now.
+	wallClock time.Duration
+	// waiters are the threads that wait for a descriptor, a child or a signal.
+	waiters []*thread
+)
+
+func readWallClock() { wallClock = time.Duration(time.Now().UnixNano()) - scheduler.Now() }
+
+func reading(clock int) time.Duration {
+	if timesOfDay>>(clock&31)&1 != 0 {
+		return wallClock + scheduler.Now()
+	}
+	return uptime + scheduler.Now()
+}
+
+// publishTime lets clockCode read the current time.
+func (p *process) publishTime() {
+	if now := [2]int64{int64(reading(monotonic)), int64(reading(realTime))}; p.hasImage && now != p.published {
+		p.published = now
+		p.transfer(writesMemory, clocks, bytesOf(now))
+	}
+}
+
+// readClock is clockCode for a thread that has made a system call.
+func (t *thread) readClock(clock int) int64 {
+	t.dawdle(1)
+	readings := get[int64](t.process, clockReadings) + 1
+	put(t.process, clockReadings, readings)
+	return int64(reading(clock)) + readings
+}
+
+// dawdle counts a call that may be part of a busy loop. Many in a row take time, or the clock would stand still.
+func (t *thread) dawdle(weight int) {
+	const mostInARow = 64
+	if t.idleCalls += weight; t.idleCalls > mostInARow {
+		time.Sleep(min(time.Duration(t.idleCalls)*time.Microsecond, time.Millisecond))
+	}
+}
+
+// durationAt returns a struct timespec, or with a unit of microseconds a struct timeval.
+func (p *process) durationAt(address uint64, unit time.Duration) time.Duration {
+	given := get[syscall.Timespec](p, address)
+	require(given.Sec >= 0 && given.Nsec >= 0, syscall.EINVAL)
+	return time.Duration(min(given.Sec, int64(2*longestTimeout/time.Second)))*time.Second + time.Duration(given.Nsec)*unit
+}
+
+// deadlineAt returns the end of a timeout, or never for a null pointer. It is relative if the clock is negative.
+func (p *process) deadlineAt(address uint64, clock int) time.Duration {
+	if address == 0 {
+		return never
+	}
+	if clock < 0 {
+		return deadlineAfter(p.durationAt(address, time.Nanosecond))
+	}
+	return deadlineAfter(max(p.durationAt(address, time.Nanosecond)-reading(clock), 0))
+}
+
+const relative = -1
+
+// deadlineAfter returns the end of a timeout, or never for a negative one.
+func deadlineAfter(timeout time.Duration) time.Duration {
+	if timeout < 0 || timeout > longestTimeout/2 {
+		return never
+	}
+	return scheduler.Now() + timeout
+}
+
+// block returns 0 once a condition holds, or else ETIMEDOUT or EINTR. Whoever makes it hold must wake the thread.
+func (t *thread) block(deadline time.Duration, holds func() bool) syscall.Errno {
+	for {
+		switch {
+		case t.isGone:
+			runtime.Goexit()
+		case holds():
+			return 0
+		case t.isInterrupted():
+			return syscall.EINTR
+		case deadline <= scheduler.Now():
+			t.dawdle(1)
+			return syscall.ETIMEDOUT
+		case deadline == never:
+			<-t.wakeup
+			t.idleCalls = 0
+			continue
+		}
+		t.timer.Reset(deadline + timerSlack - scheduler.Now())
+		<-t.wakeup
+		t.timer.Stop()
+		t.idleCalls = 0
+	}
+}
+
+func (t *thread) wake() {
+	if len(t.wakeup) == 0 {
+		t.wakeup <- struct{}{}
+	}
+}
+
+// await is block for a condition that is tested whenever changed is called.
+func (t *thread) await(deadline time.Duration, holds func() bool) syscall.Errno {
+	t.awaits, waiters = holds, append(waiters, t)
+	defer func() { waiters = slices.DeleteFunc(waiters, func(other *thread) bool { return other == t }) }()
+	return t.block(deadline, holds)
+}
+
+// changed wakes the threads whose conditions hold by now.
+func changed() {
+	for _, t := range waiters {
+		if len(t.wakeup) == 0 && t.awaits() {
+			t.wake()
+		}
+	}
+}
+
+func (t *thread) sleep(deadline time.Duration, remainder uint64) int64 {
+	if t.block(deadline, func() bool { return false }) == syscall.ETIMEDOUT {
+		return 0
+	}
+	put(t.process, remainder, syscall.NsecToTimespec(int64(max(deadline-scheduler.Now(), 0))))
+	return failure(syscall.EINTR)
+}
+
+// A futexWait is a thread that waits at an address; see futex(2).
+type futexWait struct {
+	*thread
+	address uint64
+	bits    uint32
+	isWoken bool
+}
+
+const anyBit = ^uint32(0)
+
+// wakeFutex wakes some of the threads that wait at an address, and returns their number.
+func (p *process) wakeFutex(address uint64, most int, bits uint32) (count int64) {
+	for _, wait := range p.futexWaits {
+		if wait.address == address && wait.bits&bits != 0 && !wait.isWoken && count < int64(uint32(most)) {
+			wait.isWoken, count = true, count+1
+			wait.wake()
+		}
+	}
+	return count
+}
+
+func futex(t *thread, a args) int64 {
+	const wait, wake, requeue, compareAndRequeue, waitForBits, wakeBits, byRealTime = 0, 1, 3, 4, 9, 10, 256
+	operation, bits, clock := a.int(1)&127, anyBit, relative
+	if operation == waitForBits || operation == wakeBits {
+		bits, clock = uint32(a[5]), when(a[1]&byRealTime == 0, monotonic)
+	}
+	switch t.pause(); operation {
+	case wake, wakeBits:
+		return t.wakeFutex(a[0], a.int(2), bits)
+	case requeue, compareAndRequeue:
+		require(operation == requeue || get[uint32](t.process, a[0]) == uint32(a[5]), syscall.EAGAIN)
+		count, moved := t.wakeFutex(a[0], a.int(2), bits), 0
+		for _, other := range t.futexWaits {
+			if other.address == a[0] && !other.isWoken && moved < a.int(3) {
+				other.address, moved = a[4], moved+1
+			}
+		}
+		return count + int64(moved)
+	case wait, waitForBits:
+	default:
+		t.refuse(" with priority inheritance or FUTEX_WAKE_OP")
+	}
+	require(get[uint32](t.process, a[0]) == uint32(a[2]), syscall.EAGAIN)
+	own, deadline := &futexWait{thread: t, address: a[0], bits: bits}, t.deadlineAt(a[3], clock)
+	t.futexWaits = append(t.futexWaits, own)
+	errno := t.block(deadline, func() bool { return own.isWoken })
+	t.futexWaits = slices.DeleteFunc(t.futexWaits, func(other *futexWait) bool { return other == own })
+	if own.isWoken { // perhaps while it has dawdled
+		return 0
+	}
+	return failure(errno)
+}
+
+func init() {
+	on("futex", futex)
+	on("clock_gettime", func(t *thread, a args) int64 {
+		put(t.process, a[1], syscall.NsecToTimespec(t.readClock(a.int(0))))
+		return 0
+	})
+	on("gettimeofday", func(t *thread, a args) int64 {
+		now := t.readClock(realTime)
+		put(t.process, a[0], now/1e9, now%1e9/1e3)
+		put(t.process, a[1], uint64(0)) // the time zone
+		return 0
+	})
+	on("time", func(t *thread, a args) int64 {
+		seconds := t.readClock(realTime) / 1e9
+		put(t.process, a[0], seconds)
+		return seconds
+	})
+	on("nanosleep", func(t *thread, a args) int64 { return t.sleep(t.deadlineAt(a[0], relative), a[1]) })
+	on("clock_nanosleep", func(t *thread, a args) int64 {
+		if isAbsolute := a[1]&1 != 0; isAbsolute {
+			return t.sleep(t.deadlineAt(a[2], a.int(0)), 0)
+		}
+		return t.sleep(t.deadlineAt(a[2], relative), a[3])
+	})
+	on("pause", func(t *thread, _ args) int64 { return t.sleep(never, 0) })
+	on("sched_yield", func(t *thread, _ args) int64 {
+		runtime.Gosched()
+		t.dawdle(8)
+		return 0
+	})
+}
