@@ -225,11 +225,11 @@ class ThreadedCheck:
         harness, options = Harness(self.target.command(self.session)), self.options
         if not self.target.runs_in_world:
             return harness
-        harness = replace(harness, is_world=True)
+        harness = replace(harness, is_world=True, is_program=self.target.is_program)
         return replace(
             harness.with_profile(options.profile),
             servers=options.settings.servers if options.keeps_servers else 0,
-            may_snapshot=has_snapshots(harness.program),
+            may_snapshot=harness.is_program or has_snapshots(harness.program),
         )
 
     def _calibrated(self, base: BuiltBase | None) -> Calibration:

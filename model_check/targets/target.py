@@ -49,6 +49,8 @@ class Target(ABC):
     """Whether it owns its threads. Its command then starts a harness, which cannot be stepped."""
     runs_in_world: bool = False
     """Whether its threads run in the kit for goroutines, and not in a shipped harness."""
+    is_program: bool = False
+    """Whether it is a Linux program, which the supervisor of that kit runs."""
     has_rolling_upgrades: bool = False
     """Whether its servers may share a cluster with those of its base, and take over their files."""
     unusual_conditions: frozenset[str] = frozenset()

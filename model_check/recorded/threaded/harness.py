@@ -36,6 +36,8 @@ class Harness:
     is_world: bool = False
     """Whether it is the harness of the kit for goroutines, ``world -- ADAPTER...``, and not that of
     a shipped library."""
+    is_program: bool = False
+    """Whether the adapter is the supervisor of a Linux program."""
     directory: Path | None = None
     """The working directory, from which the servers read files by relative paths."""
     writable: tuple[Path, ...] = ()

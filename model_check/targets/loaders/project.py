@@ -39,12 +39,13 @@ def load_project(project: Project, file_options: Collection[str] = ()) -> Target
         description=project.table.adapter or "",
         # A flag may have overruled the file's profile.
         implied_profile=None if project.table.profile else PAPER.name,
-        has_threads=bool(project.table.threads),
-        runs_in_world=bool(project.table.threads),
+        has_threads=project.table.runs_in_world,
+        runs_in_world=project.table.runs_in_world,
+        is_program=bool(project.table.program),
         has_rolling_upgrades=bool(project.table.rolling_upgrades),
         package=own_module(project) if project.table.threads else "",
         quick_share=project.table.quick_share,
-        has_sources=True,
+        has_sources=not project.table.program,
         builds_to_probe=bool(project.table.build),
         known_bugs_file=project.known_bugs_file,
     )
@@ -67,8 +68,9 @@ class _ProjectTarget(Target):
 
     def command(self, session: BuildSession) -> tuple[str, ...]:
         def build() -> None:
+            what = "program" if self.is_program else "adapter"
             if self.project.table.build:
-                session.say(f"building the adapter: {abridged(self.project.table.build.strip())}")
+                session.say(f"building the {what}: {abridged(self.project.table.build.strip())}")
             build_project(self.project, session.say)
 
         session.once(self, "the adapter", build)
@@ -130,6 +132,8 @@ class _ProjectTarget(Target):
     def probed_if_changed(
         self, base: BuiltBase, settings: Adapter, session: BuildSession, *, may_build: bool
     ) -> ProbedBuild | None:
+        if self.is_program:
+            return None
         tree = project_tree(self.project)
         language = language_of(self.project, tree)
         if not changed_lines(sources_in(tree, language), base.sources(language) or {}):

@@ -126,7 +126,7 @@ def _own_project(project: Project, tree: Tree, today: Tree, name: str) -> Projec
             problem = str(error).replace(os.path.relpath(copy), path)
             raise TargetError(f"in the base, {name}: {problem}") from None
     # A stepped adapter cannot be compared with an adapter with threads.
-    is_alike = own and own.table.adapter and bool(own.table.threads) == bool(project.table.threads)
+    is_alike = own and own.table.adapter and own.table.runs_in_world == project.table.runs_in_world
     return Project(project.root / path, own.table) if own and is_alike else None
 
 

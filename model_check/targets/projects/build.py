@@ -7,14 +7,15 @@ import re
 import shutil
 from collections.abc import Callable, Mapping
 
-from model_check.adapters.kits import install_kits
+from model_check.adapters.kits import KITS, install_kits, update_file, update_link
 from model_check.targets.confinement import Confinement, require_no_denial
 from model_check.targets.errors import TargetError
 from model_check.targets.git import outside_hooks
 from model_check.targets.processes import run_tool
-from model_check.targets.projects.file import Project, as_argument
+from model_check.targets.projects.file import SUPERVISOR, WORLD, Project, as_argument
 from model_check.targets.projects.go_modules import lend_vendored_modules
 from model_check.targets.projects.threads import build_world, refuse_cgo, threaded_environment
+from model_check.targets.supervisor import built_supervisor
 from raft_ref.files.text import abridged, printable
 
 _SHOWN_LINES = 40
@@ -45,10 +46,25 @@ def build_project(
             if has_threads:  # the compiler would only name what the C code defines
                 refuse_cgo(project, environment, is_built=False)
             raise
+    if project.table.program:
+        _link_supervisor(project, say)
+        return
     _require_program(project, environment)
     if build and has_threads:
         refuse_cgo(project, environment, is_built=True)
         build_world(project, environment)
+
+
+def _link_supervisor(project: Project, say: Callable[[str], None]) -> None:
+    if not (project.directory / (adapter := project.table.adapter or "")).is_file():
+        raise project.error("adapter", f"there is no file {adapter}", "correct the name")
+    built = built_supervisor(say)
+    try:
+        update_file(project.directory / KITS.parent / ".gitignore", "*\n")
+        for program in WORLD, SUPERVISOR:
+            update_link(project.directory / program, built / program.name)
+    except OSError as error:
+        raise TargetError(f"cannot write {error.filename}: {error.strerror}") from None
 
 
 def _require_program(project: Project, environment: Mapping[str, str]) -> None:

@@ -95,7 +95,8 @@ def built_copy(
             raise WriteDenied(f"{project}, line {line}: {denied}") from None
         stamp.write_text(" ".join(new), "utf-8")
         # Confine only an adapter that may build: in any other, a denied write looks like a crash.
-        may_build = _MAY_BUILD.search(project.table.adapter or "") and not project.table.threads
+        table = project.table
+        may_build = _MAY_BUILD.search(table.adapter or "") and not table.runs_in_world
         return replace(copy, launcher=confinement.launcher()) if may_build else copy
 
     with writing_to_cache():

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import sys
 from dataclasses import dataclass
 from difflib import get_close_matches
 from pathlib import Path
@@ -28,6 +29,8 @@ from spec.monitor.profiles import PROFILE_KEYS, PROJECT_TABLE
 PROJECT_FILE = "raft-ref.toml"
 WORLD = KITS.parent / "world"
 """The program that simulates the world around a Raft with threads, relative to the project file."""
+SUPERVISOR = KITS.parent / "supervisor"
+"""The program that runs a Linux program as a server of that world."""
 
 _Text = Annotated[str, msgspec.Meta(pattern=r"^\s*[^\s\0][^\0]*$")]
 _NEEDS = {
@@ -36,6 +39,7 @@ _NEEDS = {
     "exclude": "adapter",
     "known_bugs": "adapter",
     "language": "adapter",
+    "program": "adapter",
     "protocol_code": "adapter",
     "quick_share": "adapter",
     "source": "library",
@@ -51,8 +55,7 @@ _EXAMPLES = {
     "protocol_code": '{without_files = ["net/*"], without_functions = ["*.Describe"]}',
     "main_files": '["cmd/server/*.go"]',
     "quick_share": "0.25",
-    "threads": "true",
-    "rolling_upgrades": "true",
+    **dict.fromkeys(("threads", "program", "rolling_upgrades"), "true"),
     "depth": '"quick"',
     "loss": "false",
     "options": '{NAME = "VALUE"}',
@@ -68,6 +71,7 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     build: _Text | None = None
     adapter: _Text | None = None
     threads: bool | None = None
+    program: bool | None = None
     rolling_upgrades: bool | None = None
     main_files: tuple[_Text, ...] | None = None
     adapter_files: tuple[_Text, ...] | None = None
@@ -93,6 +97,11 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     workers: int | None = None
     budget: _Text | float | None = None
     step_timeout: float | None = None
+
+    @property
+    def runs_in_world(self) -> bool:
+        """Whether the Raft owns its threads, sockets and files, and so cannot be stepped."""
+        return bool(self.threads or self.program)
 
 
 @dataclass(frozen=True)
@@ -135,6 +144,9 @@ class Project:
         if self.table.threads:
             program = str(self.directory / words[0]) if "/" in words[0] else words[0]
             words = [str(self.directory / WORLD), "--", program, *words[1:]]
+        elif self.table.program:
+            world, supervisor, file = (str(self.directory / it) for it in (WORLD, SUPERVISOR, text))
+            words = [world, "--", supervisor, sys.executable, "-Bm", "raft_ref.program", file]
         shell = "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory)
         return *self.launcher, *variables, *shell, *words
 
@@ -250,12 +262,22 @@ def _validated(table: dict[str, Any], path: Path) -> ConformTable:
         shlex.split(table.get("adapter", ""), comments=True)
     except ValueError as error:
         raise _error(path, "adapter", f"adapter is no command ({error})", "correct it") from None
-    if table.get("threads"):
+    if table.get("program"):
+        _require_fit_for_program(table, path)
+    elif table.get("threads"):
         _require_fit_for_threads(table, path)
     elif key := next(filter(table.get, ("main_files", "rolling_upgrades")), ""):
         remedy = "set that for a Go Raft with goroutines, or delete it"
         raise _error(path, key, f"{key} needs threads = true", remedy)
     return msgspec.convert(table, ConformTable)
+
+
+def _require_fit_for_program(table: dict[str, Any], path: Path) -> None:
+    for key in filter(table.get, ("threads", "main_files", "language", "protocol_code")):
+        raise _error(path, key, f"{key} does not apply with program = true", "delete one of them")
+    if not re.fullmatch(r"\S*[^ ]\.py", table["adapter"]):
+        remedy = 'name only the file with its class, as in adapter = "raft-check/adapter.py"'
+        raise _error(path, "adapter", "the adapter of a program is no command", remedy)
 
 
 def _require_fit_for_threads(table: dict[str, Any], path: Path) -> None:

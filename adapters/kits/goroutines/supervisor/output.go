@@ -4,6 +4,7 @@ package supervisor
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -57,7 +58,7 @@ func (o *output) end(status syscall.WaitStatus, isClient bool) {
 	o.write([]byte("\n"[:min(len(o.last)-o.passed, 1)]))
 	text := strings.TrimSpace(string(o.last))
 	if isClient {
-		link.Fail(fmt.Sprintf("the adapter has failed: %s", text[max(len(text)-2000, 0):]))
+		link.Fail(cmp.Or(text[strings.LastIndexByte(text, '\n')+1:], "the adapter has ended: let its methods raise instead"))
 	}
 	if found := goPanic.FindAllStringIndex(text, -1); found != nil && status.ExitStatus() == 2 {
 		link.End("panic: " + text[found[len(found)-1][1]:])

@@ -4,6 +4,7 @@ package supervisor
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path"
@@ -130,7 +131,7 @@ func machineFile(name string) (text string, exists bool) {
 	switch name {
 	case "/etc/hosts":
 		text = "127.0.0.1 localhost\n"
-		for _, id := range setup.Members {
+		for _, id := range slices.Sorted(maps.Keys(setup.Addresses)) {
 			text += fmt.Sprintf("%s server%d\n", setup.Addresses[id], id)
 		}
 	case "/etc/nsswitch.conf": // no name server can be reached

@@ -59,8 +59,8 @@ func (p *process) address(at, size uint64) syscall.Sockaddr {
 		return &syscall.SockaddrInet4{Port: int(binary.BigEndian.Uint16(data[2:])), Addr: [4]byte(data[4:])}
 	case family == syscall.AF_INET6 && len(data) >= syscall.SizeofSockaddrInet6:
 		return &syscall.SockaddrInet6{Port: int(binary.BigEndian.Uint16(data[2:])), Addr: [16]byte(data[8:])}
-	case family == syscall.AF_UNIX && len(data) > 2 && data[2] == 0:
-		return &syscall.SockaddrUnix{Name: "@" + string(data[3:])}
+	case family == syscall.AF_UNIX && (len(data) == 2 || data[2] == 0): // without a name, or with an abstract one
+		return &syscall.SockaddrUnix{Name: "@" + strings.Trim(string(data[2:]), "\x00")}
 	case family == syscall.AF_UNIX:
 		name, _, _ := strings.Cut(string(data[2:]), "\x00")
 		if !path.IsAbs(name) {

@@ -107,17 +107,17 @@ func environment() []string {
 // describe hands the world the client's description of the cluster. That needs no tracing.
 func describe(command, variables []string) {
 	report := must(os.CreateTemp("", "description"))
-	output := must(os.CreateTemp("", "output"))
+	printed := must(os.CreateTemp("", "output"))
 	var status syscall.WaitStatus
-	wall.Directly(func() {
-		files := []uintptr{output.Fd(), output.Fd(), output.Fd(), report.Fd()}
+	wall.Unhooked(func() {
+		files := []uintptr{printed.Fd(), printed.Fd(), printed.Fd(), report.Fd()}
 		pid := must(syscall.ForkExec(command[0], command, &syscall.ProcAttr{Dir: disk.WorkingDir(), Env: variables, Files: files}))
 		for _, err := syscall.Wait4(pid, &status, 0, nil); err == syscall.EINTR; {
 			_, err = syscall.Wait4(pid, &status, 0, nil)
 		}
 	})
 	if status != 0 {
-		link.Fail(strings.TrimSpace(string(must(os.ReadFile(output.Name())))))
+		(&output{last: must(os.ReadFile(printed.Name()))}).end(status, true)
 	}
 	link.Send(link.Server, must(os.ReadFile(report.Name())))
 	select {}
@@ -133,7 +133,7 @@ func start(command, variables []string, isClient bool) *process {
 	}
 	p.onEnd = func(status syscall.WaitStatus) { printed.end(status, isClient) }
 	var err error
-	wall.Directly(func() {
+	wall.Unhooked(func() {
 		program := command[0]
 		if !strings.Contains(program, "/") {
 			program, err = exec.LookPath(program)

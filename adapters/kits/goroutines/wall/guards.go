@@ -57,8 +57,5 @@ func guardSignal(c Call) (uintptr, syscall.Errno) {
 }
 
 func refuseProgram(program string) {
-	if isHandling { // the supervisor of a program starts it Directly
-		return
-	}
 	Refuse("starts the program "+program, "A subprocess would run outside the simulation: start the server by a function that needs none")
 }

@@ -14,3 +14,10 @@ func hook(trap uintptr, mask uint8) {
 		syscall.RaftrefHook, syscall.RaftrefExecHook = dispatch, refuseProgram
 	}
 }
+
+// Unhooked is Directly for a function that starts a program. No hook can run between a fork and its exec.
+func Unhooked(f func()) {
+	syscall.RaftrefHook, syscall.RaftrefExecHook = nil, nil
+	f()
+	syscall.RaftrefHook, syscall.RaftrefExecHook = dispatch, refuseProgram
+}

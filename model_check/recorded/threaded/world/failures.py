@@ -79,7 +79,7 @@ def _function_name(symbol: str) -> str:
 def failure_findings(notes: Iterable[Note]) -> Iterator[RunFinding]:
     """Yield a finding for each failure and stall, and each violation that the world has seen."""
     for note in notes:
-        if type(note) is FailureNote and note.kind != "unsure":
+        if type(note) is FailureNote and note.kind not in ("unsure", "unsupported"):
             yield _failure(note)
         elif type(note) is StallNote:
             yield _stall(note)
@@ -88,10 +88,12 @@ def failure_findings(notes: Iterable[Note]) -> Iterator[RunFinding]:
             yield observed_finding(note.rule, note.key, moment)
 
 
-def unsure_loops(notes: Iterable[Note]) -> Iterator[str]:
-    """Yield the reason why a run has no verdict, if a loop that may be legal has ended it."""
+def obstacles_of_kit(notes: Iterable[Note]) -> Iterator[str]:
+    """Yield the reason why a run has no verdict, if the kit could not go on with a server."""
     for note in notes:
-        if type(note) is FailureNote and note.kind == "unsure":
+        if type(note) is FailureNote and note.kind == "unsupported":
+            yield note.message
+        elif type(note) is FailureNote and note.kind == "unsure":
             stack = " < ".join(f"{it.function} ({it.place})" for it in own_frames(note.stack))
             yield (
                 f"a goroutine of server {note.server} computes for seconds without a lock or a "

@@ -23,7 +23,7 @@ from model_check.recorded.threaded.world.effects import (
     repeated_applications,
     skips_repetitions,
 )
-from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, unsure_loops
+from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, obstacles_of_kit
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
@@ -248,7 +248,7 @@ class _Judges:
         yield from self._ended.notes.get("cut", ())
         if self._history and verdict_of(self._history) == "undecided":
             yield "its history is too hard to check"
-        yield from unsure_loops(self._notes)
+        yield from obstacles_of_kit(self._notes)
 
     def _checks(self) -> frozenset[str]:
         shows_values = self._answers or self._all_applied or any(self._whole)

@@ -181,8 +181,9 @@ class SettledNote(ServerNote, kw_only=True):
 class FailureNote(ServerNote, kw_only=True):
     """A server fails, which ends the run."""
 
-    kind: Literal["panic", "exit", "spin", "memory", "start", "unsure", "recovered"]
-    """``unsure`` is a loop that the kit can neither run nor tell from a wait."""
+    kind: Literal["panic", "exit", "spin", "memory", "start", "unsure", "unsupported", "recovered"]
+    """``unsure`` is a loop that the kit can neither run nor tell from a wait. ``unsupported`` says
+    that the supervisor cannot do what a program needs."""
     message: str = ""
     stack: str = ""
 

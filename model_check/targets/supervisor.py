@@ -1,0 +1,107 @@
+"""Builds the world and the supervisor, which run a Raft that is a Linux program.
+
+Both are Go programs of the kit for goroutines, and are built once for all projects. The user needs
+no Go for that: unless a fitting release is installed, raft-ref downloads one from Go's module proxy,
+as the go command itself would.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import platform
+import re
+import shutil
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from io import BytesIO
+from pathlib import Path
+from urllib.request import urlopen
+from zipfile import ZipFile
+
+from model_check.adapters.kits import GOROUTINES, kit_files, update_file
+from model_check.targets.cache import BuildCache, writing_to_cache
+from model_check.targets.errors import TargetError
+from model_check.targets.go import GoInstallation, GoUnusable, find_go
+from model_check.targets.go_overlay import RELEASES, SUPPORTED, TESTED_TOOLCHAIN, make_overlay
+from model_check.targets.toolchain import CompileError
+from raft_ref.files.text import abridged
+
+_PACKAGES = {"world": "./world", "supervisor": "./supervisor/main"}
+_TOOLCHAIN = f"v0.0.1-{TESTED_TOOLCHAIN}.linux-amd64"
+_TOOLCHAIN_SHA256 = "af4c06478303fdd1bfb335fab86c7ccb9b12e529044a946a16a1c4bcc779f8d7"
+
+
+def built_supervisor(say: Callable[[str], None]) -> Path:
+    """Return the directory with the programs ``world`` and ``supervisor``, after building them if
+    necessary. They stay until this process ends.
+
+    Raises:
+        TargetError: if they cannot be built.
+    """
+    if sys.platform != "linux":
+        raise TargetError("a Linux program can be checked only on Linux: use a virtual machine")
+    files, cache = kit_files(GOROUTINES), BuildCache("supervisor")
+    key = hashlib.sha256(repr(sorted(files.items())).encode()).hexdigest()[:16]
+    with writing_to_cache():
+        while (build := cache.use(key, "supervisor")) is None:
+            with cache.locked(lambda: say("waiting for another build of the supervisor")):
+                if cache.use(key, "supervisor") is None:
+                    go = _fitting_go(cache.work, say)
+                    say("building the supervisor, once for all projects")
+                    cache.add(key, _compiled(go, files, cache.work))
+    return build
+
+
+def _compiled(go: GoInstallation, files: dict[str, str], work: Path) -> Path:
+    kit, output = work / "kit", work / "output"
+    for folder in kit, output:
+        shutil.rmtree(folder, ignore_errors=True)
+    for name, text in files.items():
+        update_file(kit / name, text)
+    overlay = make_overlay(go.root, work / "overlay", [kit])
+    flags = "-trimpath", "-buildvcs=false", overlay.write(work / "overlay" / "overlay.json")
+    try:
+        for program, package in _PACKAGES.items():
+            go.run(["build", *flags, "-o", output / program, package], kit, overlay.environment)
+    except CompileError as error:
+        problem = abridged(" ".join(error.output.split()), 400)
+        raise TargetError(f"the supervisor does not compile with {go.version}: {problem}") from None
+    return output
+
+
+def _fitting_go(work: Path, say: Callable[[str], None]) -> GoInstallation:
+    """Return the installed Go if the kit's patches fit it, and else a downloaded one."""
+    with suppress(GoUnusable):
+        if f"1.{(go := find_go(work, may_switch=False)).minor}" in RELEASES:
+            return go
+    root = work / TESTED_TOOLCHAIN
+    if not root.exists():
+        say(f"downloading {TESTED_TOOLCHAIN} to build the supervisor (76 MB, once)")
+        partial = work / "download"
+        with ZipFile(BytesIO(_downloaded_toolchain())) as archive:
+            archive.extractall(partial)
+        unpacked = partial / f"golang.org/toolchain@{_TOOLCHAIN}"
+        for program in *unpacked.glob("bin/*"), *unpacked.glob("pkg/tool/*/*"):
+            program.chmod(0o755)
+        for manifest in unpacked.rglob("_go.mod"):  # a module's archive can have no other module
+            manifest.rename(manifest.with_name("go.mod"))
+        unpacked.rename(root)
+    return GoInstallation(root / "bin/go", root, TESTED_TOOLCHAIN, "linux", "amd64")
+
+
+def _downloaded_toolchain() -> bytes:
+    remedy = f"install Go {SUPPORTED}, with which raft-ref builds its supervisor"
+    proxies = re.findall(r"https?://[^,|]+", os.environ.get("GOPROXY") or "https://proxy.golang.org")
+    if platform.machine() != "x86_64" or not proxies:
+        raise TargetError(f"there is no fitting Go, and none can be downloaded: {remedy}")
+    url = f"{proxies[0].rstrip('/')}/golang.org/toolchain/@v/{_TOOLCHAIN}.zip"
+    try:
+        with urlopen(url, timeout=60) as answer:  # noqa: S310 - only HTTP
+            data: bytes = answer.read()
+    except OSError as error:
+        raise TargetError(f"cannot download Go ({error}): check GOPROXY, or {remedy}") from None
+    if hashlib.sha256(data).hexdigest() != _TOOLCHAIN_SHA256:
+        raise TargetError(f"the download of Go has a wrong checksum: check GOPROXY, or {remedy}")
+    return data

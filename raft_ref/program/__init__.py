@@ -1,0 +1,122 @@
+"""The adapter for a Raft that is a Linux program; see ``docs/how-to/check-a-program.md``.
+
+An adapter is a file with one subclass of `Program`. raft-ref makes an instance of it for each life
+of each server, on that server's simulated machine. So the instance reaches the server by its own
+client protocol, with any client library, and can read the server's files.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+__all__ = ["Program", "State"]
+
+
+class State(NamedTuple):
+    """A server's state at one moment. Leave out any part that the server does not tell."""
+
+    term: int | None = None
+    role: str | bool | None = None
+    """A name such as ``"Leader"``, or whether the server itself believes that it leads `term`."""
+    commit: int | None = None
+    """The index of the last entry that it knows to be committed."""
+
+
+class Program:
+    """The command line of a server, and the calls of its clients.
+
+    `election_timeout`, `command` and `write` are needed. Each further method lets raft-ref find
+    more. Clients call any server, also a follower, and each call has a thread of its own. A call
+    fails by raising an exception. By default, a socket gives up after `timeout`.
+    """
+
+    election_timeout: float
+    """The longest time in seconds that a follower waits for a leader. The lengths of all faults are
+    multiples of it."""
+    servers: int = 0
+    """The number of first members. By default, that is the project's setting, or else 3 or 5."""
+    spares: int = 0
+    """The number of further servers, which start outside the cluster; see `add_server`."""
+    without: Sequence[str] = ()
+    """The faults that the Raft does not claim to survive, such as ``["power_losses"]``."""
+    disk_faults: Sequence[str] = ()
+    """The faults of the disk to switch on, such as ``["sync_errors"]``."""
+    at_least_once: bool = False
+    """Whether one `write` may take effect several times, as when a client library retries it."""
+    clock_drift: float = 0
+    """The share by which a monotonic clock may run fast or slow: the bound on which a lease relies."""
+    force_restarts: bool = False
+    """Whether to crash the servers even if they seem to store nothing."""
+    ignore_messages: bool = False
+    """Whether raft-ref misreads the messages between the servers, and must not judge them."""
+
+    id: int
+    """This server's number, from 1."""
+    members: Sequence[int]
+    """The numbers of the cluster's first members."""
+    host: str
+    """This server's IP address. Each server has its own, so all can use the same ports."""
+    hosts: Mapping[int, str]
+    """The IP address of each server, with the spares."""
+    dir: str
+    """A directory for this server's files, which is empty in its first life."""
+    life: int
+    """1 at the first start, and one more after each crash."""
+    options: Mapping[str, str]
+    """The project's options."""
+    environment: dict[str, str]
+    """The variables that the server gets. `command` may change them."""
+    timeout: float
+    """The time in seconds after which a call should give up."""
+    snapshot_threshold: Callable[[], int]
+    """Returns the number of entries after which the Raft should take a snapshot. It differs between
+    runs, since each fixed number hides some bugs."""
+
+    def command(self) -> Sequence[str]:
+        """Return the command line of this server, which must stay in the foreground.
+
+        It runs in the project's directory. This method may first write files, or run other
+        programs. All of that stays on this server's machine.
+        """
+        raise NotImplementedError
+
+    def write(self, key: str, value: str) -> None:
+        """Set a key, and return only if that is committed. After an error, it may still be."""
+        raise NotImplementedError
+
+    def read(self, key: str) -> str | bytes | None:
+        """Return the value of a key, or None, by a read that claims to be linearizable."""
+        raise NotImplementedError
+
+    def local(self, key: str) -> str | bytes | None:
+        """Return the value of a key in this server's own state machine, which may lag."""
+        raise NotImplementedError
+
+    def read_all(self) -> Iterable[str | bytes]:
+        """Return all values of a state machine that keeps every write, such as a log or a set."""
+        raise NotImplementedError
+
+    def delete(self, key: str) -> None:
+        """Remove a key, and return as `write` does."""
+        raise NotImplementedError
+
+    def compare_and_set(self, key: str, value: str, expected: str | None) -> bool:
+        """Set a key only if it has the ``expected`` value or none, and return whether it had."""
+        raise NotImplementedError
+
+    def state(self) -> State:
+        """Return this server's state. All its parts must come from one answer of the server."""
+        raise NotImplementedError
+
+    def take_snapshot(self) -> None:
+        """Ask this server for a snapshot."""
+        raise NotImplementedError
+
+    def add_server(self, id: int) -> None:  # noqa: A002 - as the attribute
+        """Make a spare a voter, and return once that is committed."""
+        raise NotImplementedError
+
+    def remove_server(self, id: int) -> None:  # noqa: A002 - as the attribute
+        """Remove a voter, and return once that is committed."""
+        raise NotImplementedError

@@ -1,0 +1,204 @@
+"""Runs the user's `Program` for one life of a server, under the kit's supervisor.
+
+The messages on descriptor 3 are those of the Go package ``protocol``, in JSON. This process starts
+hundreds of times in a check, so it imports little.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import socket
+import time
+from _queue import SimpleQueue
+from _thread import start_new_thread
+from collections.abc import Callable
+from typing import Any, NoReturn
+
+from raft_ref.program import Program, State
+from raft_ref.program.settings import AdapterMistake, defines, description, load_program, require
+
+_SUPERVISOR = 3
+_DIR = "/raft-ref/data"
+_CALL_TIMEOUT = 6
+"""The time after which the world's clients give up, in election timeouts."""
+_SAMPLES_PER_TIMEOUT = 5
+_METHODS = {
+    "write": "write",
+    "read": "read",
+    "local": "local",
+    "read-all": "read_all",
+    "delete": "delete",
+    "cas": "compare_and_set",
+    "state": "state",
+    "call": "take_snapshot",
+    "add": "add_server",
+    "remove": "remove_server",
+}
+"""The method for each part of an adapter, by the world's name."""
+_ROLES = {"pre": "pre-candidate", "cand": "candidate", "lead": "leader", "follow": "follower"}
+_MISTAKES = AdapterMistake, NameError, AttributeError, TypeError, ImportError, NotImplementedError
+"""The exceptions that a fault of the cluster does not explain."""
+
+
+def main(path: str, setup_text: str) -> None:
+    """Describe the cluster, or serve one life, as the world's ``protocol.Setup`` asks."""
+    setup = json.loads(setup_text)
+    try:
+        program = load_program(path)
+        if setup["Describe"]:
+            _report(Description=description(program, setup["Describe"]))
+        else:
+            _serve(_started(program, setup))
+    except Exception as error:  # noqa: BLE001 - the user's code
+        _give_up(error)
+
+
+def _report(**fields: object) -> None:
+    os.write(_SUPERVISOR, json.dumps(fields).encode())
+
+
+def _give_up(error: BaseException) -> NoReturn:
+    """End the check with an error in the adapter, and its line."""
+    import traceback
+
+    frames = traceback.extract_tb(error.__traceback__)
+    own = [it for it in frames if it.filename.startswith(os.getcwd()) and "/lib/" not in it.filename]
+    own = [it for it in own if os.path.dirname(it.filename) != os.path.dirname(__file__)]
+    place = f" (line {own[-1].lineno} of {os.path.relpath(own[-1].filename)})" if own else ""
+    kind = "" if isinstance(error, AdapterMistake) else f"{type(error).__name__}: "
+    is_missing = isinstance(error, ModuleNotFoundError)
+    remedy = ": install it with the Python that runs raft-ref" * is_missing
+    os.write(2, f"\nthe adapter is wrong: {kind}{error}{place}{remedy}\n".encode())
+    os._exit(1)
+
+
+def _started(program: type[Program], setup: dict[str, Any]) -> Program:
+    """Return the adapter of this life, whose server the supervisor then starts."""
+    adapter, uses_threshold = program(), list[bool]()
+    adapter.id, adapter.life, adapter.members = setup["ID"], setup["Life"], setup["Members"]
+    adapter.hosts = {int(number): host for number, host in setup["Addresses"].items()}
+    adapter.host, adapter.dir = adapter.hosts[adapter.id], _DIR
+    adapter.options, adapter.environment = setup["Options"] or {}, dict(os.environ)
+    adapter.timeout = _CALL_TIMEOUT * program.election_timeout
+    socket.setdefaulttimeout(adapter.timeout)
+
+    def snapshot_threshold() -> int:
+        uses_threshold.append(True)
+        return int(setup["SnapshotThreshold"])
+
+    adapter.snapshot_threshold = snapshot_threshold
+    command = adapter.command()
+    require(
+        isinstance(command, list | tuple) and command,
+        f"command returns {command!r}: return a list of the program and its arguments",
+    )
+    has = [part for part, method in _METHODS.items() if defines(program, method)]
+    _report(
+        Command=[*map(str, command)],
+        Env=[f"{name}={value}" for name, value in adapter.environment.items()],
+        Started={"Has": has, "Calls": ["snapshot"] * ("call" in has)},
+    )
+    if uses_threshold:
+        _report(UsesThreshold=True)
+    return adapter
+
+
+def _serve(adapter: Program) -> None:
+    """Hand each request to an idle thread, or to a new one."""
+    requests, idle = SimpleQueue[bytes](), list[None]()
+
+    def work() -> None:
+        while True:
+            _answer(adapter, json.loads(requests.get()))
+            idle.append(None)
+
+    if defines(type(adapter), "state"):
+        start_new_thread(_sample, (adapter,))
+    with open(_SUPERVISOR, "rb", closefd=False) as lines:
+        for line in lines:
+            requests.put(line)
+            if idle:
+                idle.pop()
+            else:
+                start_new_thread(work, ())
+
+
+def _attempt(call: Callable[[], str]) -> dict[str, object]:
+    """Return the outcome of a call, as the fields of a ``protocol.Answer``."""
+    try:
+        return {"Value": call()}
+    except _MISTAKES as error:
+        _give_up(error)
+    except BaseException as error:  # noqa: BLE001 - any other exception fails the call
+        return {"HasFailed": True, "Error": f"{type(error).__name__}: {error}"}
+
+
+def _answer(adapter: Program, request: dict[str, Any]) -> None:
+    kind, key, value = request["Kind"], request.get("Key", ""), request.get("Value", "")
+    arguments = {
+        "write": (key, value),
+        "cas": (key, value, request.get("Expected")),
+        **dict.fromkeys(("read", "local", "delete"), (key,)),
+        **dict.fromkeys(("add", "remove"), (request.get("Member"),)),
+    }.get(kind, ())
+
+    def call() -> str:
+        method = _METHODS[kind]
+        result = getattr(adapter, method)(*arguments)
+        if kind == "cas":
+            require(type(result) is bool, f"{method} returns {result!r}: return True or False")
+            return value[: len("v0000")] if result else ""
+        if kind == "read-all":
+            return ",".join(re.findall(r"v\d{4}", " ".join(_text(method, it) for it in result)))
+        if kind in ("read", "local"):
+            return _text(method, result)
+        # An adapter that returns False or an answer for an error would acknowledge a failed write.
+        require(result is None, f"{method} returns {result!r:.60}: return nothing, and raise at an error")
+        return ""
+
+    _report(Answer={"ID": request.get("ID", 0), **_attempt(call)})
+
+
+def _text(method: str, value: object) -> str:
+    if isinstance(value, bytes):
+        return value.decode("utf-8", "replace")
+    require(isinstance(value, str | None), f"{method} returns {value!r:.60}: return a text or None")
+    return str(value or "")
+
+
+def _sample(adapter: Program) -> None:
+    """Report the changes of the server's state, for ever."""
+    known = dict[str, object]()
+
+    def sample() -> str:
+        state = adapter.state()
+        require(isinstance(state, State), f"state returns {state!r:.60}: return a State")
+        for name, number in ("term", state.term), ("commit", state.commit):
+            require(number is None or type(number) is int, f"State.{name} is {number!r}: give an int")
+        report({"term": state.term, "role": _role(state.role), "commit": state.commit})
+        return ""
+
+    def report(parts: dict[str, object]) -> None:
+        if change := {name: it for name, it in parts.items() if it not in (None, known.get(name))}:
+            known.update(change)
+            _report(Change=change)
+
+    while True:
+        time.sleep(adapter.election_timeout / _SAMPLES_PER_TIMEOUT)
+        if "Error" in _attempt(sample) and "role" in known:
+            report({"role": "other"})  # the last role may be long over
+
+
+def _role(role: str | bool | None) -> str | None:
+    """Return the world's name of a role.
+
+    >>> _role("StatePreCandidate"), _role("LEADER"), _role(False), _role("learner")
+    ('pre-candidate', 'leader', 'follower', 'other')
+    """
+    if isinstance(role, bool):
+        return "leader" if role else "follower"
+    name = re.sub("^(raft)?_?(state|role)?_?", "", str(role).lower())
+    fitting = (known for start, known in _ROLES.items() if name.startswith(start))
+    return None if role is None else next(fitting, "other")

@@ -1,0 +1,118 @@
+"""Loads the user's `Program`, checks its settings, and describes the cluster to the world."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Sequence
+
+from raft_ref.program import Program
+
+FAULTS = (
+    "restarts",
+    "power_losses",
+    "resets",
+    "long_pauses",
+    "snapshots",
+    "clock_jumps",
+    "large_commands",
+    "dead_connections",
+)
+DISK_FAULTS = (
+    "write_errors",
+    "sync_errors",
+    "read_errors",
+    "reordered_writes",
+    "reordered_completions",
+    "torn_records",
+    "bad_records",
+)
+"""Both lists have the order of their bits in the Go package ``protocol``."""
+_MOST_SERVERS = 15
+
+
+class AdapterMistake(Exception):
+    """The adapter is wrong. The message says what to do."""
+
+
+def require(holds: object, problem: str) -> None:
+    """Raise `AdapterMistake` unless a condition ``holds``."""
+    if not holds:
+        raise AdapterMistake(problem)
+
+
+def load_program(path: str) -> type[Program]:
+    """Run the adapter's file as a module, and return the last subclass that it defines."""
+    module = sys.modules["adapter"] = type(sys)("adapter")
+    module.__file__ = path = os.path.abspath(path)
+    sys.path[0] = os.path.dirname(path)
+    with open(path, "rb") as file:
+        exec(compile(file.read(), path, "exec"), vars(module))  # noqa: S102 - the user's adapter
+    classes = (it for it in vars(module).values() if isinstance(it, type))
+    programs = [it for it in classes if issubclass(it, Program) and it.__module__ == "adapter"]
+    require(programs, "it defines no subclass of raft_ref.program.Program: add one")
+    return programs[-1]
+
+
+def defines(program: type[Program], method: str) -> bool:
+    """Return whether the adapter has its own form of a method."""
+    return getattr(program, method) is not getattr(Program, method)
+
+
+def description(program: type[Program], usual_size: int) -> dict[str, object]:
+    """Return the ``protocol.Description`` of a cluster that by default has ``usual_size`` members.
+
+    Raises:
+        AdapterMistake: if a setting is wrong.
+    """
+    from difflib import get_close_matches  # which no server's life needs
+
+    known = {*vars(Program), *Program.__annotations__}
+    for name in (it for it in dir(program) if it not in known and it[0] != "_"):
+        for close in get_close_matches(name.lower(), known, 1, 0.87):
+            require(name in Program.__annotations__, f"it has {name}: rename that, or write {close}")
+    for method in "command", "write":
+        require(defines(program, method), f"{program.__name__} has no method {method}: add it")
+    timeout = getattr(program, "election_timeout", None)
+    require(
+        isinstance(timeout, int | float) and 0.001 <= timeout <= 60,
+        f"election_timeout is {timeout!r}: give your Raft's longest one in seconds, such as 0.3",
+    )
+    size, spares = program.servers or usual_size, program.spares
+    require(
+        type(size) is type(spares) is int and 0 < size <= size + spares <= _MOST_SERVERS,
+        f"servers is {size!r}, and spares {spares!r}: give at most {_MOST_SERVERS} in all",
+    )
+    require(
+        isinstance(program.clock_drift, int | float) and 0 <= program.clock_drift <= 0.5,
+        f"clock_drift is {program.clock_drift!r}: give a share from 0 to 0.5, such as 0.05",
+    )
+    without = _bits("without", program.without, FAULTS)
+    disk_faults = _bits("disk_faults", program.disk_faults, DISK_FAULTS)
+    for fault, needed in (
+        ("reordered_writes", {"restarts", "power_losses"}),
+        ("torn_records", {"restarts", "power_losses"}),
+        ("bad_records", {"restarts"}),
+    ):
+        for missing in sorted(needed.intersection(program.without)):
+            require(fault not in program.disk_faults, f"{fault} needs {missing}: remove one of them")
+    return {
+        "ElectionTimeout": round(program.election_timeout * 1e9),
+        "Members": [*range(1, size + 1)],
+        "Spares": [*range(size + 1, size + spares + 1)],
+        "Addresses": {number: f"10.0.0.{number}" for number in range(1, size + spares + 1)},
+        "Without": without,
+        "DiskFaults": disk_faults,
+        "ClockDrift": program.clock_drift,
+        "AtLeastOnce": bool(program.at_least_once),
+        "ForceRestarts": bool(program.force_restarts),
+        "IgnoreMessages": bool(program.ignore_messages),
+    }
+
+
+def _bits(setting: str, given: Sequence[str], names: Sequence[str]) -> int:
+    require(
+        isinstance(given, list | tuple | set | frozenset) and all(it in names for it in given),
+        f"{setting} is {given!r}: give a list with some of {', '.join(names)}",
+    )
+    return sum(1 << names.index(name) for name in {*given})
