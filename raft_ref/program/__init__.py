@@ -46,6 +46,10 @@ class Program:
     """Whether one `write` may take effect several times, as when a client library retries it."""
     clock_drift: float = 0
     """The share by which a monotonic clock may run fast or slow: the bound on which a lease relies."""
+    exact_states: bool = False
+    """Whether `state` returns the server's own variables at one moment. Many status pages mix older
+    and newer values. So by default, a violation that only states show is no finding, but makes the
+    check inconclusive."""
     force_restarts: bool = False
     """Whether to crash the servers even if they seem to store nothing."""
     ignore_messages: bool = False
@@ -106,7 +110,7 @@ class Program:
         raise NotImplementedError
 
     def state(self) -> State:
-        """Return this server's state. All its parts must come from one answer of the server."""
+        """Return this server's state; see `exact_states`."""
         raise NotImplementedError
 
     def take_snapshot(self) -> None:

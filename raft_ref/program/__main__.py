@@ -1,4 +1,4 @@
-"""``python -m raft_ref.program ADAPTER SETUP``, which only the kit's supervisor runs."""
+"""``python -m raft_ref.program ADAPTER``, which only the kit's supervisor runs."""
 
 import sys
 

@@ -1,19 +1,21 @@
 """Runs the user's `Program` for one life of a server, under the kit's supervisor.
 
-The messages on descriptor 3 are those of the Go package ``protocol``, in JSON. This process starts
-hundreds of times in a check, so it imports little.
+The messages on descriptor 3 are those of the Go package ``protocol``, in JSON. The supervisor copies
+this process for each life, at its first read of that descriptor.
 """
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import re
 import socket
+import sys
 import time
 from _queue import SimpleQueue
 from _thread import start_new_thread
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
 from raft_ref.program import Program, State
@@ -42,15 +44,21 @@ _MISTAKES = AdapterMistake, NameError, AttributeError, TypeError, ImportError, N
 """The exceptions that a fault of the cluster does not explain."""
 
 
-def main(path: str, setup_text: str) -> None:
+def main(path: str) -> None:
     """Describe the cluster, or serve one life, as the world's ``protocol.Setup`` asks."""
-    setup = json.loads(setup_text)
     try:
         program = load_program(path)
-        if setup["Describe"]:
-            _report(Description=description(program, setup["Describe"]))
-        else:
-            _serve(_started(program, setup))
+        "host".encode("idna")  # as each connection would
+        gc.freeze()  # so that no copy of this process walks these objects
+        with open(_SUPERVISOR, "rb", closefd=False) as lines:
+            setup = json.loads(lines.readline())  # each life begins here, as a copy
+            if setup["Describe"]:
+                _report(Description=description(program, setup["Describe"]))
+            else:
+                if random := sys.modules.get("random"):
+                    random.seed()
+                _serve(_started(program, setup), lines)
+            lines.read()
     except Exception as error:  # noqa: BLE001 - the user's code
         _give_up(error)
 
@@ -105,7 +113,7 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
     return adapter
 
 
-def _serve(adapter: Program) -> None:
+def _serve(adapter: Program, lines: Iterable[bytes]) -> None:
     """Hand each request to an idle thread, or to a new one."""
     requests, idle = SimpleQueue[bytes](), list[None]()
 
@@ -116,13 +124,12 @@ def _serve(adapter: Program) -> None:
 
     if defines(type(adapter), "state"):
         start_new_thread(_sample, (adapter,))
-    with open(_SUPERVISOR, "rb", closefd=False) as lines:
-        for line in lines:
-            requests.put(line)
-            if idle:
-                idle.pop()
-            else:
-                start_new_thread(work, ())
+    for line in lines:
+        requests.put(line)
+        if idle:
+            idle.pop()
+        else:
+            start_new_thread(work, ())
 
 
 def _attempt(call: Callable[[], str]) -> dict[str, object]:

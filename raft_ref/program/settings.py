@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Sequence
+from difflib import get_close_matches
 
 from raft_ref.program import Program
 
@@ -65,8 +66,6 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
     Raises:
         AdapterMistake: if a setting is wrong.
     """
-    from difflib import get_close_matches  # which no server's life needs
-
     known = {*vars(Program), *Program.__annotations__}
     for name in (it for it in dir(program) if it not in known and it[0] != "_"):
         for close in get_close_matches(name.lower(), known, 1, 0.87):
@@ -105,6 +104,7 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         "DiskFaults": disk_faults,
         "ClockDrift": program.clock_drift,
         "AtLeastOnce": bool(program.at_least_once),
+        "DoubtsStates": not program.exact_states,
         "ForceRestarts": bool(program.force_restarts),
         "IgnoreMessages": bool(program.ignore_messages),
     }

@@ -32,6 +32,8 @@ WORLD = KITS.parent / "world"
 SUPERVISOR = KITS.parent / "supervisor"
 """The program that runs a Linux program as a server of that world."""
 
+_CLIENT = sys.executable, "-Bm", "raft_ref.program"
+"""The command that runs the adapter of a Linux program."""
 _Text = Annotated[str, msgspec.Meta(pattern=r"^\s*[^\s\0][^\0]*$")]
 _NEEDS = {
     "build": "adapter",
@@ -146,7 +148,7 @@ class Project:
             words = [str(self.directory / WORLD), "--", program, *words[1:]]
         elif self.table.program:
             world, supervisor, file = (str(self.directory / it) for it in (WORLD, SUPERVISOR, text))
-            words = [world, "--", supervisor, sys.executable, "-Bm", "raft_ref.program", file]
+            words = [world, "--", supervisor, str(self.directory), *_CLIENT, file]
         shell = "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory)
         return *self.launcher, *variables, *shell, *words
 

@@ -13,6 +13,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from model_check.adapters.kits import GOROUTINES, KITS, update_file
 from model_check.targets.errors import TargetError
@@ -155,5 +156,7 @@ def build_world(project: Project, environment: Mapping[str, str]) -> None:
 
 def start_failure(command: tuple[str, ...]) -> str:
     """Return why the ``command`` of such a project cannot start its adapter; empty if it can."""
-    exit_code, output = run_tool(command, Path.cwd(), os.environ | {"RAFT_REF_LAB_HELLO": "1"})
+    with TemporaryDirectory(prefix="raft-ref-runs-") as scratch:
+        settings = {"RAFT_REF_LAB_HELLO": "1", "RAFT_REF_LAB_SCRATCH": scratch}
+        exit_code, output = run_tool(command, Path.cwd(), os.environ | settings)
     return (abridged(" ".join(output.split()), 400) or "no message") if exit_code else ""

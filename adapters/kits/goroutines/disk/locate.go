@@ -33,9 +33,6 @@ var (
 	probesFile      = os.Getenv("RAFT_REF_PROBES")
 )
 
-// WorkingDir returns the working directory that the server sees.
-func WorkingDir() string { return workingDir }
-
 func private(name string) string { return filesDir + name }
 
 func isWithin(name, dir string) bool {

@@ -4,8 +4,10 @@ package link
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -215,10 +217,13 @@ func (p *Process) reap() (status syscall.WaitStatus) {
 	}
 }
 
-// AwaitOrphans returns once no process of the run is left. All servers must have been killed.
-func AwaitOrphans() {
-	for _, err := syscall.Wait4(-1, nil, syscall.WALL, nil); err != syscall.ECHILD; {
-		_, err = syscall.Wait4(-1, nil, syscall.WALL, nil)
+// KillOrphans ends the processes that the servers have left, and waits for them.
+func KillOrphans() {
+	children, _ := os.ReadFile("/proc/thread-self/children")
+	for text := range strings.FieldsSeq(string(children)) {
+		if pid, err := strconv.Atoi(text); err == nil {
+			(&Process{pid: pid}).reap()
+		}
 	}
 }
 

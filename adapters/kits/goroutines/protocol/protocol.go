@@ -103,6 +103,8 @@ type Description struct {
 	ClockDrift      float64
 
 	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages, BarePOSIX, AtLeastOnce bool
+	// DoubtsStates says that a sample may mix older and newer values, as the status page of a program may.
+	DoubtsStates bool `json:",omitempty"`
 }
 
 // Faults is a set of kinds of faults.

@@ -63,16 +63,21 @@ func (t *thread) run() {
 		if logsCalls {
 			fmt.Printf("thread %d: %s%x = %d\n", t.id, names[number], a, result)
 		}
-		switch result {
-		case byKernel:
-			continue
-		case restart:
-			t.regs.rip -= uint64(len(systemCall))
-			result = int64(number)
-		}
-		t.regs.load(uint64(result), a)
-		t.setRegisters(&t.regs)
+		t.finish(result, number, a)
 	}
+}
+
+// finish gives the thread the result of its call.
+func (t *thread) finish(result int64, number uint64, a args) {
+	switch result {
+	case byKernel:
+		return
+	case restart:
+		t.regs.rip -= uint64(len(systemCall))
+		result = int64(number)
+	}
+	t.regs.load(uint64(result), a)
+	t.setRegisters(&t.regs)
 }
 
 // attempt returns the result of a handler, or the error with which it panics.

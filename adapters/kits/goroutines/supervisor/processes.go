@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-	"unsafe"
 )
 
 // A process is a traced process.
@@ -95,14 +94,13 @@ func clone(t *thread, a args) int64 {
 	if !t.resume(syscall.PTRACE_SYSCALL) {
 		return byKernel // it has failed, or is made again after a signal
 	}
-	var tid uint64
-	t.ptrace(syscall.PTRACE_GETEVENTMSG, 0, unsafe.Pointer(&tid))
+	tid := t.newChild()
 	var child *thread
 	if flags&syscall.CLONE_THREAD != 0 {
-		child = t.newThread(int(tid), newID())
+		child = t.newThread(tid, newID())
 	} else {
 		p := newProcess(t.process)
-		p.pid, p.sharesMemory = int(tid), flags&syscall.CLONE_VFORK != 0
+		p.pid, p.sharesMemory = tid, flags&syscall.CLONE_VFORK != 0
 		child = p.newThread(p.pid, p.id)
 	}
 	child.awaitStop()

@@ -29,10 +29,10 @@ const (
 
 // registers is the kernel's user_regs_struct.
 type registers struct {
-	_                                    [7]uint64
+	r15, r14, r13, r12, rbp, rbx, r11    uint64
 	r10, r9, r8, rax, rcx, rdx, rsi, rdi uint64
 	call, rip                            uint64
-	_                                    [10]uint64
+	others                               [10]uint64
 }
 
 // args are the arguments of a system call.
@@ -52,6 +52,10 @@ var (
 	order = binary.LittleEndian
 	// earlyStops has the new threads that have stopped before their parents have reported them.
 	earlyStops = map[int]bool{}
+	// running is the thread that has run last.
+	running *thread
+	// ownProcessor is the mask with the processor of the supervisor and all its threads.
+	ownProcessor [128]byte
 )
 
 // raw makes a system call of the supervisor's own, past the kit's hooks. An error is negative.
@@ -84,10 +88,11 @@ func prepareTracing() {
 	check(syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{}))
 	// Only one thread runs at a time, and a switch between processors costs more than a stop.
 	var cpu uint32
-	var cpus [128]byte
 	raw(uintptr(numberOf("getcpu")), uintptr(unsafe.Pointer(&cpu)))
-	cpus[cpu/8%128] = 1 << (cpu % 8)
-	raw(syscall.SYS_SCHED_SETAFFINITY, 0, uintptr(len(cpus)), uintptr(unsafe.Pointer(&cpus)))
+	ownProcessor[cpu/8%128] = 1 << (cpu % 8)
+	raw(syscall.SYS_SCHED_SETAFFINITY, 0, uintptr(len(ownProcessor)), uintptr(unsafe.Pointer(&ownProcessor)))
+	const batch = 3 // SCHED_BATCH, with which a waking thread does not preempt the waker, which is about to sleep
+	raw(syscall.SYS_SCHED_SETSCHEDULER, 0, batch, uintptr(unsafe.Pointer(new(int32))))
 	var action struct{ handler, flags, restorer, mask uint64 }
 	const restarts = 0x10000000 // SA_RESTART
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), 0, uintptr(unsafe.Pointer(&action)), 8)
@@ -111,6 +116,7 @@ func (t *thread) resume(request int) (isEvent bool) {
 		if t.isGone {
 			runtime.Goexit()
 		}
+		running = t
 		t.publishTime()
 		syscall.RawSyscall6(syscall.SYS_PTRACE, uintptr(request), uintptr(t.tid), 0, uintptr(signal), 0, 0)
 		status := t.awaitStop()
@@ -184,16 +190,24 @@ func (t *thread) readCounter() bool {
 	return true
 }
 
-// inject lets a thread that is stopped at a call make another call, and returns its result.
-func (t *thread) inject(name string, given ...uint64) int64 {
+// jump makes a stopped thread continue with a call in injectorCode.
+func (t *thread) jump(name string, given ...uint64) {
 	var a args
 	copy(a[:], given)
-	saved, mask, all := t.regs, uint64(0), ^uint64(0)
-	t.ptrace(getSignalMask, 8, unsafe.Pointer(&mask))
-	t.ptrace(setSignalMask, 8, unsafe.Pointer(&all))
 	t.regs.load(numberOf(name), a)
 	t.regs.rip = injector
 	t.setRegisters(&t.regs)
+}
+
+// newChild returns the id of the thread or process that the thread has just created.
+func (t *thread) newChild() int { return int(must(syscall.PtraceGetEventMsg(t.tid))) }
+
+// inject lets a thread that is stopped at a call make another call, and returns its result.
+func (t *thread) inject(name string, given ...uint64) int64 {
+	saved, mask, all := t.regs, uint64(0), ^uint64(0)
+	t.ptrace(getSignalMask, 8, unsafe.Pointer(&mask))
+	t.ptrace(setSignalMask, 8, unsafe.Pointer(&all))
+	t.jump(name, given...)
 	t.resume(syscall.PTRACE_CONT)
 	t.ptrace(setSignalMask, 8, unsafe.Pointer(&mask))
 	result := int64(t.regs.rdi)

@@ -155,6 +155,8 @@ func (w *world) describe(count int) {
 	options.Ended = func(ending link.Ending) {
 		if ending.Kind == link.Refused {
 			w.refuse("%s", refusalText(ending))
+		} else if ending.Kind == link.Unsupported {
+			w.fail(s, string(ending.Kind), ending)
 		}
 		w.refuse("the adapter ends before it calls goroutines.Main: %s", endingText(ending))
 	}

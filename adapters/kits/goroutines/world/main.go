@@ -204,7 +204,7 @@ func (w *world) exit(code int) {
 		}
 		s.disk.Remove()
 	}
-	link.AwaitOrphans()
+	link.KillOrphans()
 	flushOutput()
 	steering.Flush()
 	os.Exit(code)

@@ -105,7 +105,7 @@ func (w *world) noteWorld() {
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),
-		"scenes": w.sceneCount, "at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages,
+		"scenes": w.sceneCount, "at_least_once": w.AtLeastOnce, "ignores_messages": w.IgnoreMessages, "doubts_states": w.DoubtsStates,
 	})
 }
 

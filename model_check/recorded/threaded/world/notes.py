@@ -51,6 +51,8 @@ class WorldNote(Note, kw_only=True):
     """The parts of the adapter without which there is no pass."""
     scenes: int = 0
     ignores_messages: bool = False
+    doubts_states: bool = False
+    """Whether a sample may mix older and newer values, as the status page of a program may."""
     at_least_once: bool = False
     """Whether the adapter allows a write to take effect several times."""
     undecoded: str = ""

@@ -1,0 +1,137 @@
+// This file starts the client, and carries its messages.
+//
+// Python and a client library take longer to start than most lives last. So the first supervisor of a run lets the
+// client load the adapter, and leaves it asleep as a fork server. Each life then gets a copy of that process.
+
+package supervisor
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"strconv"
+	"syscall"
+	"unsafe"
+
+	"raftref/goroutines/link"
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/wall"
+)
+
+// A launch is the client's first message in a life.
+type launch struct {
+	Command, Env []string
+	Started      protocol.Started
+}
+
+// A mailbox is the client's descriptor 3. It reads the protocol.Setup and then each protocol.Request as a line.
+// Each write is a protocol.Report, or the launch.
+type mailbox struct {
+	requests []byte
+	launches chan launch
+}
+
+const (
+	// clientID is the id of the client's process, which all its copies must share.
+	clientID = 999
+	// parkedRegisters is the address at which the fork server has the registers for its copies.
+	parkedRegisters = scratch + page
+)
+
+var (
+	client mailbox
+	// onFirstRead, unless nil, takes the client's thread once that has loaded the adapter.
+	onFirstRead func(*thread)
+)
+
+func (m *mailbox) events() uint32 { return pollOut | when(len(m.requests) > 0, pollIn) }
+func (m *mailbox) close()         {}
+
+func (m *mailbox) add(request []byte) {
+	m.requests = append(append(m.requests, request...), '\n')
+	changed()
+}
+
+func (m *mailbox) read(data []byte) (int, syscall.Errno) {
+	if onFirstRead != nil {
+		onFirstRead(running)
+	}
+	count := copy(data, m.requests)
+	m.requests = m.requests[count:]
+	return count, syscall.Errno(when(count == 0, int(syscall.EAGAIN)))
+}
+
+func (m *mailbox) write(data []byte) (int, syscall.Errno) {
+	if m.launches == nil {
+		link.Send(link.Server, data)
+		return len(data), 0
+	}
+	var given launch
+	check(json.Unmarshal(data, &given))
+	m.launches <- given
+	m.launches = nil
+	return len(data), 0
+}
+
+// startClient starts this life's copy of the client, which first runs when the caller blocks.
+func startClient(dir string, command []string) {
+	server := newProgram(dir, true).newThread(forkServer(dir, command), clientID)
+	if raw(syscall.SYS_PTRACE, syscall.PTRACE_ATTACH, uintptr(server.tid)) < 0 {
+		unsupported("this kernel forbids attaching to a process", tracingRemedy)
+	}
+	server.pid = server.tid
+	server.awaitStop()
+	check(syscall.PtraceSetOptions(server.tid, traceOptions))
+	server.getRegisters()
+	server.jump("clone", syscall.CLONE_PARENT|uint64(syscall.SIGCHLD))
+	server.resume(syscall.PTRACE_CONT)
+	p := newProgram(dir, true)
+	p.pid, p.hasImage = server.newChild(), true
+	server.resume(syscall.PTRACE_CONT)
+	server.park()
+	t := p.newThread(p.pid, clientID)
+	t.awaitStop()
+	raw(syscall.SYS_SCHED_SETAFFINITY, uintptr(t.tid), uintptr(len(ownProcessor)), uintptr(unsafe.Pointer(&ownProcessor)))
+	t.regs = get[registers](p, parkedRegisters)
+	t.finish(restart, t.regs.call, t.regs.args())
+	go t.run()
+}
+
+// forkServer returns the id of the run's fork server for a command. If there is none, it starts one.
+func forkServer(dir string, command []string) (pid int) {
+	// The real working directory is that of the server's disk, in the scratch directory of the run.
+	name := fmt.Sprintf("../fork-server-%x", crc32.ChecksumIEEE(fmt.Append(nil, command)))
+	wall.Directly(func() {
+		text, _ := os.ReadFile(name)
+		pid, _ = strconv.Atoi(string(text))
+	})
+	if pid != 0 {
+		return pid
+	}
+	parked := make(chan int)
+	onFirstRead = func(t *thread) {
+		const allowTracer = 0x59616d61 // PR_SET_PTRACER, which also holds for the world's children
+		if onFirstRead = nil; len(t.members) > 1 {
+			link.Fail("the adapter starts a thread while it is imported: create its clients in its methods")
+		}
+		put(t.process, parkedRegisters, t.regs)
+		t.inject("prctl", allowTracer, uint64(raw(syscall.SYS_GETPPID)))
+		t.inject("prctl", syscall.PR_SET_PDEATHSIG, 0)
+		t.park()
+		parked <- t.pid
+		select {}
+	}
+	newProgram(dir, true).start(command, environment())
+	pid = <-parked
+	wall.Directly(func() { check(os.WriteFile(name, []byte(strconv.Itoa(pid)), 0o600)) })
+	return pid
+}
+
+// park stops tracing the fork server. The world kills it. Failing that, it crashes after a sleep that outlasts any run.
+func (t *thread) park() {
+	put(t.process, scratch, syscall.Timespec{Sec: 1000})
+	t.jump("nanosleep", scratch)
+	check(syscall.PtraceDetach(t.tid))
+	delete(threads, t.tid)
+}
