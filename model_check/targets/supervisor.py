@@ -1,8 +1,8 @@
 """Builds the world and the supervisor, which run a Raft that is a Linux program.
 
 Both are Go programs of the kit for goroutines, and are built once for all projects. The user needs
-no Go for that: unless a fitting release is installed, raft-ref downloads one from Go's module proxy,
-as the go command itself would.
+no Go for that: unless a fitting release is installed, raft-ref downloads it from Go's module
+proxy, as the go command itself would.
 """
 
 from __future__ import annotations
@@ -93,7 +93,9 @@ def _fitting_go(work: Path, say: Callable[[str], None]) -> GoInstallation:
 
 def _downloaded_toolchain() -> bytes:
     remedy = f"install Go {SUPPORTED}, with which raft-ref builds its supervisor"
-    proxies = re.findall(r"https?://[^,|]+", os.environ.get("GOPROXY") or "https://proxy.golang.org")
+    proxies = re.findall(
+        r"https?://[^,|]+", os.environ.get("GOPROXY") or "https://proxy.golang.org"
+    )
     if platform.machine() != "x86_64" or not proxies:
         raise TargetError(f"there is no fitting Go, and none can be downloaded: {remedy}")
     url = f"{proxies[0].rstrip('/')}/golang.org/toolchain/@v/{_TOOLCHAIN}.zip"

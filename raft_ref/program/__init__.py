@@ -45,7 +45,7 @@ class Program:
     at_least_once: bool = False
     """Whether one `write` may take effect several times, as when a client library retries it."""
     clock_drift: float = 0
-    """The share by which a monotonic clock may run fast or slow: the bound on which a lease relies."""
+    """The share by which a monotonic clock may run fast or slow. Give the bound of your leases."""
     exact_states: bool = False
     """Whether `state` returns the server's own variables at one moment. Many status pages mix older
     and newer values. So by default, a violation that only states show is no finding, but makes the

@@ -1,7 +1,7 @@
 """Runs the user's `Program` for one life of a server, under the kit's supervisor.
 
-The messages on descriptor 3 are those of the Go package ``protocol``, in JSON. The supervisor copies
-this process for each life, at its first read of that descriptor.
+The messages on descriptor 3 are those of the Go package ``protocol``, in JSON. The supervisor
+copies this process for each life, at its first read of that descriptor.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def main(path: str) -> None:
                     random.seed()
                 _serve(_started(program, setup), lines)
             lines.read()
-    except Exception as error:  # noqa: BLE001 - the user's code
+    except Exception as error:
         _give_up(error)
 
 
@@ -72,7 +72,9 @@ def _give_up(error: BaseException) -> NoReturn:
     import traceback
 
     frames = traceback.extract_tb(error.__traceback__)
-    own = [it for it in frames if it.filename.startswith(os.getcwd()) and "/lib/" not in it.filename]
+    own = [
+        it for it in frames if it.filename.startswith(os.getcwd()) and "/lib/" not in it.filename
+    ]
     own = [it for it in own if os.path.dirname(it.filename) != os.path.dirname(__file__)]
     place = f" (line {own[-1].lineno} of {os.path.relpath(own[-1].filename)})" if own else ""
     kind = "" if isinstance(error, AdapterMistake) else f"{type(error).__name__}: "
@@ -138,7 +140,7 @@ def _attempt(call: Callable[[], str]) -> dict[str, object]:
         return {"Value": call()}
     except _MISTAKES as error:
         _give_up(error)
-    except BaseException as error:  # noqa: BLE001 - any other exception fails the call
+    except BaseException as error:
         return {"HasFailed": True, "Error": f"{type(error).__name__}: {error}"}
 
 
@@ -162,7 +164,10 @@ def _answer(adapter: Program, request: dict[str, Any]) -> None:
         if kind in ("read", "local"):
             return _text(method, result)
         # An adapter that returns False or an answer for an error would acknowledge a failed write.
-        require(result is None, f"{method} returns {result!r:.60}: return nothing, and raise at an error")
+        require(
+            result is None,
+            f"{method} returns {result!r:.60}: return nothing, and raise at an error",
+        )
         return ""
 
     _report(Answer={"ID": request.get("ID", 0), **_attempt(call)})
@@ -183,7 +188,9 @@ def _sample(adapter: Program) -> None:
         state = adapter.state()
         require(isinstance(state, State), f"state returns {state!r:.60}: return a State")
         for name, number in ("term", state.term), ("commit", state.commit):
-            require(number is None or type(number) is int, f"State.{name} is {number!r}: give an int")
+            require(
+                number is None or type(number) is int, f"State.{name} is {number!r}: give an int"
+            )
         report({"term": state.term, "role": _role(state.role), "commit": state.commit})
         return ""
 

@@ -69,7 +69,9 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
     known = {*vars(Program), *Program.__annotations__}
     for name in (it for it in dir(program) if it not in known and it[0] != "_"):
         for close in get_close_matches(name.lower(), known, 1, 0.87):
-            require(name in Program.__annotations__, f"it has {name}: rename that, or write {close}")
+            require(
+                name in Program.__annotations__, f"it has {name}: rename that, or write {close}"
+            )
     for method in "command", "write":
         require(defines(program, method), f"{program.__name__} has no method {method}: add it")
     timeout = getattr(program, "election_timeout", None)
@@ -82,9 +84,10 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         type(size) is type(spares) is int and 0 < size <= size + spares <= _MOST_SERVERS,
         f"servers is {size!r}, and spares {spares!r}: give at most {_MOST_SERVERS} in all",
     )
+    drift: object = program.clock_drift
     require(
-        isinstance(program.clock_drift, int | float) and 0 <= program.clock_drift <= 0.5,
-        f"clock_drift is {program.clock_drift!r}: give a share from 0 to 0.5, such as 0.05",
+        isinstance(drift, int | float) and 0 <= drift <= 0.5,
+        f"clock_drift is {drift!r}: give a share from 0 to 0.5, such as 0.05",
     )
     without = _bits("without", program.without, FAULTS)
     disk_faults = _bits("disk_faults", program.disk_faults, DISK_FAULTS)
@@ -94,7 +97,9 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         ("bad_records", {"restarts"}),
     ):
         for missing in sorted(needed.intersection(program.without)):
-            require(fault not in program.disk_faults, f"{fault} needs {missing}: remove one of them")
+            require(
+                fault not in program.disk_faults, f"{fault} needs {missing}: remove one of them"
+            )
     return {
         "ElectionTimeout": round(program.election_timeout * 1e9),
         "Members": [*range(1, size + 1)],

@@ -14,6 +14,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from model_check.findings.consequence import CLIENT_ANSWERS
+from model_check.findings.stall import PROGRESS
 from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
@@ -58,6 +59,8 @@ def calibrated(
             show(f"{seed} of {CALM_RUNS} runs without faults")
             run = _calm_run(harness, options, Path(name), seed)
             scenes, checks = run.world.scenes, checks | run.world.checks
+            if harness.is_program and not run.reached.get("committed entries"):
+                _refuse_idle_program(run)
             if _failures(run):
                 return Calibration(harness, scenes=scenes)  # even without faults
             for finding in run.found:
@@ -75,6 +78,16 @@ def calibrated(
         f"even without faults they seem to break {common[0].rule}: {common[0].summary}",
         scenes,
     )
+
+
+def _refuse_idle_program(run: JudgedRun) -> None:
+    """Raise `RefusedSettings` for a stall in which no write has ever succeeded. A wrong flag or
+    port explains that far more often than a bug of the Raft."""
+    for stall in (it for it in run.found if it.rule == PROGRESS):
+        raise RefusedSettings(
+            f"no write succeeds: {stall.summary}. Check the adapter's command and its write. "
+            "`raft-ref adapter test --verbose` shows what the servers print"
+        )
 
 
 def long_value_doubt(harness: Harness, options: Mapping[str, str], directory: Path) -> str | None:

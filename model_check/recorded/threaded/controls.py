@@ -49,6 +49,9 @@ def control_results(
 ) -> list[ControlResult]:
     """Return the result of each control that applies to the runs in ``scope``."""
     runs = {"amnesia": [Control.LOST_ENTRY, Control.FORGOTTEN_VOTE]}
+    # Many programs tell no term. The pass then says that it rests on what the clients have seen.
+    if harness.is_program and not (scope.checks["ElectionSafety"] or scope.mostly_judges_messages):
+        runs["amnesia"].remove(Control.FORGOTTEN_VOTE)
     if "read" in scope.has:
         runs["old-answer"] = [Control.STALE_READ]
     results = list[ControlResult]()
@@ -72,7 +75,8 @@ def _findings(harness: Harness, options: Mapping[str, str], name: str) -> Iterat
         with TemporaryDirectory(prefix="raft-ref-runs-") as folder, suppress(TargetError):
             spec = RunSpec(seed=seed, is_calm=True)
             ended = start_run(harness, spec, Path(folder), options, settings=settings)
-            yield from judge_run(ended, harness, Path(folder, "history")).found
+            run = judge_run(ended, harness, Path(folder, "history"))
+            yield from (*run.found, *run.world.doubted)
             own = notes_of(StateNote, read_notes(ended.noted))
             samples += (replace(it, server=it.server + seed * _RENAMING) for it in own)
     # If each server has its own terms, no damage gives a term two leaders. Then the record is

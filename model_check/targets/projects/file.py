@@ -264,6 +264,11 @@ def _validated(table: dict[str, Any], path: Path) -> ConformTable:
         shlex.split(table.get("adapter", ""), comments=True)
     except ValueError as error:
         raise _error(path, "adapter", f"adapter is no command ({error})", "correct it") from None
+    _require_fit_for_kind(table, path)
+    return msgspec.convert(table, ConformTable)
+
+
+def _require_fit_for_kind(table: dict[str, Any], path: Path) -> None:
     if table.get("program"):
         _require_fit_for_program(table, path)
     elif table.get("threads"):
@@ -271,7 +276,6 @@ def _validated(table: dict[str, Any], path: Path) -> ConformTable:
     elif key := next(filter(table.get, ("main_files", "rolling_upgrades")), ""):
         remedy = "set that for a Go Raft with goroutines, or delete it"
         raise _error(path, key, f"{key} needs threads = true", remedy)
-    return msgspec.convert(table, ConformTable)
 
 
 def _require_fit_for_program(table: dict[str, Any], path: Path) -> None:

@@ -146,7 +146,9 @@ def test_probes_do_not_change_a_run(monkeypatch):
 
 def test_the_probes_are_built_before_a_run_is_shortened(monkeypatch, capsys):
     before = []
-    monkeypatch.setattr(search, "shorten_examples", lambda *_: before.append(capsys.readouterr().err))
+    monkeypatch.setattr(
+        search, "shorten_examples", lambda *_: before.append(capsys.readouterr().err)
+    )
     plant(EXAMPLE, "isFree && isUpToDate", "isFree && (isUpToDate || true)")
     assert first_place() == "Node.RequestVote grants the vote"
     assert "with probes" in before[0]

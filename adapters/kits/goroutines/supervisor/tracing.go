@@ -22,7 +22,7 @@ const (
 	// stopAtExit is the signal of a stop at the end of a system call.
 	stopAtExit = syscall.SIGTRAP | 0x80
 	// spinLimit is the processor time for which a thread may compute without a system call.
-	spinLimit = 10 * time.Second
+	spinLimit = 5 * time.Second
 
 	tracingRemedy = "set kernel.yama.ptrace_scope to 0 or 1, allow ptrace and seccomp in the container, and use no debugger on raft-ref"
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from math import inf
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -86,6 +87,8 @@ class WorldRun:
     wire_obstacle: str = ""
     """The reason why the messages were not checked."""
     deviations: frozenset[str] = frozenset()
+    doubted: Sequence[RunFinding] = ()
+    """The violations that are no findings, since they rest on samples which may be inexact."""
     has_unjudged_gap: bool = False
     skips_repetitions: bool = False
     """Whether the adapter has reported a repeated command that has had no effect."""
@@ -196,6 +199,7 @@ class _Judges:
             warnings=world.warnings,
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,
+            doubted=self._doubted,
             has_unjudged_gap=self._applied.has_unjudged_gap,
             skips_repetitions=self._skips_repetitions,
             servers=len(world.servers),
@@ -214,9 +218,10 @@ class _Judges:
         # They also tell a second leader from a server that only sends entries without an election.
         is_unelected = any(it.rule in UNELECTED for it in self._messages.findings)
         superseded = {"LeaderCompleteness", *["ElectionSafety"] * is_unelected}
-        superseded &= {*self._states.properties}
+        superseded &= set() if self._world.doubts_states else {*self._states.properties}
         yield from (it for it in self._messages.findings if it.rule not in superseded)
-        yield from (*self._states.findings, *self._applied.findings)
+        yield from () if self._world.doubts_states else self._states.findings
+        yield from self._applied.findings
         clients = ClientJudge(
             notes=self._notes,
             orders=[*self._orders()],
@@ -230,14 +235,24 @@ class _Judges:
             effects += repeated_applications(self._repetitions, self._notes)
         if self._world.at_least_once:
             effects = [it for it in effects if it.signature.key != REPEATED_WRITE or it is answer]
-        # After damage, a server may have lost what it had stored.
-        is_damaged = any(" record" in text for text in self._ended.notes.get("condition", ()))
-        by_messages = {it.rule for it in self._messages.findings}
-        restarts = () if is_damaged else restart_findings(self._notes, self._states.elections)
-        effects += (it for it in restarts if it.rule not in by_messages)
+        effects += () if self._world.doubts_states else self._restart_findings()
         latest_first = sorted(effects, key=lambda finding: -finding.time)
         yield from {(it.rule, it.signature.key): it for it in latest_first}.values()
         yield from failure_findings(self._notes)
+
+    def _restart_findings(self) -> Iterator[RunFinding]:
+        # After damage, a server may have lost what it had stored.
+        if not any(" record" in text for text in self._ended.notes.get("condition", ())):
+            by_messages = {it.rule for it in self._messages.findings}
+            restarts = restart_findings(self._notes, self._states.elections)
+            yield from (it for it in restarts if it.rule not in by_messages)
+
+    @cached_property
+    def _doubted(self) -> list[RunFinding]:
+        """The violations that rest only on samples which may be inexact."""
+        if not self._world.doubts_states:
+            return []
+        return [*self._states.findings, *self._restart_findings()]
 
     def _orders(self) -> Iterator[ValueOrder]:
         """Yield all orders in which lives have applied or committed values."""
@@ -249,6 +264,12 @@ class _Judges:
         if self._history and verdict_of(self._history) == "undecided":
             yield "its history is too hard to check"
         yield from obstacles_of_kit(self._notes)
+        for finding in self._doubted:
+            yield (
+                f"the states say that {finding.summary}, but a status may mix older and newer "
+                "values. If the adapter's state is exact, set exact_states = True to see the "
+                "finding; if not, let it return only the parts that are"
+            )
 
     def _checks(self) -> frozenset[str]:
         shows_values = self._answers or self._all_applied or any(self._whole)
@@ -297,7 +318,7 @@ def check_of(finding: RunFinding) -> str:
 
 
 def _cost(world: WorldNote, notes: Sequence[Note]) -> int:
-    if any(note.kind in LIMITS for note in notes_of(FailureNote, notes)):
+    if any(note.kind in (*LIMITS, "unsupported") for note in notes_of(FailureNote, notes)):
         return _COST_OF_LIMIT
     length = int(world.t / (world.election_timeout_ms or inf) / _USUAL_LENGTH)
     least = _COST_OF_STALL if any(notes_of(StallNote, notes)) and length > 2 else 1

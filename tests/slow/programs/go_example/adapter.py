@@ -15,7 +15,11 @@ class Example(Program):
         return ["./server", self.id, self.dir, *(f"{self.hosts[it]}:7000" for it in self.members)]
 
     def ask(self, request):
-        lines = self.idle.pop() if self.idle else socket.create_connection((self.host, 8000)).makefile("rw")
+        lines = (
+            self.idle.pop()
+            if self.idle
+            else socket.create_connection((self.host, 8000)).makefile("rw")
+        )
         print(request, file=lines, flush=True)
         answer = lines.readline()
         self.idle.append(lines)
