@@ -106,6 +106,14 @@ def test_data_that_a_server_may_still_have_is_not_lost(play, case):
     assert [finding.rule for finding in made.findings] == ["Progress"]
 
 
+def test_a_power_loss_lists_each_lost_file_in_full(play):
+    made = next(made for made, servers in blackouts(play, "needs-name") if servers == 3)
+    told = " ".join(it.text for it in made.world.events if " loses " in it.text)
+    assert len({loss.file for loss in made.world.losses}) == 3
+    assert all(loss.file in told for loss in made.world.losses)
+    assert "..." not in told
+
+
 def test_a_spared_file_leaves_the_other_losses_as_they_are(play):
     spared = tuple(item | {"spares": ["lock"]} for item in BLACKOUT)
     for seed in range(4):

@@ -187,7 +187,8 @@ def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
 def sparing(group: FindingGroup, forms: Iterable[str]) -> RunSchedule:
     """Return the example's schedule, in which no crash loses these kinds of files."""
     (end, items, _), spared = _schedule(group), {"spares": sorted(forms)}
-    return RunSchedule(end, tuple(it | spared if it["kind"] == "power" else it for it in items))
+    losing = "power", "torn-record"
+    return RunSchedule(end, tuple(it | spared if it["kind"] in losing else it for it in items))
 
 
 def _schedule(group: FindingGroup) -> RunSchedule:
