@@ -240,6 +240,14 @@ def test_a_long_story_of_a_double_vote_keeps_both_votes(world, answer):
     assert flat(answer(1, CONFORM)).count("it votes for") == 2
 
 
+def test_the_number_of_faults_has_separators(world, answer):
+    notes = healthy()
+    for _ in range(400):
+        notes.item("partition", "a partition cuts off server 3")
+    world(other=notes.given())
+    assert "1,200 faults" in flat(answer(0, CONFORM))
+
+
 def test_a_replay_says_whether_it_still_fits(world, answer, capsys):
     world(forgetting().given("a line of the server\n"))
     replay = replay_in(answer(1, CONFORM))

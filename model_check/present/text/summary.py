@@ -288,7 +288,7 @@ def describe_reductions(found: Exploration[E, M]) -> Iterator[str]:
 
 def count(number: int, singular: str, plural: str = "") -> str:
     """Return a number with its noun, such as "1 server" or "3 servers"."""
-    return f"{number} {singular if number == 1 else plural or singular + 's'}"
+    return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
 
 
 def check_headline(result: CheckResult) -> str:
