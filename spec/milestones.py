@@ -67,7 +67,13 @@ def _refused_a_vote(step: RaftStep) -> bool:
 
 
 def _contested_election(step: RaftStep) -> bool:
-    return _refused_a_vote(step) and step.after.voted_for is not None
+    """Some Rafts refuse by silence, and an adapter may hide a candidate's vote for itself."""
+    state, has_stood = step.after, isinstance(step.after.role, Candidate | Leader)
+    match step.event:
+        case Receive(RequestVote(term=term, source=rival)) if term == state.current_term:
+            if has_stood or state.voted_for not in (None, rival):
+                return True
+    return _refused_a_vote(step) and state.voted_for is not None
 
 
 def _vote_refused_for_log(step: RaftStep) -> bool:

@@ -122,7 +122,7 @@ def run_plan(
 def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     """Whether a finding may risk data, or enough searches have followed a harmless finding."""
     if so_far.subject.is_unit_test:
-        return bool(so_far.search_findings)
+        return not all(finding.only_refuses_reads for finding in so_far.search_findings)
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
     searches = [result.search for result in since if isinstance(result.search, RandomRuns)]
     is_searched = len(searches) >= SEARCHES_AFTER_HARMLESS or any(map(simulates_quorums, searches))

@@ -12,6 +12,7 @@ from model_check.findings.base import OldViolations
 from model_check.findings.consequence import risks_no_data
 from model_check.findings.controls import ControlResult
 from model_check.findings.signature import RunSignatures
+from model_check.findings.stall import PROGRESS
 from model_check.plan.search import PlannedSearch
 from model_check.raft.check import CheckResult
 from model_check.runs.failures import is_known
@@ -62,6 +63,11 @@ class SearchFinding(Generic[CounterexampleT]):
         """Whether it `is_safe`, but may be the first sign of a worse bug. A wrong timer is not,
         since safety depends on no timing."""
         return self.is_safe and not all(name.startswith("TIMER-") for name in self.names)
+
+    @property
+    def only_refuses_reads(self) -> bool:
+        """Whether the cluster refuses all reads, but commits, so that the rest can be checked."""
+        return self.labels == (f"{PROGRESS}: read-refused",)
 
     def is_new(self, known: Collection[str]) -> bool:
         """Whether it adds something to the findings with the ``known`` labels."""

@@ -391,7 +391,8 @@ class Subject(ABC, Generic[CounterexampleT]):
                     # With `stop_at_first`, a harmless finding ends only a unit test. Other checks
                     # repeat the search, to look for a worse finding.
                     final = (finding for finding in new if not finding.may_precede_worse)
-                    ending = new if self.is_unit_test else final
+                    grave = (finding for finding in new if not finding.only_refuses_reads)
+                    ending = grave if self.is_unit_test else final
                     is_found = stop_at_first and not all(map(self.accepts, ending))
                     if is_found or last.has_gone_on or not new:
                         break

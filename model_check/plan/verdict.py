@@ -27,12 +27,19 @@ from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
-from model_check.findings.controls import ControlResult, why_inconclusive
+from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import DEPTHS, Depth, PlannedSearch, RandomRuns, SimulatedRuns
+from model_check.plan.search import (
+    DEPTHS,
+    Depth,
+    GuidedRuns,
+    PlannedSearch,
+    RandomRuns,
+    SimulatedRuns,
+)
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
@@ -51,6 +58,9 @@ EFFECTS: Mapping[str, str] = {
     ASYNC_DISK: "outstanding_write",
 }
 """For each feature that has rules, the milestone which shows that it has had an effect."""
+_UNCONTESTED = (
+    "no election was contested: check that each server can campaign, or give a greater --depth"
+)
 _HIDDEN_COMMITS = (
     "no commit can be observed: report the commit index (in the Python kit, return it and the log "
     "from state, not None)"
@@ -358,6 +368,12 @@ class PlanResult(Generic[CounterexampleT]):
                 lack = f"in no run {DESCRIPTIONS[milestone]}"
                 yield self._with_remedy(name, f"the feature {name} had no effect: {lack}")
         yield from self._unseen_snapshots()
+        has_rivals = any(it.control is Control.FORGOTTEN_VOTE for it in self.controls)
+        is_due = "RequestVote" in self.sent and any(
+            isinstance(it, GuidedRuns) for it in self.planned
+        )
+        if has_rivals and is_due and "contested_election" not in self.reached:
+            yield _UNCONTESTED
 
     def _unseen_snapshots(self) -> Iterator[str]:
         """Yield a message if no run could have shown a snapshot with wrong contents."""

@@ -89,7 +89,13 @@ def contradicts_majority(s: StepFacts) -> bool:
 DEFINITIONS = {
     "figure_8": lambda s: on_later(s, "AppendEntries") and s.old.leads and contradicts_majority(s),
     "election": lambda s: s.is_elected,
-    "contested_election": lambda s: s.on_current("RequestVote") and refuses(s) and s.new.vote,
+    "contested_election": lambda s: (
+        s.on_current("RequestVote")
+        and (
+            s.new.role in ("candidate", "leader")
+            or (s.new.vote and (refuses(s) or s.new.vote != s.message.source))
+        )
+    ),
     "split_vote": lambda s: (s.on, s.old.role) == ("ElectionTimeout", "candidate"),
     "leader_change": lambda s: on_later(s, "AppendEntries") and s.old.leads,
     "append": lambda s: s.on == "ClientRequest" and s.new.last > s.old.last,

@@ -77,12 +77,16 @@ REACHED: dict[str, tuple[list[RaftStep], list[RaftStep]]] = {
         [stays(LEADS, vote()), stays(STANDS, vote()), does(LEADS, Restart(), server(1, 1))],
     ),
     "contested_election": (
-        [stays(server(1, 3), request_vote(), REFUSES), stays(STANDS, request_vote(), REFUSES)],
+        [
+            stays(server(1, 3), request_vote(), REFUSES),
+            stays(STANDS, request_vote(), REFUSES),
+            stays(server(1, 3), request_vote()),  # by silence
+        ],
         [
             stays(server(1), request_vote(), REFUSES),  # because of the log
             stays(server(2, 3), request_vote(1), REFUSES),  # of an older term
             does(server(1), request_vote(), server(1, 2), GRANTS),
-            stays(server(1, 3), request_vote()),
+            stays(server(1), request_vote()),
             stays(server(1, 3), append(), REFUSES),
         ],
     ),

@@ -247,6 +247,14 @@ class NeverVotes(Node):
         return {"term": self.term, "vote_granted": False}
 
 
+class RefusesBySilence(Node):
+    async def request_vote(self, m):
+        reply = await super().request_vote(m)
+        if not reply["vote_granted"] and self.vote is not None:
+            await asyncio.Event().wait()
+        return reply
+
+
 class NeverCountsVotes(Node):
     role = property(lambda self: self.shown, lambda self, role: self.show(role))
 

@@ -6,8 +6,10 @@ import sys
 import pytest
 
 from model_check.cli.main import run
+from model_check.plan.adapter.declared import DeclaredSubject
 from model_check.plan.search import SceneRuns
 from model_check.plan.subject import Subject
+from model_check.plan.verdict import PlanResult
 from tests.aio.driver import ROOT
 
 PAIRS = ROOT / "tests/peers/pairs/pairs.py"
@@ -104,6 +106,35 @@ def test_refused_reads_say_how_to_check_the_rest(answer, only_scenes):
     text = answer(1, words, sys.executable, PAIRS, "NeverReads", "Clients")
     assert "worse bugs may remain; to search on, leave out --stop-at-first" in text
     assert "skipped" not in text
+
+
+def test_refused_reads_do_not_end_a_unit_test(check, monkeypatch):
+    always = property(lambda _: True, lambda *_: None)
+    monkeypatch.setattr(DeclaredSubject, "is_unit_test", always)
+    plan = DeclaredSubject.plan
+    monkeypatch.setattr(DeclaredSubject, "plan", lambda *given: plan(*given)[:2])
+    code, text = check("NeverReads Clients")
+    assert (code, "'confirm_leadership'" in text, "stopped by a finding" in text) == (
+        1,
+        True,
+        False,
+    )
+
+
+def test_a_refusal_by_silence_contests_an_election(check):
+    code, text = check("RefusesBySilence Tiny")
+    assert code == 0, text
+
+
+def test_a_check_without_a_contested_election_is_inconclusive(check, monkeypatch):
+    reached = PlanResult.reached.func
+
+    def uncontested(result):
+        return {name: at for name, at in reached(result).items() if name != "contested_election"}
+
+    monkeypatch.setattr(PlanResult, "reached", property(uncontested))
+    code, text = check("Node Tiny")
+    assert (code, "no election was contested: check that" in text) == (4, True), text
 
 
 @pytest.mark.parametrize("pair", INCONCLUSIVE)
