@@ -1,0 +1,53 @@
+"""Sets up projects whose Raft is a Linux program, and makes their runs as a check would."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain, islice
+from pathlib import Path
+
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.planning import seeds_from
+from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
+from model_check.recorded.threaded.scenes import scene_seeds
+from model_check.targets.projects.build import build_project
+from model_check.targets.projects.file import read_project
+from tests.support.edits import TextEdit
+
+
+def program_harness(
+    folder: Path, files: Iterable[Path], build: str = "", edits: Iterable[TextEdit] = ()
+) -> Harness:
+    """Build a project of these files, among which is ``adapter.py``, and return its harness."""
+    folder.mkdir(parents=True, exist_ok=True)
+    for file in files:
+        shutil.copy(file, folder)
+    for edit in edits:
+        text = (folder / edit.file).read_text()
+        assert text.count(edit.old) == 1, edit
+        (folder / edit.file).write_text(text.replace(edit.old, edit.new))
+    keys = '[conform]\nprogram = true\nadapter = "adapter.py"\n'
+    (folder / "raft-ref.toml").write_text(keys + f"build = '{build}'\n" * bool(build))
+    project = read_project(folder / "raft-ref.toml")
+    build_project(project, print)
+    return Harness(project.command, is_world=True, is_program=True).with_profile(None)
+
+
+def runs_of(
+    harness: Harness,
+    directory: Path,
+    count: int,
+    options: Mapping[str, str] | None = None,
+    *,
+    is_repeated: bool = False,
+) -> Iterator[HarnessRun]:
+    """Yield the first runs of a check: the scenes, and then random runs."""
+    calm = run_and_check(harness, 0, directory, frozenset(), options, RunManner(is_calm=True))
+    calm.discard()
+    seeds = chain(scene_seeds(calm.world.scenes, seeds_from(0)), seeds_from(0))
+    for seed in islice(seeds, count):
+        manner = RunManner(is_repeated=is_repeated)
+        run = run_and_check(harness, seed, directory, frozenset(), options, manner)
+        run.discard()
+        yield run
