@@ -203,6 +203,19 @@ func recvmsg(t *thread, a args) int64 {
 	return t.receiveFrom(a.int(0), getAll[vector](t.process, m.vectors, m.vectorCount), a[2], m.name, a[1]+nameSizeAt)
 }
 
+// firstOnly serves a call for several messages by a handler for one. Callers must expect such a short count.
+func firstOnly(serve handler) handler {
+	return func(t *thread, a args) int64 {
+		const lengthAt = 56 // in struct mmsghdr
+		if t.file(a.int(0)); a.int(2) == 0 {
+			return 0
+		}
+		length := serve(t, args{a[0], a[1], a[3]})
+		put(t.process, when(length >= 0, a[1]+lengthAt), int32(length))
+		return min(length, 0) + when[int64](length >= 0, 1)
+	}
+}
+
 func setsockopt(t *thread, a args) int64 {
 	f, option := t.file(a.int(0)), [2]int{a.int(1), a.int(2)}
 	require(f.isStream, syscall.ENOTSOCK)
@@ -297,6 +310,8 @@ func init() {
 	})
 	on("recvmsg", recvmsg)
 	on("sendmsg", sendmsg)
+	on("recvmmsg", firstOnly(recvmsg))
+	on("sendmmsg", firstOnly(sendmsg))
 	on("shutdown", func(t *thread, a args) int64 {
 		if end, isPair := t.file(a.int(0)).stream.(*pipe); isPair {
 			defer end.refresh()
