@@ -123,6 +123,22 @@ func (s *socket) Send(p []byte, receiver syscall.Sockaddr) (int, syscall.Errno) 
 	return s.write(p, to)
 }
 
+// HasPeer reports whether the socket is connected, and the connection is not over.
+func (s *socket) HasPeer() bool { return s.isConnected && !s.hasEnded() }
+
+// Shut is shutdown(2). On a listener, it ends the calls that wait for a connection.
+func (s *socket) Shut(how int) syscall.Errno {
+	switch {
+	case s.isListening:
+		s.isReadShut = s.isReadShut || how != syscall.SHUT_WR
+		s.wake()
+		return 0
+	case !s.isConnected:
+		return syscall.ENOTCONN
+	}
+	return errnoOf(s.Shutdown(how))
+}
+
 // Available returns the number of bytes that the next read can get.
 func (s *socket) Available() int {
 	if len(s.datagrams) > 0 {

@@ -201,7 +201,9 @@ type mappedFile struct {
 }
 
 func mmap(t *thread, a args) int64 {
-	f, real := t.file(a.int(4)), streamOf[*kernelFile](t.process, a.int(4), syscall.ENODEV)
+	f := t.file(a.int(4))
+	require(a[1] > 0, syscall.EINVAL)
+	real := streamOf[*kernelFile](t.process, a.int(4), syscall.ENODEV)
 	isWritable := f.flags&syscall.O_ACCMODE == syscall.O_RDWR
 	if t.mapped == nil || t.mapped.file != f {
 		if t.mapped != nil {

@@ -271,10 +271,11 @@ func nameOf(isRemote bool) handler {
 	return func(t *thread, a args) int64 {
 		var address syscall.Sockaddr = &syscall.SockaddrUnix{} // of a socket pair
 		if _, isPair := t.file(a.int(0)).stream.(*pipe); !isPair {
-			local, remote := t.socket(a.int(0)).Addresses()
+			s := t.socket(a.int(0))
+			require(!isRemote || s.HasPeer(), syscall.ENOTCONN)
+			local, remote := s.Addresses()
 			address = map[bool]syscall.Sockaddr{false: local, true: remote}[isRemote]
 		}
-		require(address != nil, syscall.ENOTCONN)
 		t.putAddress(a[1], a[2], address)
 		return 0
 	}
@@ -317,8 +318,7 @@ func init() {
 			defer end.refresh()
 			return raw(syscall.SYS_SHUTDOWN, end.number, uintptr(a[1]))
 		}
-		errno, _ := t.socket(a.int(0)).Shutdown(a.int(1)).(syscall.Errno)
-		return failure(errno)
+		return failure(t.socket(a.int(0)).Shut(a.int(1)))
 	})
 	on("setsockopt", setsockopt)
 	on("getsockopt", getsockopt)
