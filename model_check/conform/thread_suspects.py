@@ -6,6 +6,7 @@ story may point to another: a log that a restart has changed, a snapshot, or an 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence, Set
 from math import inf, nextafter
 
@@ -48,7 +49,7 @@ def weighted_run(
     """Return the ``steps`` of a run with these ``events``, weighted for ``finding``."""
     topic = topic_of(finding.rule, finding.signature.key)
     words = [topic.words, *(it for need, it in _WORDS_OF_CONDITION.items() if need in needs)]
-    *earlier, last = (Span(it.server, it.time) for it in finding.moments)
+    *earlier, last = (Span(it.server or _subject(it.text), it.time) for it in finding.moments)
     events, previous = [it for it in events if it.time <= finding.time], (earlier or [last])[-1]
     texts, effects = "\n".join(it.text for it in events), topic.effects
     # After a change of leaders, these findings mostly show that two logs differ.
@@ -61,9 +62,9 @@ def weighted_run(
         effects = topic_of("RESTART-LOG").effects
         events = [it for it in events if it.time <= changes[0]]
     elif finding.rule.startswith(_OF_STATE_MACHINE) and SHORTENED in needs:
-        if f"server {last.server} restores a snapshot" in texts:
+        if f"{last.server or ''} restores a snapshot" in texts:
             effects = [INSTALLS, TAKES[0], *effects]
-        elif f"calls snapshot at server {last.server}" in texts:
+        elif f"calls snapshot at server {last.server or ''}" in texts:
             effects = [*TAKES, *effects]
     restarts = (it.time for it in events if it.text == f"server {last.server} restarts")
     restart = max(restarts, default=inf)
@@ -82,3 +83,8 @@ def weighted_run(
     spectra, description = [step.blocks for step in steps], f"{finding.rule} {finding.summary}"
     run = Slice(effects, steps, windows(last, previous, since, restart))
     return WeightedRun(spectra, weights, description, words, LEAST_SHARE, run)
+
+
+def _subject(text: str) -> int | None:
+    """Return the server with which the text of an event begins, if any."""
+    return int(found[1]) if (found := re.match(r"server (\d+) ", text)) else None

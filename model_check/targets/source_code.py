@@ -12,7 +12,7 @@ import ast
 import re
 import warnings
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import NamedTuple
@@ -113,7 +113,8 @@ def brackets_in(file: str, text: str) -> tuple[str, BracketPair]:
     return code, _brackets(code, file.rpartition(".")[2])
 
 
-def code_lines(file: str, text: str) -> list[str]:
+@lru_cache(maxsize=1024)
+def code_lines(file: str, text: str) -> Sequence[str]:
     """Return each line of a source file without comments and white space. In Python, docstrings
     count as comments, and a statement keeps its indentation, which has a meaning."""
     code = _tokens(file).sub(lambda found: _blank(found) if found["comment"] else found[0], text)

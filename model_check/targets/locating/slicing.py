@@ -11,6 +11,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from functools import cache, lru_cache
+from itertools import islice
 from math import inf, nextafter
 from typing import NamedTuple, TypeAlias
 
@@ -78,20 +79,25 @@ class Slice(NamedTuple):
                 lines[function] |= own
             return {function: own for function, own in lines.items() if function in order}
 
-        def last_with(statement: str, numbers: Iterable[int]) -> list[int]:
-            effect = Effect("", statement)
-            return next(
-                ([n] for n in numbers if any(_lines(effect, executed(steps[n].blocks)))), []
-            )
+        @cache
+        def blocks_with(effect: Effect) -> Set[int]:
+            blocks = frozenset[int]().union(*(step.blocks for step in steps))
+            return {it for it in blocks if any(_lines(effect._replace(context=""), code_of(it)))}
+
+        def having(effect: Effect, numbers: Iterable[int]) -> Iterator[int]:
+            # Most steps are passed over, so that their code need not be put together.
+            likely = (it for it in numbers if not steps[it].blocks.isdisjoint(blocks_with(effect)))
+            return (it for it in likely if any(_lines(effect, executed(steps[it].blocks))))
 
         for effect in self.effects:
             numbers = self.spans.get(effect.window, Span()).numbers_in(steps)
-            for number in last_with(effect.along, numbers) if effect.along else numbers:
-                found = [*_lines(effect, executed(steps[number].blocks))]
-                if found and effect.alone:
-                    causes = last_with(effect.alone, range(number, -1, -1))
-                    found *= any(steps[at].server == steps[number].server for at in causes)
-                if found:
+            if effect.along:
+                numbers = [*islice(having(Effect("", effect.along), numbers), 1)]
+            for number in having(effect, numbers):
+                causes = having(Effect("", effect.alone), range(number, -1, -1))
+                server = next((steps[it].server for it in causes), None)
+                if not effect.alone or server == steps[number].server:
+                    found = _lines(effect, executed(steps[number].blocks))
                     _, (file, name, *_), line = min(found, key=lambda it: (it[0], order[it[1]]))
                     yield CodePlace(name=name, file=file, line=line, reason=effect.does)
                     break
@@ -103,9 +109,10 @@ def _lines(effect: Effect, step: ExecutedCode) -> Iterator[tuple[int, SourceFunc
         # A deferred call runs last.
         body = sorted(lines.keys() - {function.line}, key=lambda at: (lines[at][:5] == "defer", at))
         text = "\n".join(lines[at] for at in body)
-        if not (body and (found := _search(effect.statement, text))):
+        name = re.split(r"\W", function.name)[-1]
+        if not (body and _search(effect.name, name) and (found := _search(effect.statement, text))):
             continue
-        name, value = re.split(r"\W", function.name)[-1], found.groupdict().get("value")
+        value = found.groupdict().get("value")
         rank = _CALLS if value is None else _ASSIGNS
         # The condition in the setter of an index only keeps that index from falling.
         decides = _search("^ *if", text[: found.start()]) and _search("term|vote", found[0])
@@ -114,7 +121,7 @@ def _lines(effect: Effect, step: ExecutedCode) -> Iterator[tuple[int, SourceFunc
             callers = _lines(effect._replace(statement=rf"\b{name}\("), step)
             yield from ((_CALLS_SETTER, caller, line) for _, caller, line in callers)
             rank = _IS_SETTER
-        if _search(effect.context, f"{name}\n{text}"):
+        if _search(effect.context, text):
             yield rank, function, body[text.count("\n", 0, found.start())]
 
 

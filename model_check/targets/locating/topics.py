@@ -23,8 +23,10 @@ class Effect(NamedTuple):
     """The words for it in an answer."""
     statement: str = "^"
     context: str = ""
-    """A pattern for the function: its name in the first line, and then the lines that have run."""
+    """A pattern for the lines of its function that have run."""
     window: Window = "last"
+    name: str = ""
+    """A pattern for the name of its function."""
     along: str = ""
     """A pattern for another statement. If it is given, only that statement's last step counts."""
     alone: str = ""
@@ -44,8 +46,9 @@ class Topic(NamedTuple):
 
 
 _NOTHING = r"""(?:[\w.:]*(?<![a-z])(?:no(?!de)\w*|nil|null|invalid\w*)|0|-1|""|'')(?:[,;]|$)"""
-_MESSAGE = (
+_NO_STATE = (
     r"(?:re(?:s|sp|sponse|sult|ply|q|quest)|args|m|msg|message|ae|ar|vr|to_send|e|entry)[.\[]"
+    r"|[\w.]*config"
 )
 
 
@@ -54,15 +57,11 @@ def _assigns(field: str, value: str = f"(?!{_NOTHING})") -> str:
     default, a reset does not count."""
     name = f"_*(?:raft_?)?(?:{field})"
     return (
-        rf"""(?:^ *(?!{_MESSAGE})\w[\w.,\[\]]*[.'"]{name}(?:['"]\])?(?:\[.*\])?"""
+        rf"""(?:^ *(?!{_NO_STATE})\w[\w.,\[\]]*[.'"]{name}(?:['"]\])?(?:\[.*\])?"""
         rf"(?:\+\+|(?:,[\w.,]*=|[-+]?=(?!=)(?:[^(\n]*,)?+){value}(?P<value>[^;\n]*))"
         rf"""|\.(?:_*(?:set|update|store|persist|save)(?:\(\{{?['"])?{name}['"]?|{name}\.store)"""
         rf"[(:,]{value})"
     )
-
-
-def _named(words: str) -> str:
-    return rf"\A.*(?:{words})"
 
 
 _VOTE, _TERM = r"(?:last_?)?voted?(?:_?for\w*)?", "(?:cur[a-z]*_?)?(?:term|epoch)"
@@ -74,14 +73,14 @@ _LOADER = r"load|restor|recover|replay|read(?!y)|init|\bnew(?:raft|node|server|\
 def _unsaved(what: str, statement: str, context: str = "") -> Effect:
     """Return the effect of a ``statement`` that no call of a store follows in its function."""
     does, unstored = f"changes {what}, and does not seem to store it", rf"(?![\s\S]*{_STORES})"
-    others = rf"\A(?!.*(?:{_LOADER}))[\s\S]*(?:{context})"
-    return Effect(does, rf"(?!\.)(?:{statement}){unstored}", others, "before restart")
+    pattern = rf"(?!\.)(?:{statement}){unstored}"
+    return Effect(does, pattern, context, "before restart", f"^(?!.*(?:{_LOADER}))")
 
 
 # Elections.
 _GRANTS = Effect("grants the vote", rf"{_assigns(_VOTE)}|grant\w*=true")
 _CLEARS = Effect("clears the vote", _assigns(_VOTE, f"(?={_NOTHING})"), window="between")
-_COMPARES = Effect("compares the logs", context=_named("up_?to_?date"))
+_COMPARES = Effect("compares the logs", name="up_?to_?date")
 _VOTES = [it._replace(window="any server") for it in (_COMPARES, _GRANTS._replace(context="grant"))]
 _TAKES_OFFICE = r"[._]\w*(?:become|to)_?leader\(", _assigns("state|role", r"(?=[\w.:'\"]*leader)")
 _WINS = [Effect("makes the server leader", it) for it in _TAKES_OFFICE]
@@ -104,19 +103,19 @@ _MATCHES = Effect("sets the match index", _MATCH, "success|reject|reply|next", a
 _COMMITS_ALONE = [it._replace(window="earlier", alone=_CHANGES_LOG) for it in (_MATCHES, _COUNTS)]
 _ALONE = [*_WINS_ALONE, *_COMMITS_ALONE]
 # Storage.
-_LOADS = Effect("loads the state", _assigns(f"{_VOTE}|{_TERM}"), _named(_LOADER))
+_LOADS = Effect("loads the state", _assigns(f"{_VOTE}|{_TERM}"), name=_LOADER)
 _FORGETS = _GRANTS._replace(context=rf"\A(?![\s\S]*{_STORES})[\s\S]*grant", window="before restart")
 _GROWS = rf"{_assigns(_LOG)}|^.*(?:{_LOG})\.(?:app|ext)end\("
-_CUTS = Effect("cuts the stored log", "^", _named("trunc|delete|compact"), "before restart")
-INSTALLS = Effect("installs the snapshot", context=_named("(?:install|handle)_?snap|restore"))
+_CUTS = Effect("cuts the stored log", window="before restart", name="trunc|delete|compact")
+INSTALLS = Effect("installs the snapshot", name="^(?!send).*install_?snap|handle_?snap|restore")
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
-TAKES = _TAKES, Effect(_TAKES.does, "^", _named(r"(?:take|create|\b)_?snap|compact"), "any server")
+TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
 # The state machine and its clients.
 _APPLIES = Effect("moves the applied index", _assigns("(?:last_?)?applied_?(?:index|idx)?"))
 _WAITERS = r"\._*\w*(?:pending|waiting|waiter|inflight|callback|future|notif)\w*[.\[]"
 _ANSWERS = Effect("answers the client", _WAITERS, "appl|commit", "earlier")
-_OF_READS = r"read_?(?:index|only|state)|pending_?read|(?<!re)lease|(?:verify|confirm)_?leader"
-_READS = Effect("decides on the read", f"if.*(?:{_OF_READS})", r"\A(?!.*(?:config|option|\bnew))")
+_OF_READS = r"read_?(?:index|only)|pending_?read|(?<!re)lease|(?:verify|confirm)_?leader"
+_READS = Effect("decides on the read", f"(?:if|case).*(?:{_OF_READS})", name="^(?!.*config|new)")
 
 _STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
 _COMMITTING = "^(?!appl).*commit|match|repl[iy]|resp|result|quorum|major"
