@@ -2,8 +2,8 @@
 
 A crash has its stack. A run of the world is also repeated on the build with probes, and the world
 notes the blocks of code that each step executes; see `model_check.conform.thread_suspects`. If
-the finding needs a fault of a disk, a further repetition reports the calls on files. The
-times of the finding's events apply to a repetition only if its records are the same.
+the finding needs a fault of a disk, a further repetition reports the calls on files. Those
+calls count only if its records are those of the finding's run.
 """
 
 from __future__ import annotations
@@ -92,8 +92,9 @@ def thread_locations(
             clues += file_clues(ended.noted, finding, needs, files) if is_same else ()
         ended, is_same = _repeated(group, probed, scratch, {"SPECTRA": 1})
         run = weighted_run(finding, needs, steps_of(ended), group.run.world.events)
-        if not is_same:  # the rule still tells the effects, but no longer when they happen
-            run = run._replace(slice=run.slice._replace(spans={}))
+        if not is_same:  # it has the same faults, but the servers may have other roles
+            anywhere = (it._replace(window="any server", along="") for it in run.slice.effects)
+            run = run._replace(slice=run.slice._replace(effects=[*run.slice.effects, *anywhere]))
         # The stack of a stall shows a goroutine that waits, and not the one that it waits for.
         crash = "" if finding.rule == PROGRESS else _traceback(group)
         evidence[cause.number] = run, crash, [*filter(None, map(places.place_of, clues))]

@@ -59,7 +59,7 @@ def windows(last: Span, earlier: Span, since: float, restart: float) -> dict[Win
 
 
 class Slice(NamedTuple):
-    """The ``effects`` that may have caused a violation. A window without a span has all steps."""
+    """The ``effects`` that may have caused a violation, and where to look for them."""
 
     effects: Sequence[Effect] = ()
     steps: Sequence[ProbedStep] = ()
@@ -90,7 +90,7 @@ class Slice(NamedTuple):
             return (it for it in likely if any(_lines(effect, executed(steps[it].blocks))))
 
         for effect in self.effects:
-            numbers = self.spans.get(effect.window, Span()).numbers_in(steps)
+            numbers = self.spans[effect.window].numbers_in(steps)
             if effect.along:
                 numbers = [*islice(having(Effect("", effect.along), numbers), 1)]
             for number in having(effect, numbers):

@@ -67,14 +67,15 @@ def _assigns(field: str, value: str = f"(?!{_NOTHING})") -> str:
 _VOTE, _TERM = r"(?:last_?)?voted?(?:_?for\w*)?", "(?:cur[a-z]*_?)?(?:term|epoch)"
 _LOG, _PREVIOUS = "logs?|(?:log_?)?entries", r"prev[\w.]*(?:term|index|idx)|pterm|match_?term"
 _STORES = r"(?:persist|stor|save|sync|flush|write|dump|set_?(?:cur|term|vote|hard))\w*[.(]"
-_LOADER = r"load|restor|recover|replay|read(?!y)|init|\bnew(?:raft|node|server|\b)|open"
+_LOADER = r"load|restor|recover|replay|read(?!y)|init|setup|\bnew(?:raft|node|server|\b)|open"
+_NO_LOADER = f"^(?!.*(?:{_LOADER}))"
 
 
 def _unsaved(what: str, statement: str, context: str = "") -> Effect:
     """Return the effect of a ``statement`` that no call of a store follows in its function."""
     does, unstored = f"changes {what}, and does not seem to store it", rf"(?![\s\S]*{_STORES})"
     pattern = rf"(?!\.)(?:{statement}){unstored}"
-    return Effect(does, pattern, context, "before restart", f"^(?!.*(?:{_LOADER}))")
+    return Effect(does, pattern, context, "before restart", _NO_LOADER)
 
 
 # Elections.
@@ -86,12 +87,13 @@ _TAKES_OFFICE = r"[._]\w*(?:become|to)_?leader\(", _assigns("state|role", r"(?=[
 _WINS = [Effect("makes the server leader", it) for it in _TAKES_OFFICE]
 _WINS_ALONE = [it._replace(window="any server", alone=_assigns(_VOTE)) for it in _WINS]
 # Replication.
+_SPLICES = _assigns(_LOG, r"(?=.*[\[(+])") + rf"|(?:{_LOG})(?:\[.*\]|\+)=(?!=)"
 _CHANGES_LOG = (
-    rf"{_assigns(_LOG)}|^ *del.*(?:{_LOG})\[|(?:{_LOG})\.(?:append|extend|add|push|pop|trunc|del)"
-    r"|\._*(?:append|store|trunc[a-z]*|delete)_?(?:to|and)?_?(?:logs?|wal|entr|range|append|\()"
+    rf"{_SPLICES}|^ *del.*(?:{_LOG})\[|(?:{_LOG})\.(?:append|extend|add|push|pop|trunc|del)"
+    r"|\._*(?:(?:append|store|trunc[a-z]*|delete)_?(?:to)?_?(?:logs?|wal|entr\w+|range)|append)\("
 )
 _APPENDS = Effect("changes the log", _CHANGES_LOG)
-_FOLLOWS = _APPENDS._replace(context=_PREVIOUS)
+_FOLLOWS = _APPENDS._replace(context=_PREVIOUS, name=_NO_LOADER)
 _HANDLES = [_FOLLOWS, Effect("checks the previous entry", f"if.*(?:{_PREVIOUS})"), _APPENDS]
 _COMMIT = _assigns("(?:last_?)?commit(?:t?ed)?_?(?:index|idx|len[a-z]*)?")
 _COMMITS = Effect("moves the commit index", _COMMIT, along=_COMMIT)
@@ -105,8 +107,10 @@ _ALONE = [*_WINS_ALONE, *_COMMITS_ALONE]
 # Storage.
 _LOADS = Effect("loads the state", _assigns(f"{_VOTE}|{_TERM}"), name=_LOADER)
 _FORGETS = _GRANTS._replace(context=rf"\A(?![\s\S]*{_STORES})[\s\S]*grant", window="before restart")
-_GROWS = rf"{_assigns(_LOG)}|^.*(?:{_LOG})\.(?:app|ext)end\("
-_CUTS = Effect("cuts the stored log", window="before restart", name="trunc|delete|compact")
+_GROWS = rf"{_SPLICES}|^.*(?:{_LOG})\.(?:app|ext)end\("
+_CUTS = Effect(
+    "cuts the stored log", window="before restart", name="trunc|compact|delete_?(?:entr|range|log)"
+)
 INSTALLS = Effect("installs the snapshot", name="^(?!send).*install_?snap|handle_?snap|restore")
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
