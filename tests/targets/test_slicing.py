@@ -90,6 +90,12 @@ def test_a_forgotten_vote_was_not_stored_or_else_not_loaded(body, expected):
     assert named("RESTART-VOTE", code, (1, "vote"), (1, "load")) == expected
 
 
+def test_a_grant_that_stores_nothing_counts_only_if_it_is_the_last():
+    code = {"bare": "reply.Granted = true", "stored": "r.persistVote(x)\n\treply.Granted = true"}
+    assert named("RESTART-VOTE", code, (1, "stored"), (1, "bare"), (1, "")) == ["bare"]
+    assert named("RESTART-VOTE", code, (1, "bare"), (1, "stored"), (1, "")) == []
+
+
 CLUSTER = {
     "campaign": "r.votedFor = r.id",
     "vote": "r.votedFor = args.ID\n\treply.Granted = true",

@@ -106,7 +106,8 @@ _COMMITS_ALONE = [it._replace(window="earlier", alone=_CHANGES_LOG) for it in (_
 _ALONE = [*_WINS_ALONE, *_COMMITS_ALONE]
 # Storage.
 _LOADS = Effect("loads the state", _assigns(f"{_VOTE}|{_TERM}"), name=_LOADER)
-_FORGETS = _GRANTS._replace(context=rf"\A(?![\s\S]*{_STORES})[\s\S]*grant", window="before restart")
+_NO_STORE = rf"\A(?![\s\S]*{_STORES})[\s\S]*grant"
+_FORGETS = _GRANTS._replace(context=_NO_STORE, window="before restart", along=_GRANTS.statement)
 _GROWS = rf"{_SPLICES}|^.*(?:{_LOG})\.(?:app|ext)end\("
 _CUTS = Effect(
     "cuts the stored log", window="before restart", name="trunc|compact|delete_?(?:entr|range|log)"
