@@ -57,6 +57,16 @@ def test_a_loaded_log_has_no_old_tail(tmp_path, faults, log, is_found):
     assert keys(run, tmp_path, disk_faults=faults) == ["falling-term"] * is_found
 
 
+@pytest.mark.parametrize(
+    ("before", "loaded", "is_found"),
+    [("2", "2 1", True), ("2", "2 2", False), ("2", "2", False), ("2 1", "2 1", False)],
+)
+def test_a_dropped_entry_does_not_return_behind_a_snapshot(tmp_path, before, loaded, is_found):
+    run = WorldNotes().state(2, term=2, commit=2, log="1 2").state(1, log=before, first=3)
+    run.restart(1).state(1, log=loaded, first=3)
+    assert keys(run, tmp_path) == ["falling-term"] * is_found
+
+
 @pytest.mark.parametrize(("has_error", "result"), [(False, "RESTART-LOG"), (True, "conforms")])
 def test_after_an_error_a_server_may_reject_what_it_holds(has_error, result):
     script = etcd()

@@ -57,6 +57,7 @@ def check(harness, tmp_path, monkeypatch):
         ("forgets-at-300", "lost|is newer and was confirmed before"),
         ("lease wall-clock", "is newer and was confirmed before"),
         ("lease tight drift no-jumps", "is newer and was confirmed before"),
+        ("undoes-at-deadline no-messages", "leader of term .* had|both have an entry"),
         ("keeps-connection", "keeps a dead connection"),
         ("greets-without-deadline", "but with a healthy majority"),
         ("inflight-leak", "has not caught up"),
@@ -70,8 +71,33 @@ def test_a_bug_is_found(check, case, words):
 
 
 @pytest.mark.parametrize(
+    ("scene", "glue", "bug", "words"),
+    [
+        (15, "lease no-jumps", "ticks", "is newer and was confirmed before"),
+        (25, "no-messages", "half-suffices", "both lead|committed"),
+        (25, "members", "keeps-configuration", "server 5 has not caught up"),
+        (26, "", "stale-cache", "where server . has applied"),
+        (27, "", "revives-entries", "although its snapshot covers an entry of term"),
+        (28, "", "message-limit", "has not caught up; the largest command"),
+    ],
+)
+def test_a_scene_tells_a_bug_from_its_correction(
+    harness, tmp_path, monkeypatch, scene, glue, bug, words
+):
+    def summaries(case):
+        monkeypatch.setenv("CASE", case)
+        run = run_and_check(harness, scene_seeds(scene, repeat(0))[-1], tmp_path, frozenset())
+        assert not run.inconclusive_reason
+        return [finding.summary for finding in run.findings]
+
+    assert not summaries(glue)
+    assert re.search(words, " ".join(summaries(f"{glue} {bug}")))
+
+
+@pytest.mark.parametrize(
     "case",
     [
+        "members local",
         "delete cas local read-all lease drift wall-timer echoes-reads refuses-large",
         "retries sessions reports-repetitions",
         "retries at-least-once no-apply read-errors leaves-to-finalizer",

@@ -95,10 +95,14 @@ func callText(it *item) string {
 	if it.Size > 0 {
 		command += fmt.Sprintf(" (%d bytes)", it.Size)
 	}
+	text := callTexts[it.Kind]
+	if it.Lasts > 0 && slices.Contains(commands, it.Kind) {
+		text += fmt.Sprintf(", with a deadline of %v", rounded(it.Lasts))
+	}
 	return strings.NewReplacer(
 		"{command}", command, "{key}", it.Key, "{expected}", cmp.Or(it.Expected, "no value"),
 		"{server}", serverNames(it.Servers), "{member}", serverNames([]int{it.Member}),
-	).Replace(callTexts[it.Kind])
+	).Replace(text)
 }
 
 func (s *server) offers(kind string) bool { return s.isReady() && slices.Contains(s.life.parts, kind) }

@@ -62,11 +62,13 @@ func (p *planner) jump(s *server, delay time.Duration, direction float64) {
 
 // outliveLease cuts off a leader whose clock is behind the others', lets them elect a leader and commit,
 // and reads at the first leader. The direction -1 steps its clock back, and 1 steps the others ahead.
+// With 0 it stands still instead, and so misses the ticks by which it may count its lease.
 func (p *planner) outliveLease(direction time.Duration) {
 	w := p.w
 	// A lease that is a little too long outlasts only an early election.
-	attempts := map[bool]int{true: 4, false: 1}[w.ClockDrift > 0]
-	for ; attempts > 0 && len(p.followers()) > 1 && (w.mayJump() || w.ClockDrift > 0); attempts-- {
+	attempts := map[bool]int{true: 4, false: 1}[w.ClockDrift > 0 && direction != 0]
+	isPossible := map[bool]bool{true: w.Without&protocol.LongPauses == 0, false: w.mayJump() || w.ClockDrift > 0}[direction == 0]
+	for ; attempts > 0 && len(p.followers()) > 1 && isPossible; attempts-- {
 		old, others := p.leader, p.followers()
 		if w.ClockDrift > 0 {
 			p.stage(item{Kind: clockDrift, Servers: ids(old), Drift: -w.ClockDrift})
@@ -77,14 +79,17 @@ func (p *planner) outliveLease(direction time.Duration) {
 		w.runFor(p.electionTime())
 		holdNotes()
 		apart := p.stage(item{Kind: partition, Servers: ids(old), Lasts: 5 * w.unit})
-		if stepped := map[time.Duration][]*server{-1: {old}, 1: others}[direction]; w.mayJump() {
+		resumesAt := now()
+		if direction == 0 {
+			resumesAt += p.stage(item{Kind: freeze, Servers: ids(old), Lasts: 3 * w.unit}).Lasts
+		} else if stepped := map[time.Duration][]*server{-1: {old}, 1: others}[direction]; w.mayJump() {
 			p.stage(item{Kind: clockJump, Servers: ids(stepped...), Step: direction * min(6*w.unit, longestStep)})
 		}
 		p.onElection = func(*server) {}
 		if p.awaitElection(3*w.unit, others...) {
 			read := item{Kind: protocol.Read, Key: p.key(p.written)}
 			p.atAcknowledgement(func() { p.call(old, 0, read) })
-			w.runFor(p.electionTime())
+			w.runFor(max(0, resumesAt-now()) + p.electionTime())
 		}
 		p.onElection = nil
 		w.shorten(apart)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"slices"
 	"time"
 
 	"raftref/goroutines/protocol"
@@ -93,6 +94,13 @@ func (p *planner) readAtLeaders(key string, kept *server) {
 		p.settle()
 		p.call(p.leader, 0, item{Kind: protocol.Read, Key: key})
 		w.runFor(p.electionTime())
+	}
+}
+
+// growState makes a snapshot above gRPC's limit of 4 MiB for a message, by commands that few Rafts refuse.
+func (p *planner) growState() {
+	if p.w.mayTakeSnapshots() {
+		p.growCommands(slices.Repeat([]int{450 << 10}, p.w.snapshotThreshold())...)
 	}
 }
 

@@ -86,14 +86,8 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 
 func (w *world) prepareOutage(it *item) (text string, inject func()) {
 	s := w.server(it.Servers[0])
-	switch it.Kind {
-	case kill:
-		text = fmt.Sprintf("server %d is killed", s.id)
-	case power:
-		text = fmt.Sprintf("server %d loses power", s.id)
-	case freeze:
-		text = fmt.Sprintf("server %d stands still for %v", s.id, rounded(it.Lasts))
-	}
+	outages := map[string]string{kill: "is killed", power: "loses power", freeze: "stands still for " + rounded(it.Lasts).String()}
+	text = fmt.Sprintf("server %d %s", s.id, outages[it.Kind])
 	if !s.isUp() {
 		return text, nil
 	}

@@ -4,7 +4,6 @@
 package main
 
 import (
-	"slices"
 	"time"
 
 	"raftref/goroutines/protocol"
@@ -53,15 +52,14 @@ func (p *planner) replaceLeader() {
 // hideElection lets a follower win a term that a minority does not hear of. One of those then stands
 // in the same term, and asks voters that follow the winner already.
 func (p *planner) hideElection() {
-	w, leader := p.w, p.leader
-	followers := w.those(func(s *server) bool { return s != leader && s.isMember() })
+	w, leader, followers := p.w, p.leader, p.followers()
 	if len(followers) < 2 {
 		return
 	}
 	holdNotes()
 	defer releaseNotes()
 	s := p.anyOf(followers)
-	rivals := slices.DeleteFunc(followers, func(other *server) bool { return other == s })
+	rivals := without(followers, s)
 	w.runFor(p.electionTime()) // the logs are equal by then
 	p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals[:(len(rivals)+1)/2]...)...), IsMutual: true, Lasts: p.units(2.3, 2.6)})
 	silence, began := p.inject(0, item{Kind: cut, Servers: ids(leader, s), Lasts: p.units(1.1, 1.2)}), now()
@@ -129,8 +127,7 @@ func (p *planner) resize() {
 // leaveBehind lets a follower miss entries that the others may then compact, so that it needs a
 // snapshot. Its state machine may still be busy with older entries when that arrives.
 func (p *planner) leaveBehind(entries int) {
-	w := p.w
-	s := p.anyOf(p.followers())
+	w, s := p.w, p.anyOf(p.followers())
 	if s == nil {
 		return
 	}
@@ -152,8 +149,8 @@ func (p *planner) leaveBehind(entries int) {
 		w.runFor(gap)
 	}
 	for _, other := range w.those(func(other *server) bool { return other != s && other.offers(protocol.Call) }) {
-		if calls := other.life.calls; other == p.leader || p.Chance(0.5) {
-			p.call(other, 0, item{Kind: protocol.Call, Key: calls[p.Intn(len(calls))]})
+		if other == p.leader || p.Chance(0.5) {
+			p.callAt(other)
 		}
 	}
 	// Otherwise TCP delivers the missed entries after the partition.

@@ -26,6 +26,8 @@ type features struct {
 	hasDelays, hasPauses, hasSlowDisks, hasSlowApply         bool
 	hasChanges, hasCalls, hasDeletes, hasComparisons         bool
 	hasJumps, hasDrift, hasDeadConnections                   bool
+	// hasDeadlines lets some clients give up while their commands are in flight.
+	hasDeadlines bool
 	// largest is the size of the largest command, or 0 if none is padded.
 	largest int
 	// isScripted replaces all random faults by a scene or a control.
@@ -77,6 +79,7 @@ func (w *world) drawFeatures() features {
 		hasJumps:           d.Chance(0.3) && w.mayJump(),
 		hasDrift:           d.Chance(0.6) && w.ClockDrift > 0,
 		hasDeadConnections: d.Chance(0.15) && w.maySwallow(),
+		hasDeadlines:       d.Chance(0.2),
 		largest:            w.drawLargest(),
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -199,12 +200,7 @@ func orNull(text string) any {
 }
 
 func (w *world) hasProbe(values string) bool {
-	for value := range strings.SplitSeq(values, ",") {
-		if value >= protocol.Value(w.firstProbe) {
-			return true
-		}
-	}
-	return false
+	return slices.Max(strings.Split(values, ",")) >= protocol.Value(w.firstProbe)
 }
 
 // observeMessage takes a decoded request or reply as it leaves.

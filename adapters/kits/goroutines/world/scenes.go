@@ -45,7 +45,7 @@ var scenes = []scene{
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }},
 	{servers: 3, threshold: 2, play: func(p *planner) { p.growCommands(20<<10, 20<<10, 70<<10, 200<<10) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(-1) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(1) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(1); p.outliveLease(0) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(1, freeze) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(0, freeze) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(1, slowDisk) }},
@@ -55,6 +55,10 @@ var scenes = []scene{
 	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
 	{servers: 3, threshold: 5, play: (*planner).failEachRead},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, 1, 0, 0) }, seeksLeaks: true},
+	{servers: 4, threshold: neverCompacts, play: func(p *planner) { p.splitEvenly(); p.overwriteChange() }},
+	{servers: 3, threshold: neverCompacts, play: (*planner).overwriteLarge},
+	{servers: 3, threshold: 5, play: (*planner).overwriteAndRestart},
+	{servers: 3, threshold: 14, play: (*planner).growState},
 }
 
 // sceneOf returns the scene of a seed, or nil.
@@ -110,6 +114,14 @@ func (p *planner) loseMinority(number int, kind string) {
 		p.awaitNoAnswer(lost)
 	}
 	w.runFor(w.unit / 10)
+}
+
+// splitEvenly writes in both halves of a cluster. If its size is even, neither is a majority.
+func (p *planner) splitEvenly() {
+	members := p.w.those((*server).isMember)
+	p.stage(item{Kind: partition, Servers: ids(members[:len(members)/2]...), Lasts: 3 * p.w.unit})
+	p.serve(4*p.w.unit, 1, 0, 0)
+	p.awaitCalm()
 }
 
 // atAcknowledgement writes, and acts at the first sign of the commit, before the followers hear of it.

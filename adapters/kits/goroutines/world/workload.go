@@ -59,7 +59,9 @@ func (p *planner) clientTargets(tries int) []*server {
 func (p *planner) call(s *server, delay time.Duration, it item) {
 	if s.offers(it.Kind) && p.w.openCalls(s) < mostOpenCalls && p.calls < mostCalls {
 		p.calls++
-		it.Servers = ids(s)
+		if it.Servers = ids(s); p.hasDeadlines && slices.Contains(commands, it.Kind) && p.Chance(0.3) {
+			it.Lasts = p.Between(time.Microsecond, p.w.scaled(usualRoundTrip))
+		}
 		p.inject(delay, it)
 	}
 }
@@ -128,14 +130,11 @@ func (w *world) mayPad() bool {
 }
 
 // drawLargest returns the size of the run's largest command; mostly 0. The sizes pass the usual limits of
-// buffers, batches and messages. Large commands are costly, so they are rare.
+// buffers and batches. Large commands are costly, so they are rare, and only scenes have larger ones.
 func (w *world) drawLargest() int {
 	d := w.kindDice(largeCommand)
-	if !w.mayPad() || !d.Chance(0.25) {
+	if !w.mayPad() || !d.Chance(0.2) {
 		return 0
-	}
-	if d.Chance(0.02) {
-		return 1200 << 10
 	}
 	return int(d.Pick(600, 5<<10, 5<<10, 20<<10, 80<<10))
 }

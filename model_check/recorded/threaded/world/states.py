@@ -93,7 +93,7 @@ def entry_text(entry: ReportedEntry | None) -> str:
 
 class StateJudge:
     """Follows the samples of a run on construction, and keeps the first finding of each kind. With
-    ``has_disk_faults``, it also checks the order of terms in a log that a restart has loaded."""
+    ``has_disk_faults``, it also checks the order of terms within a log that a restart loads."""
 
     def __init__(self, notes: Sequence[Note], *, has_disk_faults: bool = False) -> None:
         self._has_disk_faults, self._failed = has_disk_faults, set[LifeId]()
@@ -269,17 +269,26 @@ class StateJudge:
             )
 
     def _check_loaded(self, life: ReportedLife, note: StateNote, added: Sequence[int]) -> None:
-        """Report a log whose old tail a crash has left behind an overwritten entry."""
+        """Report an old tail that a restart loads after a snapshot or an entry of a later term."""
         # Only a sentinel may precede the entries that a start loads.
-        if not (self._has_disk_faults and note.life > 1 and len(added) >= len(life.log) - 1):
+        if not (note.life > 1 and note.log and added and len(added) >= len(life.log) - 1):
             return
+        start, entry = f"server {note.server} restarts with", life.log[added[0]]
+        before = self.lives.get((note.server, note.life - 1))
+        compacted = max((index for index in self.commits if index < note.log.first), default=None)
+        # Some Rafts keep old entries that their snapshot covers, so the entry must have been gone.
+        was_gone = before and before.has_log and before.log.get(added[0]) != entry
+        if was_gone and compacted and 0 < entry[0] < (commit := self.commits[compacted]).entry[0]:
+            text = (
+                f"{start} {entry_text(entry)} at index {added[0]}, although its snapshot covers "
+                f"an entry of term {commit.entry[0]}"
+            )
+            earlier = _commit_moment(compacted, commit)
+            self._report("LogTermOrder", "falling-term", text, note, earlier)
         for (index, new), (_, kept) in pairwise(life.log.items()):
-            if 0 < kept[0] < new[0]:
-                text = (
-                    f"server {note.server} restarts with {entry_text(new)} at index {index}, and "
-                    f"{entry_text(kept)} after it"
-                )
-                self._report("LogTermOrder", "falling-term", text, note)
+            if self._has_disk_faults and 0 < kept[0] < new[0]:
+                text = f"{entry_text(new)} at index {index}, and {entry_text(kept)} after it"
+                self._report("LogTermOrder", "falling-term", f"{start} {text}", note)
 
     def _check_matching(self, life: ReportedLife, note: StateNote, added: Iterable[int]) -> None:
         """Compare each new entry, and the term before it, with the logs of the running servers."""

@@ -23,6 +23,9 @@ func main() {
 	if is("drift") {
 		config.ClockDrift = 0.1
 	}
+	if is("members") {
+		config.Spares = 1
+	}
 	if is("read-errors") {
 		config.DiskFaults = goroutines.ReadErrors
 	}
@@ -44,7 +47,11 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 	} else if is("no-apply") {
 		onApply, onRestore = func(int, Operation) {}, func(int) {}
 	}
-	node, err := Start(s.ID, s.Addresses(s.Members), s.Dir, onApply, onRestore)
+	servers := s.Members
+	if is("members") {
+		servers = append(slices.Clone(servers), len(servers)+1)
+	}
+	node, err := Start(s.ID, s.Members, s.Addresses(servers), s.Dir, onApply, onRestore)
 	raft.Write = func(ctx context.Context, c goroutines.Command) error {
 		if is("five-bytes") {
 			_ = [5]byte([]byte(c.Value)[len(c.Value)-5:])[len(c.Value)-1]
@@ -84,6 +91,10 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 			value, err := node.Execute(ctx, operation)
 			return value == c.Value, err
 		}
+	}
+	if is("members") {
+		raft.AddServer = func(ctx context.Context, id int) error { return node.Change(ctx, id, true) }
+		raft.RemoveServer = func(ctx context.Context, id int) error { return node.Change(ctx, id, false) }
 	}
 	if is("local") {
 		raft.Local = func(key string) string {
