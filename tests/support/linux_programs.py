@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import shutil
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, islice
 from pathlib import Path
+from textwrap import dedent
 
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.planning import seeds_from
@@ -51,3 +53,8 @@ def runs_of(
         run = run_and_check(harness, seed, directory, frozenset(), options, manner)
         run.discard()
         yield run
+
+
+def python(code: str) -> list[str]:
+    """Return the command that runs an indented script."""
+    return [sys.executable, "-Suc", dedent(code)]

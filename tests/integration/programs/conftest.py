@@ -32,8 +32,13 @@ def supervised(harness, tmp_path):
     """A function that runs a command as the only server, and returns what that prints."""
 
     def run(*words, seed=0):
-        options, manner = {"command": json.dumps([*map(str, words)])}, RunManner(is_calm=True, is_detailed=True)
+        options, manner = (
+            {"command": json.dumps([*map(str, words)])},
+            RunManner(is_calm=True, is_detailed=True),
+        )
         made = run_and_check(harness, seed, tmp_path, frozenset(), options, manner)
-        return Supervised(re.findall(r"(?m)^\[.*? server 1\] (.*)", made.files["harness"].read_text()), made)
+        return Supervised(
+            re.findall(r"(?m)^\[.*? server 1\] (.*)", made.files["harness"].read_text()), made
+        )
 
     return run

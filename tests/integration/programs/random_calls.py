@@ -91,7 +91,7 @@ def file_calls(draw):
 
 
 def seekable(descriptor):
-    """Return a descriptor, unless it is a directory's, whose positions depend on the file system."""
+    """Return a descriptor, unless it is a directory's, whose positions vary."""
     return -1 if stat.S_ISDIR(os.fstat(descriptor).st_mode) else descriptor
 
 
@@ -145,7 +145,9 @@ def socket_calls(draw):
         "peer": lambda: end().getpeername()[0],
         "poll": lambda: events(draw.choice(sockets)),
         "select": lambda: [*map(len, select.select(sockets, sockets, [], 0))],
-        "register": lambda: epoll.register(end(), select.EPOLLIN | draw.choice((0, select.EPOLLONESHOT))),
+        "register": lambda: epoll.register(
+            end(), select.EPOLLIN | draw.choice((0, select.EPOLLONESHOT))
+        ),
         "unregister": lambda: epoll.unregister(end()),
         "epoll": lambda: sorted(epoll.poll(0)),
     }
@@ -154,7 +156,7 @@ def socket_calls(draw):
 def main(kind, seed, directory):
     os.chdir(directory)
     os.umask(0o022)
-    draw = random.Random(seed)
+    draw = random.Random(seed)  # noqa: S311
     calls = {"files": file_calls, "sockets": socket_calls}[kind](draw)
     for step in range(300):
         name = draw.choice([*calls])

@@ -14,10 +14,14 @@ import (
 
 // What the real file system reports about a private file must not differ between two runs.
 
+// accessOffset is added to the virtual time of a modification, to give the time of access. The kernel leaves
+// so late a time alone, and it cannot be taken for a real one.
+const accessOffset = 100 * 365 * 24 * 60 * 60
+
 // touch sets a file's time of modification to the virtual time.
 func touch(descriptor int) {
 	now := syscall.NsecToTimespec(time.Now().UnixNano())
-	times := [2]syscall.Timespec{now, now}
+	times := [2]syscall.Timespec{{Sec: now.Sec + accessOffset, Nsec: now.Nsec}, now}
 	syscall.Syscall6(syscall.SYS_UTIMENSAT, uintptr(descriptor), 0, uintptr(unsafe.Pointer(&times)), 0, 0, 0)
 }
 
@@ -25,7 +29,9 @@ func touch(descriptor int) {
 // always one of these, and so reveals the others.
 func hideRealTimes(status *syscall.Stat_t) {
 	const day = 24 * 60 * 60
-	if age := status.Ctim.Sec - status.Mtim.Sec; -day < age && age < day {
+	if status.Atim.Sec > status.Ctim.Sec+accessOffset/2 && !settings.IsFirstModel {
+		status.Mtim = syscall.Timespec{Sec: status.Atim.Sec - accessOffset, Nsec: status.Atim.Nsec}
+	} else if age := status.Ctim.Sec - status.Mtim.Sec; -day < age && age < day {
 		status.Mtim = syscall.Timespec{} // of a directory, or after a store into a mapping
 	}
 	status.Atim, status.Ctim = status.Mtim, status.Mtim

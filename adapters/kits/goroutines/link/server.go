@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"syscall"
 	"time"
 
 	"raftref/goroutines/scheduler"
@@ -24,7 +25,16 @@ var (
 	// the horizon.
 	requested bool
 	ending    bool
+	// supervises says that the server is another program, for which this one's stack means nothing.
+	supervises bool
 )
+
+// Supervise prepares this process to start other programs, which must not inherit the link.
+func Supervise() {
+	supervises = true
+	syscall.CloseOnExec(fromWorld)
+	syscall.CloseOnExec(toWorld)
+}
 
 // Connected returns whether a world has started this process.
 func Connected() bool { return connected }
@@ -82,7 +92,9 @@ func sayLastWords(message string) {
 	}
 	ending = true
 	end()
-	print(message, "\n\n", string(stacks(false)))
+	if print(message, "\n\n"); !supervises {
+		print(string(stacks(false)))
+	}
 }
 
 func stacks(all bool) []byte {

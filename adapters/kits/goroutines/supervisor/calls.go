@@ -1,4 +1,4 @@
-// This file serves a thread's system calls by a table of handlers, and has those that describe the machine.
+// This file serves a thread's system calls by a table of handlers.
 
 package supervisor
 
@@ -120,9 +120,6 @@ func (t *thread) pause() {
 	}
 }
 
-// memorySize is the memory of each machine. With one processor, runtimes neither spin nor start many threads.
-const memorySize = 8 << 30
-
 func init() {
 	// An older kernel lacks these calls, so programs fall back on others.
 	on(`rseq clone3 statx openat2 faccessat2 fchmodat2 epoll_pwait2 io_uring_setup pidfd_open membarrier copy_file_range splice
@@ -132,30 +129,6 @@ func init() {
 		readahead sync_file_range mlock mlock2 munlock mlockall munlockall setpgid`, returns(0))
 	const usualPriority = 20
 	on("getpriority", returns(usualPriority))
-	for name, output := range map[string]struct{ position, size int }{
-		"getrusage": {1, 144}, "times": {0, 32}, "getcpu": {0, 4}, "sched_getparam": {1, 4}, "getitimer": {1, 32}, "capget": {1, 12},
-	} {
-		on(name, func(t *thread, a args) int64 {
-			put(t.process, a[output.position], make([]byte, output.size)...)
-			return 0
-		})
-	}
-	on("sched_getaffinity", func(t *thread, a args) int64 {
-		put(t.process, a[2], uint64(1))
-		return 8
-	})
-	on("sysinfo", func(t *thread, a args) int64 {
-		seconds := int64((uptime + scheduler.Now()).Seconds())
-		put(t.process, a[0], syscall.Sysinfo_t{Uptime: seconds, Totalram: memorySize, Freeram: memorySize / 2, Procs: 1, Unit: 1})
-		return 0
-	})
-	on("uname", func(t *thread, a args) int64 {
-		var system syscall.Utsname
-		syscall.Uname(&system)
-		copy(bytesOf(system.Nodename[:]...), must(os.Hostname())+"\x00")
-		put(t.process, a[0], system)
-		return 0
-	})
 	on("getrandom", func(t *thread, a args) int64 { return t.fillRandomly(a[0], a[1]) })
 	on("prlimit64", func(t *thread, a args) int64 {
 		require(a.int(0) == 0 || a.int(0) == t.process.id, syscall.EPERM)

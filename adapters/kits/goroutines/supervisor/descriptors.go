@@ -307,14 +307,12 @@ func (t *thread) retry(waits bool, attempt func() int64) (result int64) {
 }
 
 func ioctl(t *thread, a args) int64 {
-	const available, setNonblocking, closeOnExec, listInterfaces = 0x541b, 0x5421, 0x5451, 0x8912
+	const available, setNonblocking, closeOnExec = 0x541b, 0x5421, 0x5451
 	switch f := t.file(a.int(0)); a.int(1) {
 	case setNonblocking:
 		f.flags = f.flags&^syscall.O_NONBLOCK | when(get[int32](t.process, a[2]) != 0, syscall.O_NONBLOCK)
 	case closeOnExec:
 		t.descriptors[a.int(0)].closesOnExec = true
-	case listInterfaces:
-		put(t.process, a[2], int32(0))
 	case available:
 		var count int32
 		if s, isSocket := f.stream.(*socket); isSocket {
@@ -324,7 +322,8 @@ func ioctl(t *thread, a args) int64 {
 		}
 		put(t.process, a[2], count)
 	default:
-		return failure(syscall.ENOTTY)
+		require(a.int(1)>>8 == syscall.SIOCGIFCONF>>8, syscall.ENOTTY)
+		return t.askDevice(a.int(1), a[2])
 	}
 	return 0
 }

@@ -151,6 +151,19 @@ func (t *thread) patchVDSO(address uint64) {
 	}
 }
 
+// patchRandomDevice makes std::random_device ask the kernel. It would ask the processor, which no seed controls.
+func (t *thread) patchRandomDevice(name string, base uint64) {
+	const code = "\x50\x48\x89\xe7\x6a\x04\x5e\x31\xd2" + // push rax; mov rdi, rsp; push 4; pop rsi; xor edx, edx
+		"\xb8\x3e\x01\x00\x00" + systemCall + "\x58\xc3" // mov eax, getrandom; syscall; pop rax; ret
+	library := must(elf.Open(name))
+	defer library.Close()
+	for _, symbol := range must(library.DynamicSymbols()) {
+		if symbol.Name == "_ZNSt13random_device9_M_getvalEv" {
+			t.patch(base+symbol.Value, []byte(code))
+		}
+	}
+}
+
 func (p *process) fillRandomly(address, size uint64) int64 {
 	data := make([]byte, min(size, 1<<20))
 	rand.Read(data) // which the kit has seeded

@@ -4,14 +4,13 @@ package supervisor
 
 import (
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"unsafe"
 )
@@ -83,20 +82,23 @@ func forwardBy(name, signature string) handler {
 	}
 }
 
-// standIn is a real socket, whose status and errors are those of every stream that has no real descriptor.
-var standIn uintptr
+// standIns are a real socket and a real pipe. They give their status and their errors to the sockets, and to the other
+// streams that have no real descriptor.
+var standIns = sync.OnceValue(func() (ends [2][2]int32) {
+	raw(syscall.SYS_SOCKETPAIR, syscall.AF_UNIX, syscall.SOCK_STREAM|privately, 0, uintptr(unsafe.Pointer(&ends[0])))
+	raw(syscall.SYS_PIPE2, uintptr(unsafe.Pointer(&ends[1])), privately)
+	return ends
+})
 
 // real returns the supervisor's descriptor for one of the process.
 func (p *process) real(number int) uintptr {
-	if real, exists := p.file(number).stream.(interface{ kernel() *kernelFile }); exists {
-		return real.kernel().number
+	switch s := p.file(number).stream.(type) {
+	case interface{ kernel() *kernelFile }:
+		return s.kernel().number
+	case *socket:
+		return uintptr(standIns()[0][0])
 	}
-	if standIn == 0 {
-		var ends [2]int32
-		raw(syscall.SYS_SOCKETPAIR, syscall.AF_UNIX, syscall.SOCK_STREAM|privately, 0, uintptr(unsafe.Pointer(&ends)))
-		standIn = uintptr(ends[0])
-	}
-	return standIn
+	return uintptr(standIns()[1][0])
 }
 
 func (k *kernelFile) kernel() *kernelFile { return k }
@@ -125,29 +127,6 @@ func (t *thread) resolve(dir, address uint64) string {
 	}
 	return name
 }
-
-// machineFile returns the text of a file that describes the machine, if it would differ between runs or machines.
-func machineFile(name string) (text string, exists bool) {
-	switch name {
-	case "/etc/hosts":
-		text = "127.0.0.1 localhost\n"
-		for _, id := range slices.Sorted(maps.Keys(setup.Addresses)) {
-			text += fmt.Sprintf("%s server%d\n", setup.Addresses[id], id)
-		}
-	case "/etc/nsswitch.conf": // no name server can be reached
-		text = "passwd: files\ngroup: files\nhosts: files\n"
-	case "/sys/devices/system/cpu/online", "/sys/devices/system/cpu/possible":
-		text = "0\n"
-	case "/proc/meminfo":
-		text = fmt.Sprintf("MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %[2]d kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n", memorySize>>10, memorySize>>11)
-	case "/proc/sys/kernel/random/uuid":
-		text = fmt.Sprintf("%08x-0000-4000-8000-%012x\n", rand.Uint32(), rand.Uint64()>>16)
-	}
-	return text, text != ""
-}
-
-// hiddenFile matches the files of the real machine's control groups and network.
-var hiddenFile = regexp.MustCompile(`^/(sys/fs/cgroup|proc/(\d+/)?(cgroups?|net)|dev/tty)(/|$)`)
 
 func openat(t *thread, a args) int64 {
 	name, flags := t.resolve(a[0], a[1]), a.int(2)
@@ -216,6 +195,9 @@ func mmap(t *thread, a args) int64 {
 	address := t.inject("mmap", a[0], a[1], a[2], a[3], t.mapped.number, a[5])
 	if address == failure(syscall.EPERM) && a[2]&syscall.PROT_EXEC != 0 {
 		unsupported(t.name()+" loads the library "+real.path+" from a file system with the option noexec", "mount /dev/shm with exec")
+	}
+	if address >= 0 && a[2]&syscall.PROT_EXEC != 0 && strings.HasPrefix(path.Base(real.path), "libstdc++.so") {
+		t.patchRandomDevice(real.path, uint64(address)-a[5])
 	}
 	if address >= 0 && isWritable && a[3]&syscall.MAP_SHARED != 0 {
 		// The process may allow itself to write later, without a stop.

@@ -27,6 +27,7 @@ type process struct {
 	hasImage, sharesMemory bool
 	published              [2]int64
 	counted                uint64 // the readings of the processor's counter
+	readsSignals           bool
 	futexWaits             []*futexWait
 
 	dir         string
@@ -235,6 +236,9 @@ func waitid(t *thread, a args) int64 {
 
 // notify lets the threads of a process look for a new signal.
 func (p *process) notify() {
+	if p.readsSignals {
+		unsupported("a signal arrives at a program that has called signalfd, which is not modelled", "use a signal handler")
+	}
 	for _, t := range p.members {
 		t.hasSignal = true
 		t.wake()
@@ -281,7 +285,7 @@ func (t *thread) signal(id int, signal syscall.Signal, isForThread bool) int64 {
 			runtime.Goexit()
 		}
 		return 0
-	case isForThread:
+	case isForThread, signal > 0 && target.signals("SigBlk")>>(signal-1)&1 == 0: // Linux prefers the first thread
 		target.hasSignal = true
 		target.wake()
 		return raw(syscall.SYS_TGKILL, uintptr(target.pid), uintptr(target.tid), uintptr(signal))
@@ -328,6 +332,10 @@ func init() {
 	})
 	on("tkill", func(t *thread, a args) int64 { return t.signal(a.int(0), syscall.Signal(a.int(1)), true) })
 	alias("tgkill", "tkill", func(a args) args { return args{a[1], a[2]} })
+	on("signalfd4", func(t *thread, a args) int64 {
+		t.readsSignals = true
+		return t.installStream(&silence{}, a[3])
+	})
 	on("rt_sigsuspend", func(t *thread, a args) int64 {
 		blocked := get[uint64](t.process, a[0])
 		return t.awaitSignal(never, func() bool { return t.pending()&^blocked != 0 })

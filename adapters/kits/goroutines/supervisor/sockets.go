@@ -61,6 +61,8 @@ func (p *process) address(at, size uint64) syscall.Sockaddr {
 		return &syscall.SockaddrInet6{Port: int(binary.BigEndian.Uint16(data[2:])), Addr: [16]byte(data[8:])}
 	case family == syscall.AF_UNIX && (len(data) == 2 || data[2] == 0): // without a name, or with an abstract one
 		return &syscall.SockaddrUnix{Name: "@" + strings.Trim(string(data[2:]), "\x00")}
+	case family == syscall.AF_NETLINK:
+		return &syscall.SockaddrNetlink{}
 	case family == syscall.AF_UNIX:
 		name, _, _ := strings.Cut(string(data[2:]), "\x00")
 		if !path.IsAbs(name) {
@@ -85,6 +87,8 @@ func (p *process) putAddress(at, sizeAt uint64, address syscall.Sockaddr) {
 		data = append(append(withPort(syscall.AF_INET, given.Port), given.Addr[:]...), make([]byte, 8)...)
 	case *syscall.SockaddrInet6:
 		data = append(append(append(withPort(syscall.AF_INET6, given.Port), 0, 0, 0, 0), given.Addr[:]...), 0, 0, 0, 0)
+	case *syscall.SockaddrNetlink:
+		data = bytesOf(syscall.RawSockaddrNetlink{Family: syscall.AF_NETLINK})
 	case *syscall.SockaddrUnix:
 		if data = bytesOf(uint16(syscall.AF_UNIX)); path.IsAbs(given.Name) {
 			data = append(data, given.Name+"\x00"...)
@@ -103,7 +107,10 @@ func (p *process) putSized(at, sizeAt uint64, data []byte) {
 
 func openSocket(t *thread, a args) int64 {
 	family, kind := a.int(0), a.int(1)&0xf
-	// Programs ask for other families to list the interfaces, and cope with a kernel that lacks them.
+	if family == syscall.AF_NETLINK && a.int(2) == syscall.NETLINK_ROUTE {
+		return t.installStream(&routing{}, a[1])
+	}
+	// A kernel may lack any other family or protocol.
 	require(family == syscall.AF_INET || family == syscall.AF_INET6 || family == syscall.AF_UNIX, syscall.EAFNOSUPPORT)
 	require(a.int(2) == 0 || a.int(2) == syscall.IPPROTO_TCP || a.int(2) == syscall.IPPROTO_UDP, syscall.EPROTONOSUPPORT)
 	opened := network.OpenSocket(family, kind)
@@ -162,13 +169,20 @@ func (t *thread) receiveFrom(number int, vectors []vector, flags, at, sizeAt uin
 	var sender syscall.Sockaddr
 	require(flags&(syscall.MSG_OOB|syscall.MSG_ERRQUEUE) == 0, syscall.EAGAIN)
 	result := t.receive(f, vectors, flags, func(data []byte) (count int, errno syscall.Errno) {
-		if s, isSocket := f.stream.(*socket); isSocket {
+		switch s := f.stream.(type) {
+		case *socket:
 			count, sender, errno = s.Receive(data, flags&syscall.MSG_PEEK != 0)
 			return count, errno
+		case *routing:
+			if sender = (&syscall.SockaddrNetlink{}); flags&syscall.MSG_PEEK != 0 {
+				return copy(data, s.answer), 0
+			}
+			return s.read(data)
+		case *pipe:
+			defer s.refresh()
+			return s.transfer(syscall.SYS_RECVFROM, data, int64(flags&syscall.MSG_PEEK))
 		}
-		end := streamOf[*pipe](t.process, number, syscall.ENOTSOCK)
-		defer end.refresh()
-		return end.transfer(syscall.SYS_RECVFROM, data, int64(flags&syscall.MSG_PEEK))
+		return 0, syscall.ENOTSOCK
 	})
 	t.putAddress(when(result >= 0, at), sizeAt, sender)
 	return result
@@ -270,7 +284,11 @@ func getsockopt(t *thread, a args) int64 {
 func nameOf(isRemote bool) handler {
 	return func(t *thread, a args) int64 {
 		var address syscall.Sockaddr = &syscall.SockaddrUnix{} // of a socket pair
-		if _, isPair := t.file(a.int(0)).stream.(*pipe); !isPair {
+		switch t.file(a.int(0)).stream.(type) {
+		case *pipe:
+		case *routing:
+			address = &syscall.SockaddrNetlink{}
+		default:
 			s := t.socket(a.int(0))
 			require(!isRemote || s.HasPeer(), syscall.ENOTCONN)
 			local, remote := s.Addresses()
@@ -291,6 +309,9 @@ func init() {
 	on("socket", openSocket)
 	on("connect", connect)
 	on("bind", func(t *thread, a args) int64 {
+		if _, isRouting := t.file(a.int(0)).stream.(*routing); isRouting {
+			return 0
+		}
 		s := t.socket(a.int(0))
 		return failure(s.Bind(t.address(a[1], a[2]), s.options[[2]int{syscall.IPPROTO_IPV6, syscall.IPV6_V6ONLY}] != 0))
 	})

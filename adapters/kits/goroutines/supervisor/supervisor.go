@@ -11,7 +11,7 @@
 //
 //	client.go       starts the client, and carries its messages
 //	tracing.go      stops and resumes a thread; image.go prepares a new program
-//	calls.go        the table of handlers, and the calls that describe the machine
+//	calls.go        the table of handlers; machine.go has those that describe the machine
 //	waiting.go      clocks, sleeps and futexes; processes.go has threads, children and signals
 //	descriptors.go  the table of open files, and reads and writes; polling.go waits for them
 //	paths.go        calls on paths and memory maps, for package disk; aio.go has asynchronous writes
@@ -66,6 +66,7 @@ func Main() {
 	if !link.Connected() {
 		link.Fail("this program is part of `raft-ref conform`, which starts it")
 	}
+	link.Supervise()
 	prepareTracing()
 	readWallClock()
 	disk.IsStarting = true

@@ -22,7 +22,8 @@ const (
 	// stopAtExit is the signal of a stop at the end of a system call.
 	stopAtExit = syscall.SIGTRAP | 0x80
 	// spinLimit is the processor time for which a thread may compute without a system call.
-	spinLimit = 5 * time.Second
+	spinLimit   = 5 * time.Second
+	memoryLimit = 2 << 30
 
 	tracingRemedy = "set kernel.yama.ptrace_scope to 0 or 1, allow ptrace and seccomp in the container, and use no debugger on raft-ref"
 )
@@ -94,6 +95,8 @@ func prepareTracing() {
 	const batch = 3 // SCHED_BATCH, with which a waking thread does not preempt the waker, which is about to sleep
 	raw(syscall.SYS_SCHED_SETSCHEDULER, 0, batch, uintptr(unsafe.Pointer(new(int32))))
 	var action struct{ handler, flags, restorer, mask uint64 }
+	// Each stop would run Go's handler of this signal.
+	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGCHLD), uintptr(unsafe.Pointer(&action)), 0, 8)
 	const restarts = 0x10000000 // SA_RESTART
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), 0, uintptr(unsafe.Pointer(&action)), 8)
 	action.flags &^= restarts
@@ -138,6 +141,8 @@ func (t *thread) awaitStop() (status syscall.WaitStatus) {
 	for !earlyStops[t.tid] {
 		tid, _, errno := syscall.RawSyscall6(syscall.SYS_WAIT4, ^uintptr(0), uintptr(unsafe.Pointer(&status)), syscall.WALL, 0, 0, 0)
 		switch {
+		case errno == syscall.EINTR && t.residentBytes() > memoryLimit:
+			unsupported(fmt.Sprintf("%s uses more than %d GiB of memory", t.name(), memoryLimit>>30), "it leaks, or its caches are too large for a test")
 		case errno == syscall.EINTR && began == 0:
 			began = t.processorTime()
 		case errno == syscall.EINTR && t.processorTime() > began+spinLimit:
@@ -161,6 +166,12 @@ func (t *thread) awaitStop() (status syscall.WaitStatus) {
 	}
 	delete(earlyStops, t.tid)
 	return status
+}
+
+func (t *thread) residentBytes() int {
+	var mapped, resident int
+	fmt.Sscan(t.proc("statm"), &mapped, &resident)
+	return resident * page
 }
 
 func (p *process) processorTime() time.Duration {

@@ -169,13 +169,19 @@ func (p *process) wakeFutex(address uint64, most int, bits uint32) (count int64)
 }
 
 func futex(t *thread, a args) int64 {
-	const wait, wake, requeue, compareAndRequeue, waitForBits, wakeBits, byRealTime = 0, 1, 3, 4, 9, 10, 256
+	const wait, wake, requeue, compareAndRequeue, waitForBits, wakeBits, isPrivate, byRealTime = 0, 1, 3, 4, 9, 10, 128, 256
 	operation, bits, clock := a.int(1)&127, anyBit, relative
 	if operation == waitForBits || operation == wakeBits {
 		bits, clock = uint32(a[5]), when(a[1]&byRealTime == 0, monotonic)
 	}
 	switch t.pause(); operation {
 	case wake, wakeBits:
+		// A process may share the memory with its parent and its children. An early wake-up does them no harm.
+		for _, other := range append([]*process{t.parent}, t.children...) {
+			if other != nil && a[1]&isPrivate == 0 {
+				other.wakeFutex(a[0], -1, bits)
+			}
+		}
 		return t.wakeFutex(a[0], a.int(2), bits)
 	case requeue, compareAndRequeue:
 		require(operation == requeue || get[uint32](t.process, a[0]) == uint32(a[5]), syscall.EAGAIN)

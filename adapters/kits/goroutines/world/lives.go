@@ -156,6 +156,7 @@ func (w *world) describe(count int) {
 		if ending.Kind == link.Refused {
 			w.refuse("%s", refusalText(ending))
 		} else if ending.Kind == link.Unsupported {
+			w.Members = []int{}
 			w.fail(s, string(ending.Kind), ending)
 		}
 		w.refuse("the adapter ends before it calls goroutines.Main: %s", endingText(ending))

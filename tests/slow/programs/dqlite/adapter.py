@@ -17,7 +17,7 @@ class Dqlite(Program):
 
     def ask(self, method, key, value=""):
         request = Request(f"http://{self.host}:8001/{key}", value.encode(), method=method)
-        with urlopen(request) as answer:
+        with urlopen(request) as answer:  # noqa: S310 - only HTTP
             text = answer.read().decode().strip()
         if text.startswith("Error") and "no rows" not in text:
             raise OSError(text)

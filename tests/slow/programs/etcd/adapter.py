@@ -15,7 +15,9 @@ class Etcd(Program):
         settings = {
             "name": f"s{self.id}",
             "data-dir": self.dir,
-            "initial-cluster": ",".join(f"s{it}=http://{self.hosts[it]}:2380" for it in self.members),
+            "initial-cluster": ",".join(
+                f"s{it}=http://{self.hosts[it]}:2380" for it in self.members
+            ),
             "election-timeout": 500,  # the shortest, in milliseconds
             "snapshot-count": self.snapshot_threshold(),
             **dict.fromkeys(("listen-peer-urls", "initial-advertise-peer-urls"), peer),

@@ -1,0 +1,151 @@
+"""A program gets the world's clock, randomness and machine, and all else fails closed."""
+
+import json
+import os
+import shutil
+import socket
+import subprocess
+import uuid
+from dataclasses import replace
+
+import psutil
+import pytest
+
+from model_check.recorded.threaded.runs import RefusedSettings, run_and_check
+from tests.support.linux_programs import python
+
+SURROUNDINGS = python("""
+    import os, random, socket, threading, time, uuid
+    order = []
+    def work(name):
+        for _ in range(20):
+            order.append(name)
+            os.sched_yield()
+    threads = [threading.Thread(target=work, args=name) for name in "abc"]
+    [it.start() for it in threads], [it.join() for it in threads]
+    print("".join(order))
+    print(random.random())
+    print(uuid.uuid4())
+    print(open("/dev/urandom", "rb").read(8).hex())
+    print(time.time_ns())
+    print(os.getpid())
+    """)
+
+
+def test_a_seed_repeats_threads_clocks_and_random_numbers(supervised):
+    first, again, other = (supervised(*SURROUNDINGS, seed=seed).lines for seed in (1, 1, 2))
+    assert first == again
+    assert all(own != foreign for own, foreign in zip(first[1:], other[1:], strict=True))
+
+
+@pytest.mark.skipif(not shutil.which("g++"), reason="needs g++")
+def test_a_seed_repeats_the_processors_counter_and_the_random_device_of_cpp(supervised, tmp_path):
+    code = "#include <cstdio>\n#include <random>\n"
+    code += 'int main() { printf("%u %llu\\n", std::random_device()(), __builtin_ia32_rdtsc()); }'
+    command = ["g++", "-xc++", "-", "-o", tmp_path / "draw"]
+    subprocess.run(command, input=code, text=True, check=True)  # noqa: S603
+    first, again, other = (supervised(tmp_path / "draw", seed=seed).lines for seed in (1, 1, 2))
+    assert first == again != other
+
+
+def test_time_is_virtual_even_in_a_loop_that_waits_for_it(supervised):
+    program = python("""
+        import time
+        began = time.monotonic()
+        time.sleep(60)
+        while time.monotonic() < began + 60.5:
+            pass
+        print(round(time.monotonic() - began, 1))
+        """)
+    assert supervised(*program).lines == ["60.5"]
+
+
+def test_a_file_has_the_virtual_time_of_its_last_write(supervised):
+    program = python("""
+        import os, pathlib, time
+        (file := pathlib.Path("/tmp/file")).write_text("text")
+        time.sleep(30)
+        file.read_text(), file.chmod(0o600)
+        print(round(time.time() - file.stat().st_mtime))
+        """)
+    assert supervised(*program).lines == ["30"]
+
+
+def test_the_machine_has_its_own_name_and_interfaces(supervised):
+    program = python("""
+        import fcntl, os, socket
+        print(socket.gethostname(), socket.gethostbyname("server1"), len(os.sched_getaffinity(0)))
+        found = socket.getaddrinfo("server1", 1, flags=socket.AI_ADDRCONFIG)
+        print(socket.if_nameindex(), found[0][4])
+        request = fcntl.ioctl(socket.socket(), 0x8915, b"eth0" + bytes(36))  # SIOCGIFADDR
+        print(socket.inet_ntoa(request[20:24]))
+        """)
+    lines = "server1 10.0.0.1 1", "[(1, 'lo'), (2, 'eth0')] ('10.0.0.1', 1)", "10.0.0.1"
+    assert supervised(*program).lines == [*lines]
+
+
+def test_a_program_changes_no_real_file(supervised, tmp_path):
+    (folder := tmp_path / "real").mkdir()
+    (folder / "old").write_text("kept\n")
+    lines = supervised("sh", "-c", f"cd {folder}; echo a > new; cat old new; rm old; ls").lines
+    assert lines == ["kept", "a", "new"]
+    assert [(it.name, it.read_text()) for it in folder.iterdir()] == [("old", "kept\n")]
+
+
+def test_a_program_cannot_signal_a_real_process(supervised):
+    with subprocess.Popen(["sleep", "60"]) as real:  # noqa: S607
+        lines = supervised("sh", "-c", f"kill {real.pid} 2>/dev/null || echo refused").lines
+        assert (lines, real.poll()) == (["refused"], None)
+        real.kill()
+
+
+def test_a_program_cannot_reach_a_real_socket(supervised):
+    with socket.create_server(("127.0.0.1", 0)) as real:
+        code = f"import socket; print(socket.socket().connect_ex({real.getsockname()}))"
+        assert supervised(*python(code)).lines == ["111"]  # ECONNREFUSED
+
+
+@pytest.mark.parametrize(
+    ("code", "reason"),
+    [
+        (
+            "import signal; signal.setitimer(0, 1)",
+            "makes the system call setitimer, which is not modelled",
+        ),
+        ("while True: pass", "computes for 5s without a system call: the loop is endless"),
+    ],
+)
+def test_what_is_not_modelled_is_no_finding(supervised, code, reason):
+    run = supervised(*python(code)).run
+    assert reason in run.inconclusive_reason
+    assert run.findings == []
+
+
+@pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
+def test_a_kernel_that_forbids_tracing_gives_no_verdict(harness, tmp_path):
+    # A process has only one tracer.
+    traced = replace(
+        harness, command=("strace", "-fqqo/dev/null", "-e", "trace=none", *harness.command)
+    )
+    run = run_and_check(traced, 0, tmp_path, frozenset(), {"command": json.dumps(["true"])})
+    assert run.inconclusive_reason.startswith("this kernel forbids ptrace: set kernel.yama")
+    assert run.findings == []
+
+
+def test_no_process_outlives_a_run(supervised):
+    mark = f"{uuid.uuid4().int % 10**9}"
+    assert supervised("sh", "-c", f"setsid sleep {mark} & sleep 1; echo started").lines == [
+        "started"
+    ]
+    commands = [
+        it.info["cmdline"] or []
+        for it in psutil.process_iter(["cmdline", "environ"])
+        if (it.info["environ"] or {}).get("PYTEST_CURRENT_TEST")
+        == os.environ["PYTEST_CURRENT_TEST"]
+    ]
+    assert commands == []
+
+
+def test_a_program_that_cannot_start_is_an_error_with_its_last_words(supervised):
+    with pytest.raises(RefusedSettings, match="although there is no fault: unknown flag"):
+        supervised("sh", "-c", "echo unknown flag; exit 2")
