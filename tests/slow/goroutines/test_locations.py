@@ -109,13 +109,16 @@ func voters(peers []int) map[int]bool {
 	return found
 }
 
+var order = map[int]bool{1: true, 2: true, 3: true, 4: true, 5: true, 6: true, 7: true}
+
 // jitter depends on the random numbers that maps have drawn, also the map of package syscall.
 func jitter() time.Duration {
 	protection, flags := syscall.PROT_READ, syscall.MAP_ANON|syscall.MAP_PRIVATE
-	if memory, err := syscall.Mmap(-1, 0, 4096, protection, flags); err == nil {
-		syscall.Munmap(memory)
+	memory, err := syscall.Mmap(-1, 0, 4096, protection, flags)
+	if err != nil || syscall.Munmap(memory) != nil || !voters([]int{1})[1] {
+		panic(err)
 	}
-	for peer := range voters([]int{1, 2, 3, 4, 5}) {
+	for peer := range order {
 		return time.Duration(peer) * time.Millisecond
 	}
 	return 0
@@ -141,6 +144,7 @@ def test_probes_do_not_change_a_run(monkeypatch):
     )
     plant(EXAMPLE, "isFree && isUpToDate", "isFree && (isUpToDate || true)")
     assert first_place() == "Node.RequestVote grants the vote"
+    assert are_same
     assert all(are_same)
 
 
