@@ -159,18 +159,20 @@ func syncDir(name string) syscall.Errno {
 }
 
 func syncAll(wall.Call) (uintptr, syscall.Errno) {
-	syncing("all files", func() {
-		keepNames(func(*nameChange) bool { return true })
-		for _, inode := range slices.Sorted(maps.Keys(files)) {
-			if f := files[inode]; f.users > 0 {
-				f.keep(everything)
-			} else { // a file without a copy is durable
-				syscall.Unlink(syncedPath(inode))
-				delete(files, inode)
-			}
-		}
-	})
+	syncing("all files", keepAll)
 	return 0, 0
+}
+
+func keepAll() {
+	keepNames(func(*nameChange) bool { return true })
+	for _, inode := range slices.Sorted(maps.Keys(files)) {
+		if f := files[inode]; f.users > 0 {
+			f.keep(everything)
+		} else { // a file without a copy is durable
+			syscall.Unlink(syncedPath(inode))
+			delete(files, inode)
+		}
+	}
 }
 
 func ftruncate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {

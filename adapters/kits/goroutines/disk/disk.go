@@ -84,6 +84,8 @@ type control struct {
 	Settings
 	WorkingDir string
 	Faults     [classes]armed
+	// WritesBack asks for the effect of a sync of all files, once.
+	WritesBack bool `json:",omitempty"`
 }
 
 // A Disk is the world's handle of one server's files.
@@ -151,6 +153,13 @@ func (d *Disk) SetSync(p *link.Process, mean time.Duration) {
 		d.control.Sync = d.usualSync
 	}
 	d.tell(p)
+}
+
+// WriteBack makes all changes so far durable, as Linux does after half a minute.
+func (d *Disk) WriteBack(p *link.Process) {
+	d.control.WritesBack = true
+	d.tell(p)
+	d.control.WritesBack = false
 }
 
 // Stores returns whether any life has written a file that is no mere log of its work.

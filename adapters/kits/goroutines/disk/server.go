@@ -52,6 +52,9 @@ func configure(data []byte) {
 	if err := json.Unmarshal(data, &settings); err != nil {
 		panic(err)
 	}
+	if settings.WritesBack {
+		wall.Directly(keepAll)
+	}
 }
 
 // Busy returns whether a goroutine of this server waits in a call on a file.

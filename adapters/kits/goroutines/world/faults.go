@@ -52,6 +52,12 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 		return w.prepareError(it)
 	case tornRecord, badRecord:
 		return w.prepareDamage(it)
+	case writeback:
+		return "the kernels write all changes so far to their disks", func() {
+			for _, s := range w.servers {
+				s.disk.WriteBack(s.process())
+			}
+		}
 	case lateSnapshot:
 		return fmt.Sprintf("the next snapshot for %s is %v late", names, rounded(it.Latency)), func() { w.awaitedSnapshot = it }
 	case delays:

@@ -31,7 +31,7 @@ type scene struct {
 // Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
 // The three minorities together have every server, so each server is needed in some scene.
 var scenes = []scene{
-	{servers: 3, threshold: neverCompacts, play: (*planner).blackOut},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(true) }},
 	{servers: 3, threshold: 5, play: (*planner).restartVoters},
 	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, kill) }},
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.loseMinority(1, kill) }},
@@ -54,6 +54,7 @@ var scenes = []scene{
 	{servers: 3, threshold: 20, play: (*planner).removeLeader},
 	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
 	{servers: 3, threshold: 5, play: (*planner).failEachRead},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(false) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, 1, 0, 0) }, seeksLeaks: true},
 	{servers: 4, threshold: neverCompacts, play: func(p *planner) { p.splitEvenly(); p.overwriteChange() }},
 	{servers: 3, threshold: neverCompacts, play: (*planner).overwriteLarge},
@@ -133,14 +134,18 @@ func (p *planner) atAcknowledgement(act func()) {
 }
 
 // blackOut cuts the power of all servers at once. The leader returns last, so the followers' disks must
-// have the write.
-func (p *planner) blackOut() {
+// have the write. Without a writeback before, a Raft that never syncs would also lose its configuration,
+// and stall instead of showing the loss.
+func (p *planner) blackOut(writesBack bool) {
 	w, kind := p.w, power
 	if w.Without&protocol.PowerLosses != 0 {
 		kind = kill
 	}
 	if !w.mayRestart() {
 		return
+	}
+	if writesBack && kind == power {
+		p.stage(item{Kind: writeback})
 	}
 	p.atAcknowledgement(func() {
 		p.stage(item{Kind: kind, Servers: ids(p.leader), Lasts: 3 * w.unit})

@@ -28,6 +28,7 @@ const (
 	clockJump       = "clock-jump"  // adds Step to the time of day of Servers
 	clockDrift      = "clock-drift" // lets the clocks of Servers run fast by the share Drift from now on
 	upgrade         = "upgrade"     // restarts a server on the new code; see upgrades.go
+	writeback       = "writeback"   // makes all files durable; the checker counts it as no fault
 	// lateSnapshot delays the next snapshot for a server by Latency.
 	lateSnapshot = "late-snapshot"
 	// These make a server's calls on files fail while they last.

@@ -213,7 +213,8 @@ def _extent(group: FindingGroup) -> str:
         return "the operations that can be explained, and then one that cannot:"
     if not (group.run.world and (schedule := group.run.world.schedule)):
         return ""
-    size = f"{count(len(schedule.faults), 'fault')} and {count(schedule.commands, 'command')}"
+    faults = sum(item["kind"] != "writeback" for item in schedule.faults)
+    size = f"{count(faults, 'fault')} and {count(schedule.commands, 'command')}"
     servers, spares = count(group.run.world.servers, "server"), group.run.world.spares
     servers += f" and {count(spares, 'spare')}" if spares else ""
     return f"{servers}, {size}, and then a fault-free phase:"
