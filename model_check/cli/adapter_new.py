@@ -27,7 +27,7 @@ from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import PROJECT_FILE, Project, find_project
 from model_check.targets.projects.scaffold.files import Scaffold
 from model_check.targets.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
-from model_check.targets.projects.scaffold.plan import ON_KIT, plan_project
+from model_check.targets.projects.scaffold.plan import ON_KIT, PROGRAM, plan_project
 from model_check.targets.projects.scaffold.workflow import (
     CORE_TEST,
     add_core_test,
@@ -62,6 +62,7 @@ from raft_ref.files.errors import InputError
     is_flag=True,
     help="In Go: run your Raft unchanged, with its goroutines, sockets and files.",
 )
+@click.option("--program", is_flag=True, help="Instead: run any Linux program unchanged.")
 @click.option(
     "--workflow",
     is_flag=True,
@@ -77,6 +78,7 @@ def new_command(
     core: str | None = None,
     kit: bool | None,
     threads: bool = False,
+    program: bool = False,
     workflow: bool,
     directory: Path | None,
 ) -> None:
@@ -87,6 +89,9 @@ def new_command(
 
     Exit codes: 0 it was written, 2 usage error.
     """
+    if program:
+        refuse(given("lang", "library", "core", "kit", "threads"), "does not go with --program")
+        lang = PROGRAM
     if core is not None:
         refuse(given("lang", "library", "kit", "threads", "directory"), "does not go with --core")
         _for_core(core, workflow=workflow)
@@ -94,7 +99,7 @@ def new_command(
     if threads and (lang != "go" or library or kit is False):
         raise click.UsageError(
             "--threads needs --lang go, and its kit. For threads in Python, subclass "
-            "raft_ref.aio.ThreadedServer; in other languages, record messages or traces"
+            "raft_ref.aio.ThreadedServer; in other languages, give only --program"
         )
     if library and not lang:
         if workflow or kit is not None:
@@ -106,7 +111,7 @@ def new_command(
         return
     if library or not lang:
         raise click.UsageError(
-            f"give either --lang, with one of {', '.join(SKELETONS)}, or --library or --core"
+            f"give either --lang ({', '.join(SKELETONS)}), --program, --library or --core"
         )
     if kit and lang not in ON_KIT:
         raise click.UsageError("only go and rust have a kit: leave out --kit")
@@ -161,7 +166,7 @@ def _create(
     language: str, directory: Path | None, *, kit: bool | None, threads: bool, workflow: bool
 ) -> None:
     # Scripts that give DIR alone rely on the skeleton's files, its build, and the default depth.
-    is_dir_alone = directory is not None and kit is None
+    is_dir_alone = directory is not None and kit is None and language != PROGRAM
     on_kit = language in ON_KIT and kit is not False and not is_dir_alone
     layout, own_file = choose_layout(directory), Path.cwd() / PROJECT_FILE
     profile = own_file if not is_dir_alone and has_profile(own_file) else None
@@ -184,13 +189,12 @@ def _create(
         )
     elif language == "python":
         scaffold.advice.append(("or", "for asyncio, subclass raft_ref.aio.AsyncioServer instead"))
-    skeleton = SKELETONS[language]
     there = relative(layout.folder if is_dir_alone else layout.project)
-    command = f" -- {skeleton.run}" if is_dir_alone else ""
+    command = f" -- {SKELETONS[language].run}" if is_dir_alone else ""
     rows = [
         ("needs", scaffold.needs),
         ("go there", "" if there == "." else f"cd {shlex.quote(there)}"),
-        ("build", skeleton.build if is_dir_alone else ""),
+        ("build", SKELETONS[language].build if is_dir_alone else ""),
         ("test", f"raft-ref adapter test{command}"),
         ("check", f"raft-ref conform{command}"),
         ("in one step", "raft-ref conform") if is_dir_alone else ("as a test", scaffold.test),

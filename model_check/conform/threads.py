@@ -347,7 +347,8 @@ class ThreadedCheck:
         """Return the outcome for ``result``. A cause outweighs an incomplete search, unless it
         may be old."""
         search, before = result.search, self.options.baseline.entries
-        verdict: CheckVerdict = "inconclusive" if result.inconclusive_reasons else "conforms"
+        reasons = [*map(search.harness.worded, result.inconclusive_reasons)]
+        verdict: CheckVerdict = "inconclusive" if reasons else "conforms"
         is_complete = result.runs == search.runs
         failing = [cause for cause in result.causes if cause.fails] or result.causes
         if failing:
@@ -359,7 +360,7 @@ class ThreadedCheck:
             against=BaseResult(search.base.name, result.old) if search.base else None,
             availability_limits=tuple(self._with_run(limit, run) for limit, run in result.limits),
             target=self.target,
-            result=result,
+            result=replace(result, inconclusive_reasons=reasons),
         )
 
     def _with_run(self, limit: AvailabilityLimit, run: HarnessRun) -> AvailabilityLimit:

@@ -179,6 +179,8 @@ class Target(ABC):
 
     def require_meter(self) -> None:
         """Raise `TargetError` if it is clear without a build that `meter` would fail."""
+        if self.is_program:
+            raise TargetError("--coverage does not apply with program = true: leave it out")
         if not self.has_sources:
             raise TargetError(
                 "--coverage needs --library NAME, a Python script, or a raft-ref.toml with the "

@@ -18,7 +18,7 @@ from model_check.findings.stall import PROGRESS
 from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import RefusedSettings, start_run
+from model_check.recorded.threaded.runs import RefusedSettings, start_run, with_last_lines
 from model_check.recorded.threaded.sources import STALE_READ, Crash, RunFinding
 from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
 from model_check.recorded.threaded.world.messages import doubted_rules
@@ -59,8 +59,6 @@ def calibrated(
             show(f"{seed} of {CALM_RUNS} runs without faults")
             run = _calm_run(harness, options, Path(name), seed)
             scenes, checks = run.world.scenes, checks | run.world.checks
-            if harness.is_program and not run.reached.get("committed entries"):
-                _refuse_idle_program(run)
             if _failures(run):
                 return Calibration(harness, scenes=scenes)  # even without faults
             for finding in run.found:
@@ -78,16 +76,6 @@ def calibrated(
         f"even without faults they seem to break {common[0].rule}: {common[0].summary}",
         scenes,
     )
-
-
-def _refuse_idle_program(run: JudgedRun) -> None:
-    """Raise `RefusedSettings` for a stall in which no write has ever succeeded. A wrong flag or
-    port explains that far more often than a bug of the Raft."""
-    for stall in (it for it in run.found if it.rule == PROGRESS):
-        raise RefusedSettings(
-            f"no write succeeds: {stall.summary}. Check the adapter's command and its write. "
-            "`raft-ref adapter test --verbose` shows what the servers print"
-        )
 
 
 def long_value_doubt(harness: Harness, options: Mapping[str, str], directory: Path) -> str | None:
@@ -118,9 +106,15 @@ def _is_of_short_glue(finding: RunFinding) -> bool:
 def _calm_run(
     harness: Harness, options: Mapping[str, str], directory: Path, seed: int = 0, control: str = ""
 ) -> JudgedRun:
-    spec, settings = RunSpec(seed=seed, is_calm=True), {"OUTPUT": 0, "CONTROL": control}
-    ended = start_run(harness, spec, directory, options, settings=settings)
-    return judge_run(ended, harness, directory / "history")
+    settings = {"OUTPUT": int(harness.is_program), "CONTROL": control}
+    ended = start_run(harness, RunSpec(seed=seed, is_calm=True), directory, options, None, settings)
+    run = judge_run(ended, harness, directory / "history")
+    if harness.is_program and not (control or run.reached.get("committed entries")):
+        # A wrong flag or port explains this far more often than a bug of the Raft.
+        for stall in (harness.worded(it.summary) for it in run.found if it.rule == PROGRESS):
+            reason = f"no write succeeds: {stall}. Check the adapter's command and its write"
+            raise RefusedSettings(with_last_lines(reason, ended))
+    return run
 
 
 def _failures(run: JudgedRun) -> list[RunFinding]:

@@ -63,7 +63,8 @@ def control_results(
                 missing -= {control for control in controls if signs & _SIGNS[control]}
             if not missing:
                 break
-        results += results_of({it: _REMEDIES[it] for it in controls}, {*controls} - missing)
+        remedies = {it: harness.worded(_REMEDIES[it]) for it in controls}
+        results += results_of(remedies, {*controls} - missing)
     return results
 
 

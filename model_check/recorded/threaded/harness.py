@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Literal
 
+from model_check.recorded.threaded.program_terms import in_program_terms
 from model_check.recorded.wire.checks import REASONS, RECOGNISED_DEVIATIONS
 from model_check.targets.base import BuiltBase
 from spec.monitor.fallbacks import fallbacks_for
@@ -88,6 +89,10 @@ class Harness:
         """Return the harness whose upgrades start on ``base``."""
         adapter = base.command[base.command.index("--") + 1 :]
         return replace(self, base_adapter=adapter, base_revision=base.revision)
+
+    def worded(self, text: str) -> str:
+        """Return a text of the world or a judge with the names that the user's adapter has."""
+        return in_program_terms(text) if self.is_program else text
 
     def upgrades(self, seed: int) -> bool:
         """Return whether the run of ``seed`` has two versions."""

@@ -31,6 +31,7 @@ from model_check.linearizability.judging import JudgedHistory, verdict_of, witho
 from model_check.recorded.runner.process import ClusterProgram, EndedRun, RunSpec, run_once
 from model_check.recorded.runner.series import event_counts
 from model_check.recorded.threaded.harness import UPGRADE, Harness
+from model_check.recorded.threaded.program_terms import NOT_LISTENED
 from model_check.recorded.threaded.sources import (
     STALE_READ,
     FindingSource,
@@ -50,6 +51,7 @@ from model_check.recorded.threaded.world.records import first_difference, record
 from model_check.recorded.wire.files import check_wire_file
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import dependency_bugs
+from raft_ref.files.text import abridged, printable
 
 _UNCONFIRMED = "READ-CONFIRMED"
 _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
@@ -57,6 +59,9 @@ _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 _FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """The rules that a request breaks if it misstates its sender's log or commit index. From such a
 request on, the wire suggests a consequence that may not exist."""
+_WORDED = "item", "aim", "event", "world"
+"""The kinds of notes whose texts the user reads, other than in a finding."""
+_LAST_LINES = 6
 _SETTINGS_BITS = 40
 """The number of low bits of a seed from which a harness draws its settings."""
 
@@ -171,8 +176,23 @@ def start_run(
     for text in ended.notes.get("bad_item", ()):
         raise BadSchedule(msgspec.json.decode(text))
     for text in ended.notes.get("refused", ()):
-        raise RefusedSettings(msgspec.json.decode(text) if text.startswith('"') else text)
+        reason = harness.worded(msgspec.json.decode(text) if text.startswith('"') else text)
+        raise RefusedSettings(with_last_lines(reason, ended) if NOT_LISTENED in reason else reason)
+    if harness.is_program:
+        noted = [(kind, harness.worded(it) if kind in _WORDED else it) for kind, it in ended.noted]
+        return replace(ended, noted=noted)
     return ended
+
+
+def with_last_lines(reason: str, ended: EndedRun) -> str:
+    """Return the ``reason`` for a refusal with the servers' last output."""
+    lines = [abridged(printable(it), 200) for it in ended.output().splitlines()[-_LAST_LINES:]]
+    return f"{reason}. The servers' last output: {' '.join(lines) or 'none'}"
+
+
+def _worded(finding: RunFinding, harness: Harness) -> RunFinding:
+    moments = tuple(it._replace(text=harness.worded(it.text)) for it in finding.moments)
+    return replace(finding, summary=harness.worded(finding.summary), moments=moments)
 
 
 def run_and_check(
@@ -202,6 +222,7 @@ def run_and_check(
             judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
         found, reasons, reached, world = judged
         found = [with_dependency_bug(it, ended.printed, harness.program) for it in found]
+        found = [_worded(it, harness) for it in found]
         if first is not None and not ended.stopped_by:
             difference = first_difference(seed, first, records_of(ended))
             world = replace(world, is_repeated=True, difference=difference)

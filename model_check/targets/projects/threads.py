@@ -137,7 +137,8 @@ def refuse_cgo(project: Project, environment: Mapping[str, str], *, is_built: bo
         shown = os.path.relpath(file) if file.is_relative_to(project.root) else file
         raise TargetError(
             f"{shown}, line {line}: the adapter needs cgo, but C code would bypass the simulated "
-            "clock, network and disk: give the Raft a store or library in pure Go"
+            "clock, network and disk: give the Raft a store or library in pure Go, or check it as "
+            "a program, with raft-ref adapter new --program"
         )
 
 

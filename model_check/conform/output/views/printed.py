@@ -16,6 +16,7 @@ _LINE = re.compile(r"\[([\d.]+) ms server (\d+)\] (?:[\d/:.TZ+ -]{8,} )?(.*)")
 _ALARM = re.compile(r"(?i)\b(?:w(?:rn|arn|arning)|err|error|ftl|fatal|corrupt\w*)\b")
 _OF_NETWORK = re.compile(r"(?i)connect|\bdial|time(?:d )?out|deadline|broken pipe|unreachable")
 """Matches the complaints that any fault of the network causes."""
+_OF_KIT = re.compile(r"$|panic: signal|exit status|goroutine \d|.*raftref/goroutines/")
 
 
 class PrintedLine(NamedTuple):
@@ -35,13 +36,16 @@ def printed_lines(run: HarnessRun, until: float) -> list[PrintedLine]:
         return [PrintedLine(float(it[1]), int(it[2]), it[3]) for it in found]
 
 
-def chosen_lines(lines: Sequence[PrintedLine], usual_output: str) -> list[PrintedLine]:
+def chosen_lines(
+    lines: Sequence[PrintedLine], usual_output: str, crashed: int | None = None
+) -> list[PrintedLine]:
     """Return the last line of each of the rarest kinds of warnings and errors, in their order,
     but no kind that the ``usual_output`` has. Among equally rare kinds, the later ones are closer
-    to the finding."""
+    to the finding. The last lines of a server that has ``crashed`` without a stack follow."""
     usual = {without_numbers(it[3]) for it in _LINE.finditer(usual_output)}
     alarming = [it for it in lines if _ALARM.search(it.text) and not _OF_NETWORK.search(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
     times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
     rarest = sorted(last.keys() - usual, key=lambda kind: (times[kind], -last[kind].time, kind))
-    return sorted(last[kind] for kind in rarest[:MOST_CHOSEN])
+    own = [it for it in lines if it.server == crashed and not _OF_KIT.match(it.text)][-MOST_CHOSEN:]
+    return sorted({last[kind] for kind in rarest[:MOST_CHOSEN]} - {*own}) + own

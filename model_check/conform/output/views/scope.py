@@ -38,10 +38,11 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     """Yield the checks that have not applied, or only in part."""
     harness = outcome.result.search.harness
     if scope := outcome.result.scope:
-        yield from scope.checks_left_out
+        for it in scope.checks_left_out:
+            yield LeftOut(what=it.what, why=harness.worded(it.why), how=harness.worded(it.how))
     is_full = _is_full(outcome)
     if is_full and harness.may_snapshot and not outcome.result.reached.get("runs with snapshots"):
-        how = "call Restore when the Raft loads a snapshot"
+        how = harness.worded("call Restore when the Raft loads a snapshot")
         yield LeftOut(what="snapshots", why="no run shows one", how=how)
     if harness.doubted:
         why = "they seem to be broken even without faults"
@@ -56,10 +57,11 @@ def faults_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     those are only the ones that have a reason."""
     if (scope := outcome.result.scope) is None:
         return
+    worded = outcome.result.search.harness.worded
     yield from (it for it in scope.unreached if _is_full(outcome) or it.why)
     if missing := [it for it in DISK_FAULTS if it not in {*scope.disk_faults, _REORDERED[1]}]:
         phrases = disk_phrases(missing if scope.disk_faults else DISK_FAULTS)
-        yield LeftOut(what=", ".join(phrases), how="see Config.DiskFaults")
+        yield LeftOut(what=", ".join(phrases), how=worded("see Config.DiskFaults"))
     unseen = [
         name
         for name in DISK_FAULTS
@@ -67,7 +69,7 @@ def faults_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
         and not outcome.result.reached.get(f"runs with {name[:-1].replace('_', ' ')}")
     ]
     if unseen and _is_full(outcome):
-        how = "store the state in files, or call TryWrite, TrySync and TryRead"
+        how = worded("store the state in files, or call TryWrite, TrySync and TryRead")
         yield LeftOut(what=", ".join(disk_phrases(unseen)), why="no run shows one", how=how)
 
 

@@ -82,7 +82,8 @@ def steps_of(group: FindingGroup) -> list[KeyStep]:
     if timed := timed_steps(group):
         *timed, last = timed
         printed = printed_lines(group.run, until=last[0])
-        for time, server, text in chosen_lines(printed, group.usual_output):
+        crashed = finding.server if finding.rule == TOTALITY and not finding.stack else None
+        for time, server, text in chosen_lines(printed, group.usual_output, crashed):
             said = KeyStep(time_text(time), f"server {server} prints: {text}")
             timed.append((time, said._replace(weight=_WEIGHTS["evidence"])))
         return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]

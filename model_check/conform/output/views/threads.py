@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.conform.output.views.scope import replay_caveats, scope_caveats
+from model_check.conform.output.views.scope import judges_of, replay_caveats, scope_caveats
 from model_check.conform.output.views.story import harm_words, told_cause
 from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.cause import Cause
@@ -122,7 +122,10 @@ def _reason(outcome: ThreadedOutcome) -> str:
     if not outcome.result.scope:
         return "no run breaks a rule, and each recovers from its faults"
     all_recover = outcome.result.reached.get("recoveries") == outcome.result.runs
-    return "no judge finds a violation" + ", and each run recovers from its faults" * all_recover
+    words = "no judge finds a violation"
+    if outcome.target.is_program and [*judges_of(outcome.result.scope)] == ["clients"]:
+        words += " in what the clients have seen, which is the only evidence"
+    return words + ", and each run recovers from its faults" * all_recover
 
 
 def _advice_without_failure(outcome: ThreadedOutcome) -> str:

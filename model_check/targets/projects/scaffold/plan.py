@@ -6,6 +6,7 @@ import os
 import shlex
 from collections.abc import Callable
 from functools import partial
+from inspect import getsource
 from pathlib import Path
 
 from model_check.adapters.kits import GOROUTINES
@@ -14,7 +15,10 @@ from model_check.targets.projects.file import PROJECT_FILE
 from model_check.targets.projects.scaffold import go, rust
 from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
 from model_check.targets.projects.scaffold.layout import Layout, relative
+from raft_ref.examples.toy import ToyRaft
 
+PROGRAM = "program"
+"""Stands in for the language of a Raft that is checked as a Linux program."""
 ON_KIT: dict[str, Callable[[Layout], Scaffold]] = {
     "go": go.on_kit,
     "rust": rust.on_kit,
@@ -32,8 +36,14 @@ def plan_project(
         TargetError, InputError: if a manifest of the user is not valid.
     """
     folder, file = layout.folder, layout.project / PROJECT_FILE
-    scaffold = ON_KIT[kit](layout) if kit else _on_skeleton(language, layout)
-    keys: dict[str, str | bool] = {**_commands(scaffold, language, layout)}
+    keys: dict[str, str | bool | float]
+    if language == PROGRAM:
+        scaffold, outputs = _around_example(folder), tuple[str, ...]()
+        keys = {PROGRAM: True, "adapter": relative(folder / "adapter.py", layout.project)}
+        keys["quick_share"] = 0.25
+    else:
+        scaffold = ON_KIT[kit](layout) if kit else _on_skeleton(language, layout)
+        keys, outputs = {**_commands(scaffold, language, layout)}, SKELETONS[language].outputs
     if kit == GOROUTINES:
         keys["threads"] = True
     if os.path.lexists(file):
@@ -47,15 +57,24 @@ def plan_project(
             folder=None if may_have_raft else relative(folder, layout.project),
             is_quick=is_quick,
         )
-    outputs, ignore = SKELETONS[language].outputs, folder / ".gitignore"
-    if outputs and os.path.lexists(ignore):
+    if os.path.lexists(ignore := folder / ".gitignore") and outputs:
         scaffold.advice.append(("edit", f"{relative(ignore)}: add {' and '.join(outputs)}"))
     elif outputs:
         scaffold.files[ignore] = "".join(f"{pattern}\n" for pattern in outputs)
     sources = {path.stem.lower(): path for path in scaffold.files if path.parent == folder}
-    ending = f"and delete {sources['example'].name}" if kit else "in place of the example"
+    example = sources.get("example")
+    ending = f"and delete {example.name}" if example else "in place of the example"
     scaffold.advice.append(("next", f"call your Raft in {relative(sources['adapter'])}, {ending}"))
     return scaffold
+
+
+def _around_example(folder: Path) -> Scaffold:
+    """Return the adapter of a program, and a server that needs only the standard library."""
+    files = {folder / name: render(f"{PROGRAM}/{name}") for name in ("adapter.py", "example.py")}
+    toy = getsource(ToyRaft).replace("Json", "dict").replace(": Any", ": object")
+    example, line = folder / "example.py", f"from {ToyRaft.__module__} import ToyRaft\n"
+    files[example] = files[example].replace(line, f"\n{toy}\n")
+    return Scaffold(files=files, needs="Linux on x86-64")
 
 
 def _on_skeleton(language: str, layout: Layout) -> Scaffold:

@@ -1,0 +1,57 @@
+"""The project of ``adapter new --program``, under the supervisor."""
+
+import platform
+import shutil
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.runs import run_and_check
+from model_check.recorded.threaded.scenes import scene_seeds
+from model_check.recorded.threaded.world.effects import LOST_WRITE
+from model_check.targets.projects.build import build_project
+from model_check.targets.projects.file import find_project
+
+pytestmark = pytest.mark.skipif(
+    not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"
+)
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    assert run(["adapter", "new", "--program"]) == 0
+    capsys.readouterr()
+
+
+def edit(name, old, new):
+    text = (path := Path("raft-check", name)).read_text()
+    assert old in text
+    path.write_text(text.replace(old, new))
+
+
+def test_the_example_passes_the_adapter_test(capsys):
+    assert run(["adapter", "test"]) == 0
+    assert "Applied" not in capsys.readouterr().out
+
+
+def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path):
+    edit("example.py", "os.fsync(journal.fileno())", "")
+    build_project(project := find_project(tmp_path), print)
+    harness = Harness(project.command, is_world=True, is_program=True)
+    (work := tmp_path / "runs").mkdir()
+    # The first scene is a blackout. Each disk may keep its unsynced data by chance.
+    seeds = (scene_seeds(1, [timing])[0] for timing in range(30))
+    runs = (run_and_check(harness, seed, work, frozenset()) for seed in seeds)
+    assert any(it.signature.key == LOST_WRITE for made in runs for it in made.findings)
+
+
+def test_a_wrong_port_is_no_finding_and_shows_the_output(capsys):
+    edit("adapter.py", "7000", "7001")
+    edit("example.py", "journal.seek(0)", "print('serving at', PORT, flush=True); journal.seek(0)")
+    assert run(["adapter", "test"]) == 2
+    error = " ".join(capsys.readouterr().err.split())
+    assert "no write succeeds" in error
+    assert "serving at 7000" in error
