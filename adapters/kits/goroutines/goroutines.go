@@ -20,7 +20,7 @@ type Config struct {
 	// faults are multiples of it.
 	ElectionTimeout time.Duration
 	// Servers fixes the number of first members. By default, that is the project's setting, or else
-	// 3 or 5 by the seed.
+	// 3 or 5 by the seed, and 4 in one scripted run.
 	Servers int
 	// Spares is the number of further servers, which start outside the cluster; see Raft.AddServer.
 	Spares int

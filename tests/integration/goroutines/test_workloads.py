@@ -108,6 +108,13 @@ def test_an_odd_but_correct_store_passes(check, case):
     assert (result.causes, result.inconclusive_reasons) == ((), [])
 
 
+def test_a_raft_may_refuse_an_even_size(harness, tmp_path, monkeypatch):
+    monkeypatch.setenv("CASE", "odd-size")
+    run = run_and_check(harness, scene_seeds(25, repeat(0))[-1], tmp_path, frozenset())
+    assert (run.findings, run.inconclusive_reason) == ([], "")
+    assert "must be odd" in run.world.warnings["size"]
+
+
 def test_a_pass_names_the_faults_that_are_off(check):
     result = check("five-bytes lease wall-clock no-jumps keeps-connection no-dead")
     assert not result.causes

@@ -2,7 +2,6 @@
 
 import re
 import shutil
-from itertools import repeat
 from pathlib import Path
 from typing import NamedTuple
 
@@ -10,8 +9,6 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.recorded.threaded.runs import RunManner, run_and_check
-from model_check.recorded.threaded.scenes import scene_seeds
-from model_check.recorded.threaded.world.effects import LOST_WRITE
 from tests.support.answers import flat
 from tests.support.linux_programs import program_harness, runs_of
 
@@ -59,16 +56,9 @@ def test_a_server_passes_with_safe_settings(name, tmp_path):
 @pytest.mark.parametrize("name", SERVERS)
 def test_a_server_without_syncs_loses_a_write_in_a_short_story(name, tmp_path, monkeypatch, capsys):
     option = SERVERS[name].without_syncs
-    harness, options = built(name, SERVERS[name], tmp_path), dict([option.split("=", 1)])
-
-    def loses(seed):  # a power loss may leave a file whole
-        (blackout,) = scene_seeds(1, repeat(seed))
-        made = run_and_check(harness, blackout, tmp_path, frozenset(), options)
-        return any(finding.signature.key == LOST_WRITE for finding in made.findings)
-
-    seed = next(filter(loses, range(20)))
+    built(name, SERVERS[name], tmp_path)
     monkeypatch.chdir(tmp_path / name)
-    assert run(["conform", "--stop-at-first", f"--seed={seed}", f"--option={option}"]) == 1
+    assert run(["conform", "--stop-at-first", "--budget=3m", f"--option={option}"]) == 1
     answer = flat(capsys.readouterr().out)
     assert re.search("SAFETY BUG: .*acknowledged writes? (is|are) lost", answer)
     assert re.search(r"story 3 servers, [123] faults?", answer)

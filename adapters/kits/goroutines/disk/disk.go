@@ -94,6 +94,8 @@ type Disk struct {
 	OnChange func(Change)
 	// OnFailure is called for the first error of each fault in a life. It must not block.
 	OnFailure func(Failure)
+	// LosesAll makes a power loss take all unsynced data, and not a random part.
+	LosesAll bool
 
 	name, root   string
 	control      control

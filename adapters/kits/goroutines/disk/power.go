@@ -53,6 +53,7 @@ func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses L
 	random := rand.New(rand.NewPCG(seed, 0))
 	losses = d.loseNames(random, isSpared)
 	losses = append(losses, d.changeUnsynced(func(name string, live, synced content, h header) Loss {
+		h.HasDropped = h.HasDropped || d.LosesAll
 		if isSpared == nil || !isSpared(name) {
 			return loseUnsynced(live, synced, h, random)
 		}

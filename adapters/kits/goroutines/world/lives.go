@@ -200,8 +200,12 @@ func (w *world) start(s *server) {
 	}
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
+	sync := min(w.unit/300, time.Millisecond)
+	if w.scene != nil && w.scene.hasHardDisks {
+		sync, s.disk.LosesAll = 15*sync, true
+	}
 	s.disk.Connect(&options, disk.Settings{
-		Seed: seed, Sync: min(w.unit/300, time.Millisecond), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
+		Seed: seed, Sync: sync, ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
 	})
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,

@@ -193,6 +193,10 @@ func (w *world) refuse(format string, values ...any) {
 		fmt.Fprintln(os.Stderr, text)
 		w.exit(1)
 	}
+	if w.scene != nil && w.scene.servers == len(w.Members) && len(w.Members)%2 == 0 && !w.hasInjected {
+		w.warn("size", "a cluster of even size is not tested: %s", text) // a Raft may insist on an odd size
+		w.finish()
+	}
 	steering.Note("refused", asJSON(text))
 	w.exit(0)
 }

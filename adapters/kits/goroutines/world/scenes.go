@@ -26,12 +26,15 @@ type scene struct {
 	play      func(*planner)
 	// seeksLeaks lets the run go on for minutes if a server has many sockets; see leaks.go.
 	seeksLeaks bool
+	// hasHardDisks makes a sync outlast a round trip, so that an acknowledgement can overtake it. A power
+	// loss then takes the whole cache.
+	hasHardDisks bool
 }
 
 // Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
 // The three minorities together have every server, so each server is needed in some scene.
 var scenes = []scene{
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(true) }},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(true) }, hasHardDisks: true},
 	{servers: 3, threshold: 5, play: (*planner).restartVoters},
 	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, kill) }},
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.loseMinority(1, kill) }},
@@ -54,12 +57,12 @@ var scenes = []scene{
 	{servers: 3, threshold: 20, play: (*planner).removeLeader},
 	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
 	{servers: 3, threshold: 5, play: (*planner).failEachRead},
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(false) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, 1, 0, 0) }, seeksLeaks: true},
 	{servers: 4, threshold: neverCompacts, play: func(p *planner) { p.splitEvenly(); p.overwriteChange() }},
 	{servers: 3, threshold: neverCompacts, play: (*planner).overwriteLarge},
 	{servers: 3, threshold: 5, play: (*planner).overwriteAndRestart},
 	{servers: 3, threshold: 14, play: (*planner).growState},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(false) }},
 }
 
 // sceneOf returns the scene of a seed, or nil.

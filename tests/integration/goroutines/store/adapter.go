@@ -20,6 +20,14 @@ var threshold int
 
 func main() {
 	config := goroutines.Config{ElectionTimeout: maxElectionTimeout, IgnoreMessages: is("no-messages"), AtLeastOnce: is("at-least-once")}
+	if is("odd-size") {
+		config.Args = func(s *goroutines.Server) []string {
+			return slices.Repeat([]string{"refuse"}, 1-len(s.Members)%2)
+		}
+		if len(os.Args) > 1 {
+			panic("the size of the cluster must be odd")
+		}
+	}
 	if is("drift") {
 		config.ClockDrift = 0.1
 	}
