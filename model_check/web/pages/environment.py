@@ -6,6 +6,7 @@ import inspect
 import re
 from collections import defaultdict
 from functools import cache
+from pathlib import Path
 from types import CodeType
 
 from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
@@ -84,6 +85,17 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         "rule_href": lambda name: f"#{name}" if site is None else f"{site}{rule_page(name)}",
     }
     return environment
+
+
+def write_page(path: Path, template: str, /, **values: object) -> None:
+    """Write ``template`` to ``path`` as one self-contained page, without network or scripts.
+
+    Raises:
+        OSError: if it cannot be written.
+    """
+    page = environment().get_template(f"{template}.html.j2").render(values)
+    # A command line may be of any bytes, and none of them is a reason to have no page.
+    path.write_text(page, "utf-8", errors="backslashreplace")
 
 
 def _without_controls(value: object) -> object:

@@ -28,7 +28,7 @@ from model_check.present.text.linearizable import (
     history_rows,
     tally,
 )
-from model_check.web.pages.environment import environment
+from model_check.web.pages.environment import write_page
 from raft_ref.files.text import abridged, listed
 
 PLACED, REFUSED, UNKNOWN, LATER = 10, 12, 6, 2
@@ -74,17 +74,11 @@ class HistoryTimeline(NamedTuple):
 
 
 def write_histories(outcomes: Sequence[HistoryOutcome], path: Path) -> None:
-    """Write the verdicts to ``path`` as one self-contained page, without network or scripts.
-
-    Raises:
-        OSError: if it cannot be written.
-    """
+    """Write the verdicts to ``path``; see `write_page`."""
     sections = [history_section(each) for each in outcomes]
-    template = environment().get_template("history.html.j2")
-    page = template.render(
-        sections=sections, verdict=worst_verdict(outcomes), tally=tally(outcomes)
+    write_page(
+        path, "history", sections=sections, verdict=worst_verdict(outcomes), tally=tally(outcomes)
     )
-    path.write_text(page, "utf-8", errors="backslashreplace")
 
 
 def history_section(outcome: HistoryOutcome) -> dict[str, object]:

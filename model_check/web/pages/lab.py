@@ -6,19 +6,16 @@ from pathlib import Path
 
 from model_check.recorded.lab.report import LabReport
 from model_check.recorded.lab.text import advice_on, lab_rows
-from model_check.web.pages.environment import environment
+from model_check.web.pages.environment import write_page
 from model_check.web.pages.wires import WIRE_HELPERS
 
 
 def write_lab(report: LabReport, path: Path) -> None:
-    """Write the verdict to ``path`` as one self-contained page, without network or scripts.
-
-    Raises:
-        OSError: if it cannot be written.
-    """
+    """Write the verdict to ``path``; see `write_page`."""
     failure = report.run.failure if report.run else None
-    template = environment().get_template("lab.html.j2")
-    text = template.render(
+    write_page(
+        path,
+        "lab",
         report=report,
         wire=report.wire,
         failure=failure,
@@ -26,4 +23,3 @@ def write_lab(report: LabReport, path: Path) -> None:
         rows=lab_rows(report),
         **WIRE_HELPERS,
     )
-    path.write_text(text, "utf-8", errors="backslashreplace")

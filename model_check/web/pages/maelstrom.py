@@ -7,24 +7,21 @@ from pathlib import Path
 from model_check.linearizability.judging import JudgedHistory
 from model_check.recorded.maelstrom.report import MaelstromReport
 from model_check.recorded.maelstrom.text import run_rows
-from model_check.web.pages.environment import environment
+from model_check.web.pages.environment import environment, write_page
 from model_check.web.pages.history import history_section
 from model_check.web.pages.wires import WIRE_HELPERS
 
 
 def write_maelstrom(report: MaelstromReport, history: JudgedHistory | None, path: Path) -> None:
-    """Write the verdict to ``path`` as one self-contained page, without network or scripts.
-
-    Raises:
-        OSError: if it cannot be written.
-    """
-    templates = environment()
+    """Write the verdict to ``path``; see `write_page`."""
     style = section = ""
     if history is not None:
-        page = templates.get_template("history.html.j2")
+        page = environment().get_template("history.html.j2")
         context = page.new_context({"sections": [history_section(history)]})
         style, section = ("".join(page.blocks[name](context)) for name in ("head", "sections"))
-    text = templates.get_template("maelstrom.html.j2").render(
+    write_page(
+        path,
+        "maelstrom",
         report=report,
         wire=report.runs[report.shown].wire,
         rows=run_rows(report),
@@ -32,4 +29,3 @@ def write_maelstrom(report: MaelstromReport, history: JudgedHistory | None, path
         history=section,
         **WIRE_HELPERS,
     )
-    path.write_text(text, "utf-8", errors="backslashreplace")

@@ -14,16 +14,13 @@ from model_check.findings.settings import settings_phrase
 from model_check.present.text.availability import limit_rows
 from model_check.present.text.commands import replay_command
 from model_check.present.text.verdict_text import VerdictText
-from model_check.web.pages.environment import environment
+from model_check.web.pages.environment import write_page
 from model_check.web.pages.runs import stepped_runs, threaded_runs
 from spec.describe import describe_undecidable
 
 
 def write_verdict(outcome: AnyOutcome, text: VerdictText, path: Path) -> None:
-    """Write ``outcome`` to ``path`` as one self-contained page, without network or scripts.
-
-    Raises: OSError: if it cannot be written.
-    """
+    """Write ``outcome`` to ``path``; see `write_page`."""
     view = view_of(outcome)
     first_line = view.headline(is_brief=True) if outcome.causes else ""
     word, _, reason = (text.tolerance or first_line or headline(outcome, text)).partition(": ")
@@ -40,24 +37,18 @@ def write_verdict(outcome: AnyOutcome, text: VerdictText, path: Path) -> None:
         }
     else:
         runs, commands, unjudged = [*threaded_runs(stepped)], {}, {}
-    page = (
-        environment()
-        .get_template("verdict.html.j2")
-        .render(
-            outcome=outcome,
-            name=view.name,
-            word=word,
-            reason=reason,
-            text=text,
-            runs=runs,
-            commands=commands,
-            unjudged=unjudged,
-            limit_rows=limit_rows,
-            settings_phrase=settings_phrase,
-            link_to=lambda content: (
-                f"data:text/plain;base64,{b64encode(content.encode()).decode()}"
-            ),
-        )
+    write_page(
+        path,
+        "verdict",
+        outcome=outcome,
+        name=view.name,
+        word=word,
+        reason=reason,
+        text=text,
+        runs=runs,
+        commands=commands,
+        unjudged=unjudged,
+        limit_rows=limit_rows,
+        settings_phrase=settings_phrase,
+        link_to=lambda content: f"data:text/plain;base64,{b64encode(content.encode()).decode()}",
     )
-    # A command line may be of any bytes, and none of them is a reason to have no page.
-    path.write_text(page, "utf-8", errors="backslashreplace")

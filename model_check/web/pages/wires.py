@@ -6,18 +6,12 @@ from pathlib import Path
 
 from model_check.recorded.wire import text
 from model_check.recorded.wire.report import WireFinding, WireReport
-from model_check.web.pages.environment import environment
+from model_check.web.pages.environment import write_page
 
 
 def write_wires(report: WireReport, path: Path) -> None:
-    """Write the verdicts to ``path`` as one self-contained page, without network or scripts.
-
-    Raises:
-        OSError: if it cannot be written.
-    """
-    template = environment().get_template("wires.html.j2")
-    page = template.render(report=report, **WIRE_HELPERS)
-    path.write_text(page, "utf-8", errors="backslashreplace")
+    """Write the verdicts to ``path``; see `write_page`."""
+    write_page(path, "wires", report=report, **WIRE_HELPERS)
 
 
 def _servers_in(finding: WireFinding) -> list[str]:
