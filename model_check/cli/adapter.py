@@ -18,7 +18,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import WithSpeed, long_phase, require_writable, write_json
+from model_check.cli.output import WithSpeed, long_phase, write_json
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
 from model_check.present.text.summary import as_rows
@@ -69,7 +69,6 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     elected, nothing was committed, a server failed, a declared event has no effect, or the
     reports contradict each other.
     """
-    require_writable(json_path)
     if (target := options.adapter.target).has_threads and target.has_own_adapter:
         from model_check.cli.conform_threads import self_test_threads  # few tests need it
 

@@ -36,13 +36,7 @@ from model_check.cli.cluster.errors import complaining
 from model_check.cli.options.bench import against_option, installations, measuring
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import POSITIVE
-from model_check.cli.output import (
-    STARTING,
-    live_progress,
-    prepare_explorer,
-    require_writable,
-    write_json,
-)
+from model_check.cli.output import STARTING, live_progress, prepare_explorer, write_json
 from model_check.cli.subcommands import subcommand_follows
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
@@ -85,7 +79,6 @@ def bench_command(
     """
     if subcommand_follows(context):
         return 0
-    require_writable(json_path)
     if against_tlc:
         _require_tlc()
     prepare_explorer()
@@ -137,7 +130,6 @@ def cluster_command(
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
-    require_writable(json_path)
     with complaining():  # its dependencies are an extra
         from model_check.cli.bench_cluster import bench_cluster
 
@@ -163,7 +155,6 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
-    require_writable(json_path)
     with measuring() as on_progress:
         speeds = list(measure_traces(installations(against), lines, on_progress))
     if write_json(TraceBenchReport(traces=speeds), json_path):
@@ -186,7 +177,6 @@ def wires_command(*, against: str | None, lines: int, json_path: Path | None) ->
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
-    require_writable(json_path)
     with measuring() as on_progress:
         speeds = list(measure_wires(installations(against), lines, on_progress))
     if write_json(WireBenchReport(wires=speeds), json_path):
@@ -214,7 +204,6 @@ def linearizable_command(
 
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
-    require_writable(json_path)
     commands = installations(against)
     with measuring() as on_progress:
         speeds = measure_histories(commands, operations, seconds, on_progress)
@@ -240,7 +229,6 @@ def ray_command(*, size: Size, json_path: Path | None) -> int:
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     require("ray")
-    require_writable(json_path)
     prepare_explorer()
     with live_progress(STARTING) as on_progress:
         searches = list(compare_with_threads(size, on_progress))

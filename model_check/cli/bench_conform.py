@@ -42,11 +42,7 @@ from model_check.cli.options.bench import against_option, installations, measuri
 from model_check.cli.options.common import json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE
-from model_check.cli.output import (
-    require_writable,
-    usable,
-    write_json,
-)
+from model_check.cli.output import usable, write_json
 from model_check.plan.search import DEPTHS, Depth
 from model_check.present.text.tables import show_table
 from model_check.targets.catalogue import choose
@@ -115,7 +111,6 @@ def conform_command(
     failed during a search.
     """
     require("adapters")
-    require_writable(json_path)
     if names:
         refuse(given("bugs", "subject"), "does not apply to a library or a commit")
         if names == (GOROUTINES,):
@@ -235,7 +230,6 @@ def bugs_command(
         show_table(corpus_table(bugs))
         return 0
     require("adapters")
-    require_writable(json_path)
     if own:
         refuse(given("against"), "compares shipped adapters, so it does not apply to --project")
     if own and len({library for library, _ in bugs}) > 1:

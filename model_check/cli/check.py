@@ -241,7 +241,7 @@ def check_command(options: CheckOptions, /) -> int:
         refuse(given("mutant", "core"), "does not go with --without")
     setup, budget = options.setup(), options.budget.for_engine(options.means.engine)
     refuse_to_share_stdout(options.show, options.json_path)
-    require_writable(options.json_path, options.graph_path, options.schedule_path)
+    require_writable(options.graph_path, options.schedule_path)
     plan_seed = ["seed"] if options.beam.search == "bfs" else []
     wants_plan = given("max_seconds", *_PLAN_PARAMETERS, *plan_seed)
     has_own_bounds = setup.mutant in ALL_MUTANTS and not wants_plan

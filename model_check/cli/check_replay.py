@@ -9,11 +9,7 @@ import click
 from model_check.cli.answers import show_answer
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
-from model_check.cli.output import (
-    readable,
-    require_writable,
-    write_json,
-)
+from model_check.cli.output import readable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.counterexample import replay
 from model_check.present.json.check import parse_report, replay_report
@@ -47,7 +43,6 @@ def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None)
     Exit codes: 0 it no longer violates a property, 1 it still does, 2 usage error.
     """
     refuse_to_share_stdout(show, json_path)
-    require_writable(json_path)
     setup, actions, healing = read_report(path)
     if healing is None:
         run = replay(setup.system(), actions)

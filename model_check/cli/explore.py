@@ -270,10 +270,8 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
 
 
 def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    try:
+    with readable():
         trace = read_trace(files_in(subject.trace), subject.format)
-    except OSError as error:
-        raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     profile = subject.profile or PROFILES[PROFILE_OF[subject.format]]
     run = traced_run(trace, profile, fallbacks_for(subject.profile))
     pages = ExplorerPages(given={"trace": run}, arguments=arguments)

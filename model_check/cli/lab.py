@@ -13,7 +13,7 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, jobs_option, json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.output import live_status, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.kernel.deadline import enforced
@@ -96,7 +96,6 @@ def lab_command(
     require("lab")
     if test is not None:
         refuse(given("no_restarts", "no_snapshots", "duplicates"), "does not go with --test")
-    require_writable(json_path, html_path)
     if keep is not None:
         with usable(keep):
             keep.mkdir(parents=True, exist_ok=True)

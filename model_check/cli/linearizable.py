@@ -12,7 +12,7 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option, note_hidden
-from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.output import live_status, readable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
@@ -94,7 +94,6 @@ def linearizable_command(
     Exit codes: 0 linearizable, 1 not linearizable, 2 usage or malformed input, 4 undecided or
     inconclusive.
     """
-    require_writable(json_path, html_path)
     deadline = deadline_of(max_seconds)
     readings = () if initial is None else initial_readings(initial)
 
@@ -119,14 +118,12 @@ def linearizable_command(
     outcomes: list[HistoryOutcome] = []
     runs: list[list[HistoryFile]] = []
     try:
-        with live_status("reading") as update, enforced(deadline), without_collection():
+        with readable(), live_status("reading") as update, enforced(deadline), without_collection():
             note_hidden(paths)
             runs = find_runs(paths, merge)
             outcomes += (judged(each, len(runs) - number) for number, each in enumerate(runs))
     except InputError as error:
         outcomes = [UnreadHistory([str(each) for each in paths], str(error))]
-    except OSError as error:
-        raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     except KeyboardInterrupt as interrupt:
         if not outcomes:
             raise

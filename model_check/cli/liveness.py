@@ -32,7 +32,7 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.output import live_status, usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
@@ -170,12 +170,10 @@ def liveness_command(
     configurations = request.assumptions.configurations
     if configurations and not features:
         sets = tuple(f"{each},single".removeprefix("none,") for each in sets)
-    try:
+    with as_usage_error():
         for each in sets:
             Reconfigurations(configurations, features_in(each))
         columns = [core_column(request.assumptions.servers, each, mutant) for each in sets]
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
     if any("transfer" not in features_in(each) for each in sets):
         refuse(given("max_transfers", "transfer_to"), "needs --features with transfer")
     if all(each.servers.has_term_quotient for each in columns):
@@ -244,7 +242,6 @@ def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest
         topologies, which = [Topology.parse(servers, each) for each in options.dead], ""
         if not topologies:
             topologies, which = chosen_topologies(servers, options.sample, options.seed)
-    require_writable(options.json_path)
     if options.html_path is not None:
         with usable(options.html_path):
             options.html_path.mkdir(parents=True, exist_ok=True)

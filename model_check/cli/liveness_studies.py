@@ -26,7 +26,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.output import live_status, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.deadline import Deadline, enforced
@@ -76,7 +76,6 @@ def known_command(
     Exit codes: 0 every result is the known one; 1 one differs; 2 usage; 4 inconclusive.
     """
     chosen = with_ids(ids, KNOWN_CASES, "case", "liveness known")
-    require_writable(json_path)
     deadline = deadline_of(max_seconds)
     cells = list(
         spreading.search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline)
@@ -116,7 +115,6 @@ def liveness_mutants_command(
     """
     known: dict[str, LivenessBug | StepBug] = {**LIVENESS_BUGS, **STEP_BUGS}
     chosen = with_ids(ids, known, "mutant", "mutants liveness")
-    require_writable(json_path)
     deadline = deadline_of(max_seconds)
     runs = run_liveness_bugs(
         [each for each in chosen if isinstance(each, LivenessBug)], spreading, deadline
@@ -205,7 +203,6 @@ def dead_ends_command(
     Exit codes: 0 it holds; 1 there is a dead end; 2 usage; 4 inconclusive.
     """
     setup = completed_setup(options.setup, options.bounds, mutant=options.mutant)
-    require_writable(json_path)
     deadline = deadline_of(max_seconds)
     with live_status("exploring"), enforced(deadline):
         found = find_dead_ends(setup, Budget(deadline=deadline), options.max_edges)

@@ -13,7 +13,7 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option
 from model_check.cli.options.values import CountOption, DurationOption
-from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.output import live_status, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.recorded.maelstrom.answer import maelstrom_answer
@@ -98,7 +98,6 @@ def maelstrom_command(
     inconclusive.
     """
     require("maelstrom")
-    require_writable(json_path, html_path)
     corrections = corrections_in(fields_path)
     directory = keep or Path(mkdtemp(prefix="raft-ref-maelstrom-"))
     options = MaelstromOptions(

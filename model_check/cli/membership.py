@@ -8,7 +8,7 @@ import click
 
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.output import in_turn, require_writable, write_json
+from model_check.cli.output import in_turn, write_json
 from model_check.cli.table_verdict import TableVerdict
 from model_check.present.text.tables import show_table
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
@@ -28,7 +28,6 @@ def membership_command(
     Exit codes: 0 the rules that are known to be needed are needed, and no others; 1 something else;
     2 usage; 4 inconclusive: a budget ran out.
     """
-    require_writable(json_path)
     known = {rule.id: rule for rule in MEMBERSHIP_RULES}
     chosen = with_ids(ids, known, "safety rule of membership", "rules")
     cases, deadline = [each for each in CASES if each.rule in chosen], deadline_of(max_seconds)

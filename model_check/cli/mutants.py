@@ -13,7 +13,7 @@ from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import (
     pass_options,
 )
-from model_check.cli.output import require_writable, usable, write_json
+from model_check.cli.output import usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
@@ -66,7 +66,6 @@ def mutants_command(
     if subcommand_follows(context):
         return 0
     chosen = with_ids(ids, MUTANTS, "mutant", "mutants list")
-    require_writable(json_path)
     if html_path is not None:
         with usable(html_path):
             html_path.mkdir(parents=True, exist_ok=True)
@@ -97,7 +96,6 @@ def mutants_command(
 def list_command(*, ids: tuple[str, ...], json_path: Path | None) -> int:
     """List the mutants, without exploring them."""
     chosen = with_ids(ids, MUTANTS, "mutant", "mutants list")
-    require_writable(json_path)
     if write_json(mutant_list_report(chosen), json_path):
         show_table(catalogue_table(chosen))
     return 0

@@ -121,12 +121,13 @@ def usable(path: Path) -> Iterator[None]:
 
 
 @contextmanager
-def readable(path: Path) -> Iterator[None]:
-    """Report a failure to read ``path`` as a `click.ClickException`."""
+def readable(path: Path | None = None) -> Iterator[None]:
+    """Report a failure to read ``path``, or else any file, as a `click.ClickException`."""
     try:
         yield
     except OSError as error:
-        raise click.ClickException(f"cannot read {path}: {error.strerror}") from None
+        name = path or error.filename
+        raise click.ClickException(f"cannot read {name}: {error.strerror}") from None
 
 
 def _cannot_write(path: Path, error: OSError) -> str:
@@ -264,7 +265,7 @@ def in_turn(
     from model_check.kernel.explore import Budget
 
     seconds = adjustments().seconds_per_search
-    try:
+    with deadline.interruptible():
         for number, each in enumerate(questions, start=1):
             if number > 1:
                 deadline.check()
@@ -275,5 +276,3 @@ def in_turn(
             if own.left:  # time is left, so only Ctrl-C can have ended it: that ends the series
                 deadline.ended = own.ended
             yield found
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)

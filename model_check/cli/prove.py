@@ -19,7 +19,7 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
-from model_check.cli.output import live_status, require_writable, write_json
+from model_check.cli.output import live_status, write_json
 from model_check.cli.prove_core import (
     SolverChoice,
     core_command,
@@ -51,7 +51,6 @@ from model_check.proof.progress.report import progress_part
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
-from model_check.proof.solvers import SolverName, missing
 from model_check.proof.text import (
     describe_end,
     describe_step,
@@ -169,8 +168,7 @@ def prove_command(
     if subcommand_follows(context):
         return 0
     solvers = solvers_of(solver)
-    _require_solvers(solvers)
-    require_writable(json_path)
+    require_installed(solvers)
     if rules_only and (mutant or core):
         raise click.UsageError("--rules-only proves no code: leave it out, or --mutant and --core")
     subject = subject_of(mutant, core)
@@ -229,14 +227,9 @@ def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) ->
 
     Exit codes: 0 it does; 2 usage; 4 unknown: something was not found to be possible.
     """
-    _require_solvers(("z3",))
-    require_writable(json_path)
+    require_installed(("z3",))
     is_satisfiable = _show_satisfiable(deadline_of(max_seconds), json_path)
     return EXIT_CODES["proved" if is_satisfiable else "unknown"]
-
-
-def _require_solvers(solvers: tuple[SolverName, ...]) -> None:
-    require_installed(missing(solvers))
 
 
 def usual_properties(rules: tuple[str, ...]) -> tuple[str, ...]:
@@ -286,31 +279,26 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
     actions: dict[str, bool] = {}
     run: list[StepResult] = []
     extended: list[TakenAction] = []
-    try:
-        with live_status("evaluating the hypotheses"), enforced(deadline):
-            say("each action, in a small world in which all invariants hold (z3):")
-            for action in ACTIONS:
+    with deadline.interruptible(), live_status("evaluating the hypotheses"), enforced(deadline):
+        say("each action, in a small world in which all invariants hold (z3):")
+        for action in ACTIONS:
+            deadline.check()
+            actions[action.name] = is_possible(action)
+            found = "possible" if actions[action.name] else "not found to be possible"
+            say(f"  {action.name:<12} {found}")
+        for when in ("append", "apply"):
+            say(f"\nthe extended proof, on a run with asynchronous disks and changes on {when}:")
+            steps, first = sample_run(on_apply=when == "apply"), len(extended)
+            for _ in ExtendedReplay(steps, SERVERS, taken=extended).run():
                 deadline.check()
-                actions[action.name] = is_possible(action)
-                found = "possible" if actions[action.name] else "not found to be possible"
-                say(f"  {action.name:<12} {found}")
-            for when in ("append", "apply"):
-                say(
-                    f"\nthe extended proof, on a run with asynchronous disks and changes on {when}:"
-                )
-                steps, first = sample_run(on_apply=when == "apply"), len(extended)
-                for _ in ExtendedReplay(steps, SERVERS, taken=extended).run():
-                    deadline.check()
-                say("\n".join(extended_run_lines(extended[first:])))
-            say("\na run with commits, a snapshot and a read, with every hypothesis evaluated")
-            say("at each action, and every invariant after it:")
-            for step in replay(EXECUTION):
-                run.append(step)
-                say(describe_step(len(run), step))
-                deadline.check()
-            say(describe_end(run[-1]))
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
+            say("\n".join(extended_run_lines(extended[first:])))
+        say("\na run with commits, a snapshot and a read, with every hypothesis evaluated")
+        say("at each action, and every invariant after it:")
+        for step in replay(EXECUTION):
+            run.append(step)
+            say(describe_step(len(run), step))
+            deadline.check()
+        say(describe_end(run[-1]))
     report = satisfiable_report(actions, run, deadline.ended, extended)
     if write_json(report, json_path):
         click.echo("\n".join([satisfiable_headline(report), "", *lines]))

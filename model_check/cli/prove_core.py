@@ -19,6 +19,7 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline
@@ -99,11 +100,8 @@ def subject_of(mutant: str | None, core: str | None) -> ProofSubject:
         click.UsageError: if it cannot be loaded.
     """
     subject = ProofSubject(mutant, core)
-    try:
-        with subject.in_force():
-            return subject
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
+    with as_usage_error(), subject.in_force():
+        return subject
 
 
 def solvers_of(choice: SolverChoice) -> tuple[SolverName, ...]:
@@ -111,13 +109,13 @@ def solvers_of(choice: SolverChoice) -> tuple[SolverName, ...]:
     return SOLVER_NAMES if choice == "both" else (choice,)
 
 
-def require_installed(absent: list[SolverName]) -> None:
-    """Refuse to go on without the solvers that are ``absent``.
+def require_installed(solvers: tuple[SolverName, ...]) -> None:
+    """Refuse to go on if some of these solvers are absent.
 
     Raises:
         click.ClickException: naming them, and how to install them.
     """
-    if absent:
+    if absent := missing(solvers):
         raise click.ClickException(f"{' and '.join(absent)} not installed: {how_to_add('proof')}")
 
 
@@ -207,8 +205,7 @@ def core_command(
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
     chosen = _chosen_features(features, () if is_plain else PROVED_FEATURES, is_fixed=is_fixed)
     solvers, subject = solvers_of(solver), subject_of(mutant, core)
-    require_installed(missing(solvers))
-    require_writable(json_path)
+    require_installed(solvers)
     deadline = deadline_of(max_seconds)
     is_async = disk == "async" if disk else subject.is_of_disk or not (is_plain or features)
     proof = core_proof(subject, chosen, solvers, jobs, deadline, seed, is_asynchronous=is_async)
@@ -280,8 +277,8 @@ def paths_command(
     if is_of_all and features:
         raise click.UsageError("--all-features includes each feature: leave it out, or --feature")
     chosen = _chosen_features(features, PATH_FEATURES if is_of_all else (), is_fixed=is_fixed)
-    require_installed(missing(("z3",)))
-    require_writable(json_path, path)
+    require_installed(("z3",))
+    require_writable(path)
     cases = [
         *(questions_for(chosen) if is_of_all else all_paths(chosen)),
         *side_questions(chosen, is_asynchronous=disk == "async" if disk else is_of_all),
@@ -290,14 +287,15 @@ def paths_command(
     deadline = deadline_of(max_seconds)
     styles = (small_style, large_style) if path else ()
     found: list[CasePaths] = []
-    try:
-        with live_status("interpreting the core") as update, deadline.phase("listing paths"):
-            answers = in_order(partial(paths_of, styles=styles), cases, jobs, deadline)
-            for number, each in enumerate(answers, start=1):
-                found += [each] if each else []
-                update(f"{number} of {len(cases)} cases")
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
+    with (
+        deadline.interruptible(),
+        live_status("interpreting the core") as update,
+        deadline.phase("listing paths"),
+    ):
+        answers = in_order(partial(paths_of, styles=styles), cases, jobs, deadline)
+        for number, each in enumerate(answers, start=1):
+            found += [each] if each else []
+            update(f"{number} of {len(cases)} cases")
     report = paths_report(found, chosen, deadline.ended)
     if path is not None and deadline.ended is None:
         with usable(path):

@@ -12,7 +12,7 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
-from model_check.cli.output import require_writable, write_json
+from model_check.cli.output import write_json
 from model_check.cli.prove_core import (
     SolverChoice,
     core_option,
@@ -30,7 +30,6 @@ from model_check.proof.core.report import core_part
 from model_check.proof.progress.answer import progress_answer, progress_lines
 from model_check.proof.progress.prove import prove_progress
 from model_check.proof.progress.report import ProveProgressReport, progress_part
-from model_check.proof.solvers import missing
 
 
 @click.command("progress")
@@ -63,8 +62,7 @@ def progress_command(
     4 unknown: a lemma or safety is not proved, and no such run was found.
     """
     solvers, subject = solvers_of(solver), subject_of(mutant, core)
-    require_installed(missing(solvers))
-    require_writable(json_path)
+    require_installed(solvers)
     deadline = deadline_of(max_seconds)
 
     def prove_safety(features: frozenset[str]) -> CoreProof:

@@ -76,7 +76,6 @@ def rules_command(
     """
     if subcommand_follows(context):
         return 0
-    require_writable(json_path)
     chosen = with_ids(ids, RULES_BY_ID, "rule", "rules")
     if write_json(rules_report(chosen), json_path):
         show_table(rules_table(chosen))
@@ -95,7 +94,6 @@ def rules_command(
 @json_option
 def profiles_command(*, json_path: Path | None) -> int:
     """Show the deliberate deviations from rules that implementations may be allowed."""
-    require_writable(json_path)
     if write_json(profiles_report(PROFILES.values()), json_path):
         show_table(profiles_table())
     return 0
@@ -125,7 +123,6 @@ def sufficient_command(
     Exit codes: 0 they hold; 1 one is violated; 2 usage; 4 inconclusive: a budget ran out, or no
     step has used a deviation.
     """
-    require_writable(json_path)
     deadline = deadline_of(max_seconds)
     if path is not None:
         return _judge_deviations(path, spreading, deadline, json_path)
@@ -206,7 +203,6 @@ def necessary_command(
     Exit codes: 0 the same breaks as raft-ref rules says; 1 something else; 2 usage; 4 inconclusive:
     a budget ran out.
     """
-    require_writable(json_path)
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
     if ids and (timed := [each.id for each in chosen if each.group == "timer"]):
         raise click.UsageError(f"no search shows the need for {timed[0]}: choose another rule")

@@ -22,7 +22,7 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.project import project_use
-from model_check.cli.options.usage import given, refuse
+from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.output import readable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import is_verbose, verbose_option
@@ -79,10 +79,8 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
     options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
-    try:
+    with as_usage_error():
         mutant_adapter.configured(schedule.servers, options, schedule.voters)
-    except ValueError as error:
-        raise click.UsageError(str(error)) from None
     return _play(judged, replace(schedule, options=options), setup)
 
 

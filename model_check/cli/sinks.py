@@ -12,13 +12,15 @@ from model_check.cli.answers import show_answer
 from model_check.cli.determinism import saved_nondeterminism, show_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import refuse_bad_options
-from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
-from model_check.cli.options.groups import (
-    option_field,
-    parameter_field,
+from model_check.cli.options.common import (
+    html_option,
+    json_option,
+    refuse_to_share_stdout,
+    show_option,
 )
+from model_check.cli.options.groups import parameter_field
 from model_check.cli.options.usage import given
-from model_check.cli.output import require_writable, usable, write_json
+from model_check.cli.output import usable, write_json
 from model_check.cli.saving import save_runs, worst_run_files
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.annotations import annotations_of
@@ -38,21 +40,19 @@ class Sinks:
 
     rendering: Rendering = parameter_field(show_option)
     json_path: Path | None = parameter_field(json_option)
-    html_path: Path | None = option_field(
-        "--html",
-        type=click.Path(dir_okay=False, path_type=Path),
-        help="Write an HTML page to this file: the verdict, and a diagram of each "
-        "counterexample with the command that replays it.",
+    html_path: Path | None = parameter_field(
+        html_option(
+            "the verdict, and a diagram of each counterexample with the command that replays it"
+        )
     )
 
     def require_usable(self) -> None:
-        """Check before the work that its results can be written.
+        """Check before the work that the sinks go together.
 
         Raises:
-            click.ClickException: if the sinks exclude each other, or a file cannot be written.
+            click.ClickException: if they exclude each other.
         """
         refuse_to_share_stdout(self.rendering, self.json_path)
-        require_writable(self.json_path, self.html_path)
 
     @property
     def has_report_on_stdout(self) -> bool:

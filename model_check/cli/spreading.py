@@ -68,13 +68,10 @@ class Spreading:
         if not self.is_spread() or not questions:
             yield from in_turn(questions, described, find, deadline)
             return
-        try:
-            with enforced(deadline), self.pool(deadline) as pool:
-                futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
-                pending = zip(questions, futures, strict=True)
-                for number, (each, future) in enumerate(pending, start=1):
-                    with live_status(f"{number} of {len(questions)}: {described.format(each)}"):
-                        found = future.result()
-                    yield found
-        except KeyboardInterrupt as interrupt:
-            deadline.interrupted(interrupt)
+        with deadline.interruptible(), enforced(deadline), self.pool(deadline) as pool:
+            futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
+            pending = zip(questions, futures, strict=True)
+            for number, (each, future) in enumerate(pending, start=1):
+                with live_status(f"{number} of {len(questions)}: {described.format(each)}"):
+                    found = future.result()
+                yield found

@@ -18,7 +18,7 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
 from model_check.cli.options.usage import given
-from model_check.cli.output import live_bar, require_writable, write_json
+from model_check.cli.output import live_bar, readable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
@@ -73,11 +73,11 @@ def trace_command(
     Exit codes: 0 it conforms, 1 it violates a rule or property, 2 usage error or malformed trace,
     4 inconclusive.
     """
-    require_writable(json_path)
     click.get_current_context().with_resource(_rare_collection())
     deadline = deadline_of(max_seconds)
     try:
         with (
+            readable(),
             _reporting_full_disk(),
             live_bar("reading") as update,
             enforced(deadline),
@@ -88,8 +88,6 @@ def trace_command(
         write_json(malformed_report(paths, trace_format, str(error)), json_path)
         click.echo(f"malformed: {error}", err=True)
         return EXIT_CODES["malformed"]
-    except OSError as error:
-        raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
     if incomplete:
         trace = trace.without_claims()
     chosen = profile or PROFILES[PROFILE_OF[trace_format]]

@@ -70,7 +70,6 @@ def vectors_command(
     # Imported here, since it takes a second.
     from model_check.stepped.vectors.suite import make_suite
 
-    require_writable(json_path)
     started = time.monotonic()
     with usable(directory):
         directory.mkdir(parents=True, exist_ok=True)
@@ -102,7 +101,6 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
     from model_check.compat.files.vectors import check_earlier_suite, release_of
     from model_check.stepped.vectors.check import check_suite, wrong_answers
 
-    require_writable(json_path)
     started = time.monotonic()
     if directory.is_file():
         try:

@@ -12,7 +12,7 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, html_option, json_option
-from model_check.cli.output import live_status, readable, require_writable, usable, write_json
+from model_check.cli.output import live_status, readable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.recorded.wire.answer import wire_answer
@@ -60,7 +60,6 @@ def wire_command(
 
     Exit codes: 0 conforms, 1 violates, 2 usage or malformed input, 4 inconclusive.
     """
-    require_writable(json_path, html_path)
     corrections, deadline = corrections_in(fields_path), deadline_of(max_seconds)
     wires: list[WireVerdict] = []
     try:

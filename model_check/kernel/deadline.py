@@ -120,6 +120,14 @@ class Deadline:
         return self.ended
 
     @contextmanager
+    def interruptible(self) -> Iterator[None]:
+        """Work that an interrupt or the deadline ends without an exception; see `interrupted`."""
+        try:
+            yield
+        except KeyboardInterrupt as interrupt:
+            self.interrupted(interrupt)
+
+    @contextmanager
     def phase(self, name: str) -> Iterator[None]:
         """A phase of work. An `OutOfTime` raised in it says "while" and ``name``.
 

@@ -72,11 +72,8 @@ def shorten(
     """
     deadline = deadline or Deadline()
     shortening = Shortening(run, without, length, deadline)
-    try:
-        with deadline.phase("shortening the run"):
-            order(shortening)
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
+    with deadline.interruptible(), deadline.phase("shortening the run"):
+        order(shortening)
     return shortening.shortest
 
 

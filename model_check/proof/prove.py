@@ -188,12 +188,9 @@ def prove(
     with workers(jobs) as pool:
         with leaving_interrupts_to_the_parent():
             futures = [pool.submit(discharge, *each, seed, strategies) for each in asked]
-        try:
-            with deadline.phase("proving"):
-                for done in _done_counts(futures, deadline):
-                    on_progress(done, len(futures))
-        except KeyboardInterrupt as interrupt:
-            deadline.interrupted(interrupt)
+        with deadline.interruptible(), deadline.phase("proving"):
+            for done in _done_counts(futures, deadline):
+                on_progress(done, len(futures))
         findings = tuple(
             future.result() if future.done() else question.result(solver, "unknown", seed=seed)
             for future, (question, solver) in zip(futures, asked, strict=True)

@@ -88,10 +88,8 @@ def _with_simplest_settings(
 ) -> Run[MessageT]:
     """``run`` with the simplest settings that are found before the deadline."""
     reduction = SettingsReduction(run, deadline.check, trusts_fingerprints=trusts_fingerprints)
-    try:
+    with deadline.interruptible():
         reduction.reduce()
-    except KeyboardInterrupt as interrupt:
-        deadline.interrupted(interrupt)
     if reduction.run is run or run.stall is None or not trusts_fingerprints:
         return reduction.run
     confirmed = _repeated(reduction.run.servers, reduction.run, deadline)

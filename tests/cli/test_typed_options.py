@@ -152,3 +152,12 @@ def test_settings_arrive_as_one_value_beside_other_options():
 def test_asking_for_a_parameter_that_the_command_lacks_is_an_error():
     with pytest.raises(KeyError, match="max_term"):
         small.main(["--ask=max_term"], standalone_mode=False)
+
+
+@pytest.mark.parametrize("words", COMMANDS)
+def test_a_report_that_cannot_be_written_is_refused_while_the_options_are_parsed(words, tmp_path):
+    command, path = COMMANDS[words], tmp_path / "missing" / "report.json"
+    for option in (each for each in command.params if "--json" in each.opts):
+        with pytest.raises(click.ClickException, match="cannot write"):
+            option.process_value(click.Context(command), path)
+        assert option.process_value(click.Context(command, resilient_parsing=True), path) == path

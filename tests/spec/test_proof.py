@@ -227,7 +227,7 @@ def test_what_follows_from_other_rules_is_proved_without_the_one_that_says_it() 
 def test_a_solver_that_is_not_there_is_one_line(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(command, "missing", lambda solvers: list(solvers))
+    monkeypatch.setattr("model_check.cli.prove_core.missing", lambda solvers: list(solvers))
     assert run(["prove", "--solver", "both"]) == 2
     (line,) = capsys.readouterr().err.splitlines()
     assert line == "raft-ref: z3 and cvc5 not installed: in your clone, pip install '.[proof]'"

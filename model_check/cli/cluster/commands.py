@@ -25,7 +25,6 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
-from model_check.cli.output import require_writable
 from raft_ref.cluster.io.limits import LIMIT_HELP
 
 _nodes_option = click.option(
@@ -249,7 +248,6 @@ def torture_command(
 
     Exit codes: 0 all checks hold, 1 one is violated, 2 the cluster could not run, 4 inconclusive.
     """
-    require_writable(json_path)
     with complaining():
         from model_check.cli.cluster.torture import run_torture
         from raft_ref.cluster.torture.run import TortureScale
@@ -327,7 +325,6 @@ def simulate_command(
 
     Exit codes: 0 all checks hold, 1 one is violated, 2 the cluster could not run, 4 inconclusive.
     """
-    require_writable(json_path)
     with complaining(is_live=False):
         from model_check.cli.cluster.simulate import run_simulations
         from model_check.cluster.simulated import Series

@@ -11,6 +11,7 @@ import click
 
 from model_check.cli.options.usage import refuse
 from model_check.cli.options.values import CountOption
+from model_check.cli.output import readable, require_writable
 from raft_ref.files.errors import InputError
 from raft_ref.files.finding import files_in, hidden_in
 from raft_ref.files.text import listed
@@ -65,12 +66,11 @@ def note_hidden(paths: Sequence[Path]) -> None:
 
 def _files(_context: object, _argument: object, paths: Sequence[Path]) -> tuple[Path, ...]:
     try:
-        note_hidden(paths)
-        return tuple(files_in(paths))
+        with readable():
+            note_hidden(paths)
+            return tuple(files_in(paths))
     except InputError as error:
         raise click.UsageError(str(error)) from None
-    except OSError as error:
-        raise click.ClickException(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 files_argument = click.argument(
@@ -96,14 +96,22 @@ def jobs_option(help_text: str) -> Callable[[_F], _F]:
     )
 
 
+def _writable(context: click.Context, _option: object, path: Path | None) -> Path | None:
+    if not context.resilient_parsing:  # completion must touch no file
+        require_writable(path)
+    return path
+
+
 json_option = click.option(
     "--json",
     "json_path",
     type=click.Path(dir_okay=False, allow_dash=True, path_type=Path),
+    callback=_writable,
     help="Write a JSON report to this file. With -, write it to standard output instead of the "
     "summary.",
 )
-"""The option ``--json``, as the parameter ``json_path``."""
+"""The option ``--json``, as the parameter ``json_path``. It refuses a file that cannot be
+written, before the work."""
 
 
 def html_option(contents: str) -> Callable[[_F], _F]:
@@ -112,6 +120,7 @@ def html_option(contents: str) -> Callable[[_F], _F]:
         "--html",
         "html_path",
         type=click.Path(dir_okay=False, path_type=Path),
+        callback=_writable,
         help=f"Write an HTML page to this file: {contents}.",
     )
 

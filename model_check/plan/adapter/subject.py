@@ -265,15 +265,13 @@ class AdapterSubject(DeclaredSubject):
         """Return the shortened finding of ``run``. For a known bug, return the finding of its
         stored run, or else shorten with fewer attempts."""
         if known := self.known_bugs:
-            try:
+            with deadline.interruptible():  # the finding must not be lost
                 deadline.check()
                 if stored := known.stored_finding(run, self, deadline):
                     return stored
                 found = super().shortened_finding(run, deadline, confirmed, is_hasty=True)
                 if deadline.ended or self.is_known(self.with_signatures(found), deadline):
                     return found
-            except KeyboardInterrupt as interrupt:  # the finding must not be lost
-                deadline.interrupted(interrupt)
         return super().shortened_finding(run, deadline, confirmed, is_hasty=is_hasty)
 
     def show_early(self, confirm: Callable[[], SearchFinding[Finding]]) -> None:

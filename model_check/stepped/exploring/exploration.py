@@ -143,12 +143,10 @@ def conform(
         if means.engine == "ray":
             from model_check.kernel.distributed.pool import actor_pool
 
-            try:
+            with deadline.interruptible():  # the search then ends at once, with a report
                 pool = actor_pool(means.address, means.workers, deadline=deadline)
                 remote = stack.enter_context(pool)
                 learner.spread_over(remote, remote.count)
-            except KeyboardInterrupt as interrupt:  # the search then ends at once, with a report
-                deadline.interrupted(interrupt)
         setup = setup.declaring(learner.table.init.features)
         return _ConformanceCheck(setup, learner, budget, means, on_progress).result()
 
@@ -212,15 +210,10 @@ class _ConformanceCheck:
         if not self._table.merges_states:
             self._found.stopped_by = "the adapter's partial fingerprints, which identify no state"
             return self._conformance()
-        try:
+        with self._deadline.interruptible():
             self._search()
-        except KeyboardInterrupt as interrupt:
-            self._deadline.interrupted(interrupt)
-        try:
-            with self._deadline.finishing(REPLAY_GRACE):
-                self._confirm()
-        except KeyboardInterrupt as interrupt:
-            self._deadline.interrupted(interrupt)
+        with self._deadline.interruptible(), self._deadline.finishing(REPLAY_GRACE):
+            self._confirm()
         if (ended := self._deadline.ended) is not None:
             self._found.stopped_by = self._found.stopped_by or ended
             self._found.verdict = verdict(self._found)

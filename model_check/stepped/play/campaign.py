@@ -145,7 +145,7 @@ def run_campaign(
     with closing(first) as player:
         setup = setup.declaring(player.reader.init.features)
         selection = selection.for_setup(setup)
-        try:
+        with deadline.interruptible():
             for done in _in_order(setup, selection, player, deadline):
                 progress.runs[done.kind] += done.runs
                 progress.add(done.coverage)
@@ -160,8 +160,6 @@ def run_campaign(
                 played = player.drive(_contest, deadline.check)
                 progress.add(played.coverage)
                 violating = played.finding
-        except KeyboardInterrupt as interrupt:
-            deadline.interrupted(interrupt)
         findings, nondeterminism = (
             ((), None) if violating is None else _findings(setup, player, violating, deadline)
         )
