@@ -47,7 +47,10 @@ def test_no_text_of_the_world_or_its_judges_keeps_a_name_of_go():
 @pytest.mark.parametrize(
     ("text", "worded"),
     [
-        ("give a State with Term, Role, Log, Commit", "define Program.state"),
+        (
+            "give a State with Term, Role, Log, Commit",
+            "let Program.state return the term and the role",
+        ),
         ("give a State with Log, Commit", ""),
         ("give Read or Applied", "define Program.read"),
         ("remove Resets from Config.Without", "remove resets from Program.without"),

@@ -25,7 +25,9 @@ _PHRASES = {
     r'the Value of a Command, or "" for': "a written value, or None for",
     r"Read return the Value of .*? Key": "Raft.Read return the key's last committed value",
     r"(?:(?<=on a )|(?<=the whole ))Value": "value",
-    r"give (?:the adapter )?a State with [\w' ]*Term(?:,| and) Role": "define Raft.State",
+    r"give (?:the adapter )?a State with [\w' ]*Term(?:,| and) Role": (
+        "let Raft.State return the term and the role"
+    ),
     r"give the adapter (?:Write|a State), Applied, .*?(?:Commit|Read)": "give Read",
     r"set Raft\.|give (?:the adapter Write and )?(?=Read\b|Write\b)": "define Raft.",
 }
