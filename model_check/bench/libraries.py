@@ -1,8 +1,10 @@
 """Times a whole ``conform --depth quick`` of a library, a Python adapter or the Go kit's example,
-beside another installation; or of the example with goroutines, beside the stepped Go skeleton."""
+beside another installation; of the example with goroutines, beside the stepped Go skeleton; or of a
+project around a Linux program, beside the example of that kind."""
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
 from collections.abc import Callable, Iterator, Sequence
@@ -11,6 +13,7 @@ from contextlib import chdir, suppress
 from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 import psutil
 from rich.table import Table
@@ -29,13 +32,15 @@ class QuickCheck(ReportPart, frozen=True, kw_only=True):
     """The cost of checking one library on one seed: for this installation, then for the other."""
 
     library: str
-    """A library's name, a Python adapter with its arguments, `go`, or `goroutines`, whose other
-    check is that of the stepped Go skeleton."""
+    """A library's name, a Python adapter with its arguments, `go`, `goroutines`, whose other check
+    is that of the stepped Go skeleton, or the directory of a project around a program."""
     seed: int
     processor_seconds: Sequence[Duration]
     """The time of all processes, without builds."""
     memory_bytes: Sequence[int]
     """The peak of the resident memory of all processes together."""
+    runs: Sequence[int] = ()
+    """The number of runs in virtual time; 0 for a stepped Raft."""
 
 
 def measure_libraries(
@@ -53,40 +58,52 @@ def measure_libraries(
     for library, seed in product(libraries, seeds):
         on_progress(f"{library}, seed {seed}")
         if library == GO_EXAMPLE:
-            yield _of_examples(library, seed, [(command, ()) for command in commands])
-            continue
-        options = "conform", "--depth=quick", f"--seed={seed}"
-        checks = [[*command, *options, *_naming(library, command)] for command in commands]
-        seconds, memory = zip(*map(_cost, checks), strict=True)
-        yield QuickCheck(library=library, seed=seed, processor_seconds=seconds, memory_bytes=memory)
+            costs = [_cost_of_example(command, seed, "--lang=go") for command in commands]
+        else:
+            costs = [_cost(command, seed, *_naming(library, command)) for command in commands]
+        yield _check(library, seed, costs)
 
 
-def measure_goroutines(
-    command: Sequence[str], seeds: Sequence[int], on_progress: Callable[[str], None]
+def measure_in_world(
+    command: Sequence[str], name: str, seeds: Sequence[int], on_progress: Callable[[str], None]
 ) -> Iterator[QuickCheck]:
-    """Yield for each seed the cost of the two projects that ``adapter new --lang go`` writes with
-    ``--threads`` and with ``--no-kit``.
+    """Yield for each seed the cost of the example with goroutines, and that of the stepped Go
+    skeleton. Any other ``name`` is a project's directory, beside the example of a program.
 
     Raises:
         BenchFailed: if a check ends without a verdict.
     """
     for seed in seeds:
-        on_progress(f"{GOROUTINES}, seed {seed}")
-        yield _of_examples(GOROUTINES, seed, [(command, ["--threads"]), (command, ["--no-kit"])])
+        on_progress(f"{name}, seed {seed}")
+        if name == GOROUTINES:
+            own = _cost_of_example(command, seed, "--lang=go", "--threads")
+            yield _check(name, seed, [own, _cost_of_example(command, seed, "--lang=go", "--no-kit")])
+        else:
+            with chdir(name):
+                own = _cost(command, seed)
+            yield _check(name, seed, [own, _cost_of_example(command, seed, "--program")])
 
 
-def _of_examples(
-    name: str, seed: int, examples: Sequence[tuple[Sequence[str], Sequence[str]]]
-) -> QuickCheck:
-    """Return the cost of new Go projects, each with an installation and ``adapter new`` flags."""
-    costs = []
-    for (program, *arguments), flags in examples:
-        command = str(Path(shutil.which(program) or program).absolute()), *arguments
-        with TemporaryDirectory(prefix="raft-ref-") as project, chdir(project):
-            timed([*command, "adapter", "new", "--lang=go", *flags])
-            costs.append(_cost([*command, "conform", "--depth=quick", f"--seed={seed}"]))
-    seconds, memory = zip(*costs, strict=True)
-    return QuickCheck(library=name, seed=seed, processor_seconds=seconds, memory_bytes=memory)
+class _Cost(NamedTuple):
+    seconds: float
+    memory: int
+    runs: int
+
+
+def _check(name: str, seed: int, costs: Sequence[_Cost]) -> QuickCheck:
+    seconds, memory, runs = zip(*costs, strict=True)
+    return QuickCheck(
+        library=name, seed=seed, processor_seconds=seconds, memory_bytes=memory, runs=runs
+    )
+
+
+def _cost_of_example(command: Sequence[str], seed: int, *flags: str) -> _Cost:
+    """Return the cost of the project that ``adapter new`` writes with these flags."""
+    program, *arguments = command
+    command = str(Path(shutil.which(program) or program).absolute()), *arguments
+    with TemporaryDirectory(prefix="raft-ref-") as project, chdir(project):
+        timed([*command, "adapter", "new", *flags])
+        return _cost(command, seed)
 
 
 def script_in(name: str) -> list[str]:
@@ -103,12 +120,14 @@ def _naming(name: str, command: Sequence[str]) -> list[str]:
     return ["--", python_of(command), *script] if script else [f"--library={name}"]
 
 
-def _cost(words: Sequence[str]) -> tuple[float, int]:
-    """Return the processor seconds and the peak memory of a check."""
+def _cost(command: Sequence[str], seed: int, *naming: str) -> _Cost:
+    """Return the processor seconds, the peak memory and the runs of a quick check."""
+    words = *command, "conform", "--depth=quick", f"--seed={seed}", *naming
     if "--" not in words:
         timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
     done, peak = timed_check(words)
-    return round(done.processor_seconds, 1), peak
+    runs = re.search(r"(\d+)\s+of\s+\d+\s+runs\s+in\s+virtual", done.output)
+    return _Cost(round(done.processor_seconds, 1), peak, int(runs[1]) if runs else 0)
 
 
 def timed_check(words: Sequence[str]) -> tuple[TimedProcess, int]:
@@ -142,8 +161,11 @@ def _memory_of_children() -> int:
 def checks_table(checks: Sequence[QuickCheck]) -> Table:
     """Return a table of the checks, with the ratio of this installation's time to the other's."""
     table = Table("checked", "seed", "processor seconds", "the other's", "ratio", "memory")
+    if has_runs := any(any(check.runs) for check in checks):
+        table.add_column("runs a minute")
     for check in checks:
         own, other = check.processor_seconds
         times = f"{own:.0f}", f"{other:.0f}", f"{own / other:.2f}" if other else ""
-        table.add_row(check.library, str(check.seed), *times, f"{check.memory_bytes[0] >> 20} MiB")
+        memory, pace = f"{check.memory_bytes[0] >> 20} MiB", 60 * sum(check.runs[:1]) / (own or 1)
+        table.add_row(check.library, str(check.seed), *times, memory, *[f"{pace:.0f}"] * has_runs)
     return table

@@ -15,7 +15,7 @@ from model_check.bench.libraries import (
     GO_EXAMPLE,
     QuickCheck,
     checks_table,
-    measure_goroutines,
+    measure_in_world,
     measure_libraries,
     script_in,
 )
@@ -51,7 +51,7 @@ from raft_ref.entry.systems import require
 
 
 @click.command("conform")
-@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|go|goroutines]...")
+@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|go|goroutines|DIR]...")
 @against_option
 @click.option(
     "--bugs",
@@ -106,6 +106,7 @@ def conform_command(
     With the name go, each checks the example of its own adapter new --lang go.
 
     The name goroutines times the example of adapter new --threads beside the stepped Go skeleton.
+    DIR times the project of a Linux program beside the example of adapter new --program.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
     failed during a search.
@@ -113,10 +114,10 @@ def conform_command(
     require("adapters")
     if names:
         refuse(given("bugs", "subject"), "does not apply to a library or a commit")
-        if names == (GOROUTINES,):
-            refuse(given("against", "seconds"), f"does not apply to {GOROUTINES}")
+        if names == (GOROUTINES,) or (len(names) == 1 and Path(names[0], "raft-ref.toml").exists()):
+            refuse(given("against", "seconds"), f"does not apply to {names[0]}")
             with measuring() as on_progress:
-                checks = [*measure_goroutines(installations(None)[0], seeds, on_progress)]
+                checks = [*measure_in_world(installations(None)[0], names[0], seeds, on_progress)]
             return _report_checks(checks, json_path)
         if len(commands := installations(against)) > 1:
             refuse(given("seconds"), "does not apply to the whole checks of --against")

@@ -60,6 +60,16 @@ def test_time_is_virtual_even_in_a_loop_that_waits_for_it(supervised):
     assert supervised(*program).lines == ["60.5"]
 
 
+def test_time_passes_for_others_in_an_endless_loop_of_calls(supervised):
+    program = python("""
+        import os, threading
+        threading.Timer(0.01, lambda: (print("woken"), os._exit(0))).start()
+        while True:
+            os.stat("/")
+        """)
+    assert supervised(*program).lines == ["woken"]
+
+
 def test_a_file_has_the_virtual_time_of_its_last_write(supervised):
     program = python("""
         import os, pathlib, time

@@ -49,7 +49,7 @@ func (t *thread) submit(context, address uint64) {
 		defer f.release()
 		result := worker.attempt(func() int64 {
 			if request.operation == sync || request.operation == dataSync {
-				return t.forward(syscall.SYS_FSYNC, real.number)
+				return hooked(syscall.SYS_FSYNC, real.number)
 			}
 			isWrite := request.operation == write || request.operation == writeVectors
 			return worker.transferAt(isWrite, f, vectors, request.offset, uint64(request.transferFlags&^mustNotWait))

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+	"time"
 
 	"raftref/goroutines/scheduler"
 )
@@ -29,8 +30,12 @@ const (
 	restart
 )
 
-// stepsOfCall is the cost of a stop, as a number of steps of a goroutine.
-const stepsOfCall = 16
+const (
+	// stepsOfCall is the cost of a stop, as a number of steps of a goroutine.
+	stepsOfCall = 16
+	// callsInMillisecond is the pace of a thread that never blocks.
+	callsInMillisecond = 1024
+)
 
 var (
 	handlers = make([]handler, len(names))
@@ -103,6 +108,12 @@ func (t *thread) serve(number uint64, a args) int64 {
 	}
 	if t.calls++; t.calls%64 == 0 { // the thread may be waiting for another
 		runtime.Gosched()
+	}
+	if t.calls%callsInMillisecond == 0 { // or an endless loop of calls would stop the clock
+		if t.busySince == scheduler.Now() {
+			time.Sleep(time.Millisecond)
+		}
+		t.busySince = scheduler.Now()
 	}
 	return handlers[number](t, a)
 }

@@ -94,18 +94,21 @@ type kernelFile struct {
 	path   string
 }
 
-// forward makes a call as a Raft with goroutines would. No fault of the disk hits the client.
+// hooked makes a call as a Raft with goroutines would.
 //
 //go:uintptrescapes
-func (p *process) forward(trap uintptr, given ...uintptr) (result int64) {
+func hooked(trap uintptr, given ...uintptr) int64 {
 	var a [6]uintptr
 	copy(a[:], given)
-	call := func() { result = resultOf(syscall.Syscall6(trap, a[0], a[1], a[2], a[3], a[4], a[5])) }
-	if p != nil && p.isClient && !disk.Busy() && trap != syscall.SYS_WRITE {
-		disk.Sparing(call)
-	} else {
-		call()
+	return resultOf(syscall.Syscall6(trap, a[0], a[1], a[2], a[3], a[4], a[5]))
+}
+
+// onDisk returns the result of a call on a file. No fault of the disk hits the client.
+func (p *process) onDisk(call func() int64) (result int64) {
+	if !p.isClient {
+		return call()
 	}
+	disk.Sparing(func() { result = call() })
 	return result
 }
 
@@ -114,7 +117,7 @@ func counted(result int64) (int, syscall.Errno) {
 }
 
 func (k *kernelFile) transfer(trap uintptr, data []byte, offset int64) (int, syscall.Errno) {
-	return counted((*process).forward(nil, trap, k.number, uintptr(unsafe.Pointer(unsafe.SliceData(data))), uintptr(len(data)), uintptr(offset)))
+	return counted(hooked(trap, k.number, uintptr(unsafe.Pointer(unsafe.SliceData(data))), uintptr(len(data)), uintptr(offset)))
 }
 
 func (k *kernelFile) read(data []byte) (int, syscall.Errno) {
@@ -233,20 +236,20 @@ func (t *thread) transferAt(isWrite bool, f *file, vectors []vector, offset int6
 		read = func(data []byte) (int, syscall.Errno) { return k.transfer(syscall.SYS_PREAD64, data, offset) }
 		write = func(data []byte) (int, syscall.Errno) { return k.transfer(syscall.SYS_PWRITE64, data, offset) }
 	}
-	var result int64
-	if isWrite {
-		result = t.send(f, t.gather(vectors), 0, write)
-	} else if t.isClient && isReal {
-		disk.Sparing(func() { result = t.receive(f, vectors, 0, read) })
-	} else {
-		result = t.receive(f, vectors, 0, read)
-	}
-	if isWrite && isReal && flags != 0 && result > 0 {
-		if failed := t.forward(syscall.SYS_FDATASYNC, k.number); failed < 0 {
-			return failed
+	transfer := func() int64 {
+		if !isWrite {
+			return t.receive(f, vectors, 0, read)
 		}
+		count := t.send(f, t.gather(vectors), 0, write)
+		if isReal && flags != 0 && count > 0 {
+			succeeded(hooked(syscall.SYS_FDATASYNC, k.number))
+		}
+		return count
 	}
-	return result
+	if isReal {
+		return t.onDisk(transfer)
+	}
+	return transfer()
 }
 
 func sendfile(t *thread, a args) int64 {
@@ -281,7 +284,7 @@ func fcntl(t *thread, a args) int64 {
 	case syscall.F_SETFL:
 		const changeable = syscall.O_APPEND | syscall.O_NONBLOCK | syscall.O_DIRECT
 		if f.flags = f.flags&^changeable | a.int(2)&changeable; !f.isStream {
-			return t.forward(syscall.SYS_FCNTL, t.real(a.int(0)), syscall.F_SETFL, uintptr(f.flags&syscall.O_APPEND))
+			return hooked(syscall.SYS_FCNTL, t.real(a.int(0)), syscall.F_SETFL, uintptr(f.flags&syscall.O_APPEND))
 		}
 		return 0
 	case syscall.F_GETLK, syscall.F_SETLK, syscall.F_SETLKW, getOpenFileLock, setOpenFileLock, awaitOpenFileLock:
@@ -290,7 +293,7 @@ func fcntl(t *thread, a args) int64 {
 		}
 		lock := get[syscall.Flock_t](t.process, a[2])
 		result := t.retry(command != a.int(1), func() int64 {
-			return t.forward(syscall.SYS_FCNTL, t.real(a.int(0)), uintptr(command), uintptr(unsafe.Pointer(&lock)))
+			return hooked(syscall.SYS_FCNTL, t.real(a.int(0)), uintptr(command), uintptr(unsafe.Pointer(&lock)))
 		})
 		put(t.process, when(command == syscall.F_GETLK || command == getOpenFileLock, a[2]), lock)
 		return result

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,7 +58,11 @@ func forwardBy(name, signature string) handler {
 				pass([]byte(t.resolve(workingDir, a[position]) + "\x00"))
 			case word == "at" && a.int(position) >= 0 && (a[position+1] == 0 || t.text(a[position+1]) == ""): // the descriptor itself
 				own = append(own, t.real(a.int(position)))
-				pass(map[bool][]byte{true: {0}}[a[position+1] != 0])
+				if a[position+1] == 0 {
+					own = append(own, 0)
+				} else {
+					pass([]byte{0})
+				}
 			case word == "at":
 				own = append(own, workingDir)
 				pass([]byte(t.resolve(a[position], a[position+1]) + "\x00"))
@@ -72,12 +77,12 @@ func forwardBy(name, signature string) handler {
 				pass(output)
 			}
 		}
-		result := succeeded(t.forward(trap, own...))
+		result := succeeded(t.onDisk(func() int64 { return hooked(trap, own...) }))
 		if strings.HasSuffix(signature, ">n") {
 			output = output[:result]
 		}
 		t.poke(outputAt, output)
-		clear(buffers) // they must live until here
+		runtime.KeepAlive(buffers)
 		return result
 	}
 }
@@ -114,7 +119,7 @@ func (t *thread) resolve(dir, address uint64) string {
 	require(name != "", syscall.ENOENT)
 	if path.IsAbs(name) {
 		base = "/"
-	} else if int32(dir) != workingDir-1<<64 {
+	} else if int32(dir) >= 0 {
 		base = streamOf[*kernelFile](t.process, int(int32(dir)), syscall.ENOTDIR).path
 	}
 	if name = path.Join(base, name); !strings.HasPrefix(name, "/proc/") {
@@ -130,8 +135,8 @@ func (t *thread) resolve(dir, address uint64) string {
 
 func openat(t *thread, a args) int64 {
 	name, flags := t.resolve(a[0], a[1]), a.int(2)
-	closesOnExec, isSpecial := flags&syscall.O_CLOEXEC != 0, slices.Contains([]string{"/dev", "/pro", "/sys"}, (name + "   ")[:4])
-	if isSpecial {
+	closesOnExec, isKernels := flags&syscall.O_CLOEXEC != 0, strings.HasPrefix(name, "/proc/") || strings.HasPrefix(name, "/sys/")
+	if isKernels || strings.HasPrefix(name, "/dev/") {
 		if found := ownDescriptor.FindStringSubmatch(name); found != nil {
 			number, err := strconv.Atoi(found[1])
 			if err != nil {
@@ -140,7 +145,7 @@ func openat(t *thread, a args) int64 {
 			return t.install(t.file(number), 0, closesOnExec)
 		}
 		require(!hiddenFile.MatchString(name), syscall.ENOENT)
-		require(flags&syscall.O_ACCMODE == syscall.O_RDONLY || !strings.HasPrefix(name, "/proc/") && !strings.HasPrefix(name, "/sys/"), syscall.EACCES)
+		require(flags&syscall.O_ACCMODE == syscall.O_RDONLY || !isKernels, syscall.EACCES)
 	}
 	var number int64
 	if text, exists := machineFile(name); exists {
@@ -148,7 +153,9 @@ func openat(t *thread, a args) int64 {
 		syscall.Pwrite(int(number), []byte(text), 0)
 	} else {
 		// O_NONBLOCK keeps a real named pipe or device from stopping the supervisor.
-		number = succeeded(t.forward(syscall.SYS_OPENAT, workingDir, uintptr(unsafe.Pointer(unsafe.StringData(name+"\x00"))), uintptr(flags|privately), uintptr(a[3])))
+		number = succeeded(t.onDisk(func() int64 {
+			return hooked(syscall.SYS_OPENAT, workingDir, uintptr(unsafe.Pointer(unsafe.StringData(name+"\x00"))), uintptr(flags|privately), uintptr(a[3]))
+		}))
 	}
 	const usedUp = syscall.O_CREAT | syscall.O_EXCL | syscall.O_NOCTTY | syscall.O_TRUNC | syscall.O_CLOEXEC
 	return t.install(&file{stream: &kernelFile{uintptr(number), name}, flags: flags &^ usedUp}, 0, closesOnExec)
@@ -201,7 +208,7 @@ func mmap(t *thread, a args) int64 {
 	}
 	if address >= 0 && isWritable && a[3]&syscall.MAP_SHARED != 0 {
 		// The process may allow itself to write later, without a stop.
-		mirror := t.forward(syscall.SYS_MMAP, 0, uintptr(a[1]), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED, real.number, uintptr(a[5]))
+		mirror := hooked(syscall.SYS_MMAP, 0, uintptr(a[1]), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED, real.number, uintptr(a[5]))
 		t.mappings = slices.Insert(t.mappings, 0, mapping{uint64(address), a[1], uintptr(succeeded(mirror))})
 	}
 	return address
@@ -219,7 +226,7 @@ func mremap(t *thread, a args) int64 {
 	const mayMove = 1
 	address := t.inject("mremap", a[:]...)
 	if m := t.mappingAt(a[0]); m != nil && address >= 0 {
-		*m = mapping{uint64(address), a[2], uintptr(t.forward(syscall.SYS_MREMAP, m.mirror, uintptr(m.length), uintptr(a[2]), mayMove))}
+		*m = mapping{uint64(address), a[2], uintptr(hooked(syscall.SYS_MREMAP, m.mirror, uintptr(m.length), uintptr(a[2]), mayMove))}
 	}
 	return address
 }
@@ -230,10 +237,8 @@ func init() {
 	}
 	on("openat", openat)
 	const noFollow, removeDir, here = 0x100, 0x200, workingDir
-	for general, list := range map[string]string{
-		"openat": "open", "faccessat": "access", "mkdirat": "mkdir", "readlinkat": "readlink", "fchmodat": "chmod",
-	} {
-		alias(list, general, func(a args) args { return args{here, a[0], a[1], a[2]} })
+	for older, general := range map[string]string{"open": "openat", "access": "faccessat", "mkdir": "mkdirat", "readlink": "readlinkat", "chmod": "fchmodat"} {
+		alias(older, general, func(a args) args { return args{here, a[0], a[1], a[2]} })
 	}
 	alias("creat", "open", func(a args) args { return args{a[0], syscall.O_CREAT | syscall.O_WRONLY | syscall.O_TRUNC, a[1]} })
 	alias("stat", "newfstatat", func(a args) args { return args{here, a[0], a[1]} })
@@ -262,7 +267,7 @@ func init() {
 	on("mremap", mremap)
 	on("msync", func(t *thread, a args) int64 {
 		if m := t.mappingAt(a[0]); m != nil {
-			return t.forward(syscall.SYS_MSYNC, m.mirror+uintptr(a[0]-m.address), uintptr(min(a[1], m.address+m.length-a[0])), uintptr(a[2]))
+			return hooked(syscall.SYS_MSYNC, m.mirror+uintptr(a[0]-m.address), uintptr(min(a[1], m.address+m.length-a[0])), uintptr(a[2]))
 		}
 		return byKernel
 	})

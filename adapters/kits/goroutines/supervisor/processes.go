@@ -47,6 +47,7 @@ type thread struct {
 	// hasSignal is set if a signal may be pending.
 	hasSignal        bool
 	calls, idleCalls int
+	busySince        time.Duration
 	wakeup           chan struct{}
 	timer            *time.Timer
 	awaits           func() bool

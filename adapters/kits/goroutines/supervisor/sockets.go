@@ -240,7 +240,10 @@ func setsockopt(t *thread, a args) int64 {
 	case [2]int{syscall.SOL_SOCKET, syscall.SO_SNDTIMEO}:
 		f.writeTimeout = t.durationAt(a[3], time.Microsecond)
 	case [2]int{syscall.SOL_SOCKET, syscall.SO_LINGER}:
-		value[0] = value[1] - int32(when(value[0] == 0, 1+int(value[1]))) // its seconds, or -1
+		isOn, seconds := value[0] != 0, value[1]
+		if value[0] = seconds; !isOn {
+			value[0] = -1
+		}
 	case [2]int{syscall.IPPROTO_IP, syscall.IP_ADD_MEMBERSHIP}, [2]int{syscall.IPPROTO_IPV6, syscall.IPV6_JOIN_GROUP}:
 		t.refuse(" to join a multicast group")
 	}
@@ -292,7 +295,9 @@ func nameOf(isRemote bool) handler {
 			s := t.socket(a.int(0))
 			require(!isRemote || s.HasPeer(), syscall.ENOTCONN)
 			local, remote := s.Addresses()
-			address = map[bool]syscall.Sockaddr{false: local, true: remote}[isRemote]
+			if address = local; isRemote {
+				address = remote
+			}
 		}
 		t.putAddress(a[1], a[2], address)
 		return 0

@@ -83,9 +83,7 @@ func prepareTracing() {
 		unsupported("the supervisor does not know the processor "+runtime.GOARCH, "run the check on x86-64, or use a kit")
 	}
 	const fixedAddresses = 0x40000
-	if raw(syscall.SYS_PERSONALITY, fixedAddresses) < 0 {
-		unsupported("this kernel forbids fixed addresses", "allow personality(2) in the container, as by --security-opt seccomp=unconfined")
-	}
+	raw(syscall.SYS_PERSONALITY, fixedAddresses) // Docker forbids that. If runs then differ, the check says so.
 	check(syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{}))
 	// Only one thread runs at a time, and a switch between processors costs more than a stop.
 	var cpu uint32
