@@ -77,7 +77,9 @@ def measure_in_world(
         on_progress(f"{name}, seed {seed}")
         if name == GOROUTINES:
             own = _cost_of_example(command, seed, "--lang=go", "--threads")
-            yield _check(name, seed, [own, _cost_of_example(command, seed, "--lang=go", "--no-kit")])
+            yield _check(
+                name, seed, [own, _cost_of_example(command, seed, "--lang=go", "--no-kit")]
+            )
         else:
             with chdir(name):
                 own = _cost(command, seed)
@@ -126,7 +128,7 @@ def _cost(command: Sequence[str], seed: int, *naming: str) -> _Cost:
     if "--" not in words:
         timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
     done, peak = timed_check(words)
-    runs = re.search(r"(\d+)\s+of\s+\d+\s+runs\s+in\s+virtual", done.output)
+    runs = re.search(r"(\d+)\s+of\s+\d+\s+runs\s+in\s+virtual", done.output.decode())
     return _Cost(round(done.processor_seconds, 1), peak, int(runs[1]) if runs else 0)
 
 

@@ -51,7 +51,9 @@ from raft_ref.entry.systems import require
 
 
 @click.command("conform")
-@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|go|goroutines|DIR]...")
+@click.argument(
+    "names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py|go|goroutines|DIR]..."
+)
 @against_option
 @click.option(
     "--bugs",
