@@ -1,0 +1,51 @@
+"""Each way to make a write durable counts, and a write without any is lost."""
+
+import json
+import re
+
+import pytest
+
+from model_check.recorded.threaded.runs import RunManner, run_and_check
+from model_check.recorded.threaded.world.notes import RunSchedule
+from tests.support.linux_programs import python
+
+SECOND = 10**9
+POWER_LOSS = RunSchedule(2 * SECOND, ({"at": SECOND, "kind": "power", "servers": [1]},))
+FIRST_BLACKOUT = 1 << 56
+"""A seed in whose run a power loss takes all unsynced data."""
+PROGRAM = """
+import ctypes, mmap, os, struct, sys
+if os.path.exists("/tmp/file"):
+    sys.exit(print("kept", open("/tmp/file").read()))
+file = os.open("/tmp/file", os.O_RDWR | os.O_CREAT)
+os.write(file, b"old"), os.fsync(file), os.lseek(file, 0, 0)
+
+def submit(flags):
+    call, data = ctypes.CDLL(None).syscall, ctypes.create_string_buffer(b"new")
+    call(206, 1, ctypes.byref(context := ctypes.c_long()))  # io_setup
+    fields = 0, 0, flags, 1, 0, file, ctypes.addressof(data), 3, 0, 0, 0, 0
+    request = ctypes.create_string_buffer(struct.pack("QIIHhIQQqQII", *fields))
+    call(209, context, 1, ctypes.byref(ctypes.pointer(request)))  # io_submit
+    call(208, context, 1, 1, ctypes.create_string_buffer(32), None)  # io_getevents
+"""
+MAPPED = "(memory := mmap.mmap(file, 3)).write(b'new')"
+WAYS = {
+    "os.write(file, b'new')": "old",
+    "os.write(file, b'new'); os.fdatasync(file)": "new",
+    "os.write(file, b'new'); os.system('sync')": "new",
+    "os.write(os.open('/tmp/file', os.O_WRONLY | os.O_DSYNC), b'new')": "new",
+    "os.pwritev(file, [b'n', b'ew'], 0, os.RWF_DSYNC)": "new",
+    MAPPED: "old",
+    f"{MAPPED}; memory.flush()": "new",
+    f"{MAPPED}; os.fsync(file)": "new",
+    "submit(0)": "old",
+    "submit(os.RWF_DSYNC)": "new",
+}
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_power_loss_takes_what_is_not_synced(harness, tmp_path, way):
+    options = {"command": json.dumps(python(PROGRAM + way))}
+    manner = RunManner(POWER_LOSS, is_detailed=True)
+    run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
+    assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == [WAYS[way]]
