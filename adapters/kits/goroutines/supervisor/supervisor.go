@@ -122,7 +122,7 @@ func (p *process) start(command, variables []string) {
 	if err == syscall.EPERM && p.isClient {
 		unsupported("this kernel forbids ptrace", tracingRemedy)
 	} else if err != nil {
-		link.Fail(fmt.Sprintf("%s cannot be started (%v): build or install it, or correct the adapter's command", command[0], err))
+		link.Fail(fmt.Sprintf("%s cannot be started (%v): install it, set build in raft-ref.toml, which also builds a base, or correct the adapter's command", command[0], err))
 	}
 	go p.newThread(p.pid, p.id).begin()
 }
