@@ -32,7 +32,7 @@ def keep(
     package: str, moved: Mapping[str, moves.Homes], changed: Mapping[str, Adaptation] | None = None
 ) -> None:
     """Keep the earlier forms of ``package``. The keys of ``changed`` are ``module:name``."""
-    moves.MOVED.update(moved)
+    moves.MOVED.update({moves.absolute(old, package): homes for old, homes in moved.items()})
     for place, change in (changed or {}).items():
         module, _, name = place.partition(":")
         for each in moves.successors(module):

@@ -8,10 +8,12 @@ value is one *home*, or a tuple of them:
                                    unless they have a row.
 ``"a.b: Name Old=New"``            ``Name`` is in ``a.b``, and ``Old`` is there as ``New``.
 ``"a.b: * Old=New"``               Likewise, and so is everything that no home lists.
+``"Old=New"``                      ``Old`` is ``New`` in the row's own module.
 =================================  ================================================================
 
-The module may still exist: then its row has the names that it has lost. A home may have a row
-itself. So a module that moves again needs one new row, and no existing row changes.
+A module's name that begins with a dot is relative to the package that adds the row. The module of a
+row may still exist: then its row has the names that it has lost. A home may have a row itself. So a
+module that moves again needs one new row, and no existing row changes.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ def homes_of(old: str) -> list[Home]:
     """The homes of a module, by its own row or that of a package above it; none if it has none."""
     row = MOVED.get(old)
     if row is not None:
-        return [_parsed(each) for each in ((row,) if isinstance(row, str) else row)]
+        return [_parsed(each, old) for each in ((row,) if isinstance(row, str) else row)]
     parent, _, child = old.rpartition(".")
     return [
         Home(f"{home.module}.{child}", {}, True)
@@ -49,11 +51,19 @@ def homes_of(old: str) -> list[Home]:
     ]
 
 
-def _parsed(home: str) -> Home:
+def _parsed(home: str, old: str) -> Home:
     module, _, listed = home.partition(":")
+    if "=" in module:
+        module, listed = old, home
+    module = absolute(module, package=old.partition(".")[0])
     words = listed.split() or ["*"]
     pairs = (word.partition("=") for word in words if word != "*")
     return Home(module, {old: new or old for old, _, new in pairs}, "*" in words)
+
+
+def absolute(module: str, package: str) -> str:
+    """The full name of a module in a row of ``package``."""
+    return package + module if module.startswith(".") else module
 
 
 def exists(name: str) -> bool:

@@ -4,111 +4,108 @@ from raft_ref.compat.moves import Homes
 
 MOVED: dict[str, Homes] = {
     # --- after d06e224 ---
-    "spec.chain": "spec.observation.shared_log",
-    "spec.conduct": (
-        "spec.observation.observed_step: * Conduct=ObservedStep watch=observe",
-        "spec.observation.shared_log: differences",
+    ".chain": ".observation.shared_log",
+    ".conduct": (
+        ".observation.observed_step: * Conduct=ObservedStep watch=observe",
+        ".observation.shared_log: differences",
     ),
-    "spec.forms": "spec.property_forms",
-    "spec.freest": "spec.most_general.server: * Choice=AllowedStep Freest=MostGeneralServer",
-    "spec.judge": "spec.monitor.checker: * Judge=RuleChecker single_steps=atomic_steps",
-    "spec.profiles": "spec.monitor.profiles",
-    "spec.properties": (
-        "spec.properties.figure_3: RaftStep Leadership ElectionSafety LeaderAppendOnly "
-        "CommittedEntry Elected=ElectedLeader Reign=CommitHistory Applied",
-        "spec.properties.figure_3_fast: LogMatching LeaderCompleteness StateMachineSafety",
-        "spec.compat.signatures: rename_entry rename_log",
-        "spec.properties.auxiliary: MonotonicTerm VoteOncePerTerm CommitStability",
+    ".forms": ".property_forms",
+    ".freest": ".most_general.server: * Choice=AllowedStep Freest=MostGeneralServer",
+    ".judge": ".monitor.checker: * Judge=RuleChecker single_steps=atomic_steps",
+    ".profiles": ".monitor.profiles",
+    ".properties": (
+        ".properties.figure_3: RaftStep Leadership ElectionSafety LeaderAppendOnly CommittedEntry "
+        "Elected=ElectedLeader Reign=CommitHistory Applied",
+        ".properties.figure_3_fast: LogMatching LeaderCompleteness StateMachineSafety",
+        ".compat.signatures: rename_entry rename_log",
+        ".properties.auxiliary: MonotonicTerm VoteOncePerTerm CommitStability",
     ),
-    "spec.property_forms": "spec.property_forms: Happening=Observable",
-    "spec.rule": "spec.rules.rule: * Group=RuleGroup Function=CoreFunction Broken=Mismatch",
-    "spec.rules": (
-        "spec.rules.append: append_leader append_truthful append_commit ack_term ack_confirmed",
-        "spec.rules.apply: apply_committed",
-        "spec.rules.commit: commit_monotonic commit_quorum commit_current_term commit_confirmed "
+    ".property_forms": "Happening=Observable",
+    ".rule": ".rules.rule: * Group=RuleGroup Function=CoreFunction Broken=Mismatch",
+    ".rules": (
+        ".rules.append: append_leader append_truthful append_commit ack_term ack_confirmed",
+        ".rules.apply: apply_committed",
+        ".rules.commit: commit_monotonic commit_quorum commit_current_term commit_confirmed "
         "commit_claimed commit_stable",
-        "spec.rules.election: elect_quorum elect_candidate",
-        "spec.rules.log: leader_append_only leader_entry_term log_source follower_current_term "
+        ".rules.election: elect_quorum elect_candidate",
+        ".rules.log: leader_append_only leader_entry_term log_source follower_current_term "
         "follower_prev_match follower_splice_source follower_splice_conflict",
-        "spec.rules.message: message_well_formed",
-        "spec.rules.restart: restart_term restart_vote restart_log",
-        "spec.rules.term: term_monotonic term_adopt term_step_down",
-        "spec.rules.vote: vote_once vote_self vote_requested vote_up_to_date vote_truthful "
+        ".rules.message: message_well_formed",
+        ".rules.restart: restart_term restart_vote restart_log",
+        ".rules.term: term_monotonic term_adopt term_step_down",
+        ".rules.vote: vote_once vote_self vote_requested vote_up_to_date vote_truthful "
         "vote_grant_term vote_request_truthful",
     ),
-    "spec.shadow": (
-        "spec.observation.evidence",
-        "spec.observation.events: Unread=UnknownMessage Witnessed=ObservedEvent",
-        "spec.observation.monitor_state: * Shadow=MonitorState",
+    ".shadow": (
+        ".observation.evidence",
+        ".observation.events: Unread=UnknownMessage Witnessed=ObservedEvent",
+        ".observation.monitor_state: * Shadow=MonitorState",
     ),
-    "spec.speech": "spec.most_general.messages: * Speech=AllowedMessages",
-    "spec.universe": "spec.most_general.scope: * Universe=Scope",
-    "spec.proof.abstraction": "spec.proof.interpretation",
-    "spec.proof.action": "spec.proof.actions.action",
-    "spec.proof.actions.elections": "spec.proof.actions.election",
-    "spec.proof.actions.logs": "spec.proof.actions.log",
-    "spec.proof.actions.outputs": "spec.proof.actions.output",
-    "spec.proof.completeness": (
-        "spec.proof.invariants.completeness",
-        "spec.proof.invariants.commit",
+    ".speech": ".most_general.messages: * Speech=AllowedMessages",
+    ".universe": ".most_general.scope: * Universe=Scope",
+    ".proof.abstraction": ".proof.interpretation",
+    ".proof.action": ".proof.actions.action",
+    ".proof.actions.elections": ".proof.actions.election",
+    ".proof.actions.logs": ".proof.actions.log",
+    ".proof.actions.outputs": ".proof.actions.output",
+    ".proof.completeness": (".proof.invariants.completeness", ".proof.invariants.commit"),
+    ".proof.consequences": ".proof.invariants.consequences",
+    ".proof.election": ".proof.invariants.election",
+    ".proof.evaluation": ".proof.logic.evaluation",
+    ".proof.expansion": ".proof.finite_domains",
+    ".proof.extended.lemma": ".proof.lemma",
+    ".proof.guards.commits": (".proof.guards.commit", ".proof.guards.apply"),
+    ".proof.guards.elections": (
+        ".proof.guards.election",
+        ".proof.guards.restart",
+        ".proof.guards.term",
+        ".proof.guards.vote",
     ),
-    "spec.proof.consequences": "spec.proof.invariants.consequences",
-    "spec.proof.election": "spec.proof.invariants.election",
-    "spec.proof.evaluation": "spec.proof.logic.evaluation",
-    "spec.proof.expansion": "spec.proof.finite_domains",
-    "spec.proof.extended.lemma": "spec.proof.lemma",
-    "spec.proof.guards.commits": ("spec.proof.guards.commit", "spec.proof.guards.apply"),
-    "spec.proof.guards.elections": (
-        "spec.proof.guards.election",
-        "spec.proof.guards.restart",
-        "spec.proof.guards.term",
-        "spec.proof.guards.vote",
-    ),
-    "spec.proof.guards.logs": "spec.proof.guards.log",
-    "spec.proof.guards.messages": ("spec.proof.guards.message", "spec.proof.guards.append"),
-    "spec.proof.invariant": "spec.proof.invariants.invariant",
-    "spec.proof.logs": "spec.proof.invariants.log_matching",
-    "spec.proof.obligations": (
-        "spec.proof.obligations: ARGUMENTS=USABLE_LAYERS",
-        "spec.proof.induction: ObligationKind PROPERTY_LAYERS Kind=ObligationKind "
+    ".proof.guards.logs": ".proof.guards.log",
+    ".proof.guards.messages": (".proof.guards.message", ".proof.guards.append"),
+    ".proof.invariant": ".proof.invariants.invariant",
+    ".proof.logs": ".proof.invariants.log_matching",
+    ".proof.obligations": (
+        "ARGUMENTS=USABLE_LAYERS",
+        ".proof.induction: ObligationKind PROPERTY_LAYERS Kind=ObligationKind "
         "PROPERTY_ARGUMENTS=PROPERTY_LAYERS",
     ),
-    "spec.proof.properties": (
-        "spec.proof.properties: OfMoment=StateProperty OfStep=ActionProperty "
-        "OF_MOMENTS=STATE_PROPERTIES OF_STEPS=ACTION_PROPERTIES"
+    ".proof.properties": (
+        "OfMoment=StateProperty OfStep=ActionProperty OF_MOMENTS=STATE_PROPERTIES "
+        "OF_STEPS=ACTION_PROPERTIES"
     ),
-    "spec.proof.smtlib": "spec.proof.logic.smtlib",
-    "spec.proof.splitting": "spec.proof.decomposition",
-    "spec.proof.step": (
-        "spec.proof.step: ServerTerms=SymbolicServer EvidenceTerms=SymbolicEvidence "
-        "EventTerms=SymbolicEvent OutputTerms=SymbolicOutput StepTerms=SymbolicStep"
+    ".proof.smtlib": ".proof.logic.smtlib",
+    ".proof.splitting": ".proof.decomposition",
+    ".proof.step": (
+        "ServerTerms=SymbolicServer EvidenceTerms=SymbolicEvidence EventTerms=SymbolicEvent "
+        "OutputTerms=SymbolicOutput StepTerms=SymbolicStep"
     ),
-    "spec.proof.terms": (
-        "spec.proof.logic.formulas: * Term=Expr Function=FunctionSymbol term_of=expr_of both=And "
-        "either=Or negation=Not implies=Implies equal=Equal differ=Distinct choose=If every=ForAll "
-        "some=Exists goals=subgoals subterms=subexpressions"
+    ".proof.terms": (
+        ".proof.logic.formulas: * Term=Expr Function=FunctionSymbol term_of=expr_of both=And "
+        "either=Or negation=Not implies=Implies equal=Equal differ=Distinct choose=If "
+        "every=ForAll some=Exists goals=subgoals subterms=subexpressions"
     ),
-    "spec.proof.vocabulary": (
-        "spec.proof.vocabulary: common=common_member is_alone=is_majority_alone is_grant=is_vote "
-        "carries=has_entry_for LogTerms=SymbolicLog"
+    ".proof.vocabulary": (
+        "common=common_member is_alone=is_majority_alone is_grant=is_vote carries=has_entry_for "
+        "LogTerms=SymbolicLog"
     ),
-    "spec.proof.world": "spec.proof.state",
+    ".proof.world": ".proof.state",
     # --- after 2b9d725 ---
-    "spec.rules.rule": "spec.rule_forms",
-    "spec.rules.text": "spec.rule_text",
-    "spec.rules.prevote": "spec.extensions.elections.prevote",
-    "spec.rules.contact": "spec.extensions.elections.contact",
-    "spec.rules.transfer": "spec.extensions.elections.transfer",
-    "spec.observation.elections": "spec.extensions.elections.evidence",
-    "spec.rules.snapshot": "spec.extensions.snapshots.rules",
-    "spec.observation.compaction": "spec.extensions.snapshots.compaction",
-    "spec.rules.read": ("spec.extensions.reads.rules", "spec.extensions.leases.rules"),
-    "spec.observation.reads": "spec.extensions.reads.evidence",
-    "spec.properties.clocks": "spec.extensions.leases.clocks",
-    "spec.rules.membership": "spec.extensions.membership.rules",
-    "spec.membership_milestones": "spec.extensions.membership.milestones",
-    "spec.rules.disk": "spec.extensions.disk.rules",
-    "spec.observation.disk": "spec.extensions.disk.evidence",
+    ".rules.rule": ".rule_forms",
+    ".rules.text": ".rule_text",
+    ".rules.prevote": ".extensions.elections.prevote",
+    ".rules.contact": ".extensions.elections.contact",
+    ".rules.transfer": ".extensions.elections.transfer",
+    ".observation.elections": ".extensions.elections.evidence",
+    ".rules.snapshot": ".extensions.snapshots.rules",
+    ".observation.compaction": ".extensions.snapshots.compaction",
+    ".rules.read": (".extensions.reads.rules", ".extensions.leases.rules"),
+    ".observation.reads": ".extensions.reads.evidence",
+    ".properties.clocks": ".extensions.leases.clocks",
+    ".rules.membership": ".extensions.membership.rules",
+    ".membership_milestones": ".extensions.membership.milestones",
+    ".rules.disk": ".extensions.disk.rules",
+    ".observation.disk": ".extensions.disk.evidence",
     # --- after babb078 ---
-    "spec.monitor.departures": "spec.monitor.deviations: * Departure=Deviation",
+    ".monitor.departures": ".monitor.deviations: * Departure=Deviation",
 }

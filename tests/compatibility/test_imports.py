@@ -206,6 +206,14 @@ def test_a_module_that_moves_again_needs_one_more_row():
 
 
 @pytest.mark.usefixtures("moving")
+def test_a_row_may_leave_out_its_package_and_its_own_module():
+    imports.keep("moving", {".fourth": ".third.inner", ".third.inner": "older=new"})
+    names, messages = run("from moving.fourth import older")
+    assert names["older"] is sys.modules["moving.third.inner"].new
+    assert messages[-1].endswith(".older is deprecated: use moving.third.inner.new")
+
+
+@pytest.mark.usefixtures("moving")
 def test_the_folder_that_an_old_package_has_left_does_not_hide_it():
     names, messages = run("from moving.first import *")
     assert names["EXPORTED"] == 3
