@@ -2,6 +2,8 @@
 
 `transforms`    changes the Markdown pages: links to sources, rules and mutants; diagrams
 `api`           the docstrings of the public names
+`gallery`       the pages of the mutants, the rules and the proof
+`liveness`      the pages of the known failures of liveness
 `browser`       the explorer, with a Python that runs in the reader's browser
 `source_pages`  a page for each file and directory that is linked to
 `redirects`     the root, and the old addresses of moved pages
@@ -19,13 +21,13 @@ from sphinx.util.logging import getLogger
 from docs.site import transforms
 from docs.site.api import add_public_names
 from docs.site.browser import write_explorer
+from docs.site.gallery import write_gallery
 from docs.site.links import broken_links
+from docs.site.liveness import write_liveness_study
 from docs.site.redirects import write_redirects
 from docs.site.source_pages import write_sources
 from model_check.web.explorer.address import cluster_of
 from model_check.web.explorer.answers import ExplorerPages
-from model_check.web.pages.liveness import write_liveness_study
-from model_check.web.pages.pages import write_gallery
 
 
 def _finish(app: Sphinx, error: Exception | None) -> None:

@@ -52,7 +52,7 @@ saves solvers time.
 **Reading order.** `vocabulary`, `step` and `guards` (the rules); `state`, `actions` and
 `decomposition` (what may happen); `invariants` and `properties` (what holds); `induction` (what is
 proved), of which `obligations` and `spec.proof.extended` are instances. `lemma` has proofs in
-steps, and `logic` has formulas as such. `interpretation` evaluates guards on observed steps, and
+steps, and `logic` has formulas as such. `interpretation` ties symbols to observed steps, and
 `finite_domains` lets solvers find counterexamples. `received`, `clients`, `leases` and `on_apply`
 have what the proof of the core takes from the invariants. Solvers are called by
 `model_check.proof`, never from here.

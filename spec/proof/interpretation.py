@@ -6,17 +6,15 @@ A `SymbolicStep` represents a step as an `ObservedStep` does, except for this:
   it, which no rule looks at.
 - A log is a base, a last index, and a function from indexes to entries.
 - A majority is a value of a sort of its own, which has servers as members.
-- A guard looks at one output: a step obeys a rule if its guard holds for each output.
 
 Functions in formulas are total: there is an entry at every index, even a discarded one, and a
 received message even if none was received. A solver may choose any value for these, so a guard must
-not depend on them. To test that, guards are evaluated with several choices of such values
-(`Undefined`).
+not depend on them. So tests evaluate guards with several choices of such values (`Undefined`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import combinations
 
@@ -46,10 +44,6 @@ from raft_ref.types import (
 )
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
-from spec.proof.guards import Guard
-from spec.proof.logic.evaluation import Interpretation, compiled
-from spec.proof.logic.formulas import Sort
-from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import KINDS, SCALARS
 
 
@@ -64,40 +58,6 @@ class Undefined:
     message: Message
     number: int
     """The value of a field that a message lacks; for a truth value, whether this is odd."""
-
-
-@dataclass(frozen=True, slots=True)
-class FiniteGuard:
-    """A guard that can be evaluated: its quantifiers range over some servers and indexes."""
-
-    holds: Callable[[Interpretation], object]
-    undefined: Undefined
-    messages: Interpretation
-
-    @classmethod
-    def of(
-        cls, guard: Guard, servers: frozenset[NodeId], max_index: Index, undefined: Undefined
-    ) -> FiniteGuard:
-        """The guard, for a cluster of these servers and indexes up to a bound."""
-        domains: dict[Sort, Sequence[object]] = {
-            "Node": sorted(servers),
-            "Quorum": majorities(servers),
-            "Int": range(max_index + 1),
-        }
-        messages = message_symbols(undefined, servers)
-        return cls(compiled(guard(ANY_STEP), domains), undefined, messages)
-
-    def obeys(self, step: ObservedStep) -> bool:
-        """Whether a step satisfies the guard."""
-        return all(map(self.holds, self.interpretations(step)))
-
-    def interpretations(self, step: ObservedStep) -> list[Interpretation]:
-        """The symbols of a step, once for each output. They are the same for all guards with the
-        same servers and undefined values."""
-        symbols = step_symbols(step, self.undefined)
-        symbols.update(self.messages)
-        outputs: Sequence[Output | None] = step.outputs or (None,)
-        return [symbols | output_symbols(step, output, self.undefined) for output in outputs]
 
 
 def majorities(servers: frozenset[NodeId]) -> list[frozenset[NodeId]]:

@@ -11,24 +11,88 @@ from __future__ import annotations
 
 import re
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import msgspec
+
 from model_check.cli.schedule import read_schedule, schedule_path
+from model_check.encoding.messages import understood
+from model_check.findings.crashes import without_traceback
+from model_check.stepped.confirming.step import AdapterStep, step_in_outcome
 from model_check.stepped.exploring.learner import Learner
-from model_check.stepped.protocol.schedule import Schedule
+from model_check.stepped.protocol.observed import AdapterReplay, ObservedState
+from model_check.stepped.protocol.schedule import Schedule, write_schedule
 from model_check.stepped.schedules.steps import TextSchedule
+from model_check.stepped.setup import AdapterSetup, schedule_of
 from model_check.targets.catalogue import choose
 from model_check.web.explorer.exports import replay_of
-from model_check.web.explorer.recordings import DIRECTORY, read_recording, record, setup_for
+from model_check.web.explorer.recordings import (
+    DIRECTORY,
+    FindingDisk,
+    FindingRecord,
+    FindingStep,
+    read_recording,
+    setup_for,
+)
 from model_check.web.explorer.run import beginning, moves_for, take
 from model_check.web.explorer.schedules import on_adapter
 from model_check.web.explorer.subjects import adapter_subject
+from raft_ref import role_name
 from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.regenerate import Files, require_known
 from tests.support.libraries import adapter_command
 from tests.support.paths import FINDINGS, PEERS
 from tests.support.targets import library_target
+
+
+def record(name: str, setup: AdapterSetup, hidden: frozenset[str], run: AdapterReplay) -> bytes:
+    """The recording of a run of the implementation ``name``."""
+    needs_members = run.violation is not None and run.violation.property.startswith("MEMBERS-")
+
+    def recorded(step: AdapterStep) -> FindingStep:
+        return FindingStep(
+            step.state.persistent,
+            role_name(step.state.role),
+            step.state.commit_index,
+            step.messages,
+            step.applied,
+            step.redirect,
+            step.failure and without_traceback(step.failure),
+            step.restored,
+            step.answers,
+            step.state.reads,
+            _disk_of(step.state),
+            step.state.members if needs_members else None,
+            step.broken,
+        )
+
+    schedule = schedule_of(setup, run)
+    schedule = replace(schedule, finding=without_traceback(schedule.finding))
+    recording = FindingRecord(
+        name,
+        setup.profile.name,
+        sorted(hidden - {"answers"}),  # the explorer does not check them
+        msgspec.Raw(write_schedule(schedule).strip()),
+        [recorded(AdapterStep(state)) for state in run.initial],
+        [
+            recorded(step_in_outcome(each.outcome))
+            for each in run.moments
+            if each.outcome is not None
+        ],
+        sorted(setup.features),
+    )
+    return msgspec.json.format(msgspec.json.encode(recording), indent=0) + b"\n"
+
+
+def _disk_of(state: ObservedState) -> FindingDisk | None:
+    """The disk of ``state``; None if it is synchronous."""
+    if state.disk is None:
+        return None
+    place = [*map(understood, state.waiting)].index
+    writes = [(each.persistent, [*map(place, each.messages)]) for each in state.disk.writes]
+    return FindingDisk(state.disk.durable, state.waiting, writes)
 
 
 def page_of(name: str) -> str:

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from jsonschema import Draft202012Validator, ValidationError
 
+from docs.site.gallery import kept_page
 from model_check.cli import output
 from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
@@ -18,7 +19,7 @@ from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import MutantRun, run_mutant
 from model_check.raft.mutants import MUTANTS, Mutant, catalogue
 from model_check.raft.mutants.mutant import mutant
-from model_check.web.pages.pages import found_page, kept_page
+from model_check.web.pages.pages import found_page
 from raft_ref import NodeState, RequestVote, Term, election
 from raft_ref.events import Transition
 from spec import formats

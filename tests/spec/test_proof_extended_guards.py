@@ -13,7 +13,7 @@ from raft_ref.types import Members
 from spec.extensions.membership.rules import are_adjacent, is_direct_change
 from spec.observation.observed_step import ObservedStep
 from spec.proof.extended.guards import ADDED_GUARDS, EXTENDED_GUARDS, ExtendedGuard
-from spec.proof.extended.interpretation import FiniteExtendedGuard, rigid_symbols
+from spec.proof.extended.interpretation import rigid_symbols
 from spec.proof.extended.step import ExtendedStep, follow_entries
 from spec.proof.extended.vocabulary import COUNTING, INITIAL_MEMBERS
 from spec.proof.guards import GUARDS
@@ -22,6 +22,7 @@ from spec.proof.logic.evaluation import compiled
 from spec.proof.logic.formulas import And, Expr
 from spec.rules import RULES_BY_ID, SAFETY_RULES
 from tests.support.extended_steps import ALL, SERVERS, extended_steps, repeats_a_write
+from tests.support.finite_extended_guards import FiniteExtendedGuard
 from tests.support.guards import UNDEFINED, as_guarded
 
 MAX_INDEX = 9

@@ -25,12 +25,12 @@ from spec.proof.extended.actions.disk import enabling_lemmas
 from spec.proof.extended.consequences import DEFINITIONS
 from spec.proof.extended.decomposition import step_hypotheses, substeps
 from spec.proof.extended.in_force import EXTENDED_CONSEQUENCES
-from spec.proof.extended.interpretation import interpretations
 from spec.proof.extended.state import PRE
 from spec.proof.extended.vocabulary import AXIOMS
 from spec.proof.lemma import Lemma
 from spec.proof.logic.formulas import And, Exists, constant
 from tests.support.extended_steps import ALL, SERVERS, core_run
+from tests.support.finite_extended_guards import interpretations
 from tests.support.guards import UNDEFINED
 
 CLUSTERS = [(True, ""), *product((False, True), ("append", "apply"))]

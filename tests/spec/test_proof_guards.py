@@ -42,7 +42,7 @@ from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.extended.guards import ADDED_GUARDS
 from spec.proof.guards import GUARDS, WITHOUT_GUARD, Guard
 from spec.proof.induction import PROPERTY_LAYERS
-from spec.proof.interpretation import FiniteGuard, Undefined
+from spec.proof.interpretation import Undefined
 from spec.proof.logic.formulas import And, Equal, Implies, Or, subexpressions
 from spec.proof.state import ClusterState
 from spec.proof.step import ANY_STEP
@@ -50,6 +50,7 @@ from spec.proof.vocabulary import APPEND_ENTRIES, kind, leader_commit
 from spec.properties import FIGURE_3
 from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID, SAFETY_RULES
+from tests.support.finite_guards import FiniteGuard
 from tests.support.guards import GUARDED, UNDEFINED, as_guarded
 from tests.support.observed_steps import BREACHES, append, compacted, server
 from tests.support.random_steps import Way

@@ -9,10 +9,11 @@ import pytest
 
 from raft_ref import Apply, HeartbeatTimeout
 from spec.proof import vocabulary
-from spec.proof.interpretation import FiniteGuard, message_symbols
+from spec.proof.interpretation import message_symbols
 from spec.proof.logic.formulas import FALSE, And, Equal, Expr, expr_of
 from spec.proof.state import INITIAL, PRE, ClusterState
 from spec.proof.step import SymbolicStep
+from tests.support.finite_guards import FiniteGuard
 from tests.support.guards import UNDEFINED, VOTE_REQUEST
 from tests.support.observed_steps import A, C, append, server, step
 

@@ -9,24 +9,17 @@ from itertools import islice
 
 import pytest
 
-from raft_ref import (
-    Log,
-    NodeState,
-    PersistentState,
-    Receive,
-    RequestVote,
-    TimeoutNow,
-)
+from raft_ref import Log, NodeState, PersistentState, Receive, RequestVote, TimeoutNow
 from raft_ref.types import Members
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.proof.guards import GUARDS, Guard
-from spec.proof.interpretation import FiniteGuard
 from spec.proof.logic.formulas import And, Expr, Not, Or
 from spec.proof.step import SymbolicStep
 from spec.proof.vocabulary import APPEND_ENTRIES, REQUEST_VOTE
 from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID
+from tests.support.finite_guards import FiniteGuard
 from tests.support.guards import GUARDED, UNDEFINED, as_guarded, finite
 from tests.support.random_steps import random_steps
 

@@ -16,9 +16,10 @@ from raft_ref import (
 )
 from spec.observation.observed_step import ObservedStep
 from spec.proof.guards import GUARDS, Guard
-from spec.proof.interpretation import FiniteGuard, Undefined
+from spec.proof.interpretation import Undefined
 from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
+from tests.support.finite_guards import FiniteGuard
 from tests.support.random_steps import MAX_INDEX
 
 GUARDED = [rule for rule in SAFETY_RULES if rule.id in GUARDS]

@@ -1,6 +1,6 @@
-"""Stores a finding in another implementation, so that it can be shown without that implementation.
+"""Reads a finding in another implementation, so that it can be shown without that implementation.
 
-`record` writes a schedule, and the server's state and outputs after each step, as JSON.
+A recording is a schedule, and the server's state and outputs after each step, as JSON.
 `read_recording` turns that into servers that look their steps up in a table, by server, state and
 event; any other step is impossible. A recording holds no verdict: rules and properties are checked
 when it is shown. A finding that was made in a trace is kept as that trace.
@@ -19,12 +19,11 @@ import msgspec
 from msgspec import Struct
 
 from model_check.encoding.messages import AdapterMessage, understood
-from model_check.findings.crashes import without_traceback
 from model_check.findings.promises import BrokenPromise
 from model_check.kernel.node import Node, Outcome
 from model_check.raft.check import Setup
 from model_check.stepped.confirming.losses import RunLosses
-from model_check.stepped.confirming.step import AdapterStep, outcome_of, step_in_outcome
+from model_check.stepped.confirming.step import AdapterStep, outcome_of
 from model_check.stepped.exploring.table import LocalEvent
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import (
@@ -32,33 +31,17 @@ from model_check.stepped.protocol.observed import (
     AdapterEvent,
     AdapterOutcome,
     AdapterOutput,
-    AdapterReplay,
     Arrival,
     ObservedState,
 )
 from model_check.stepped.protocol.process import STEP_TIMEOUT
-from model_check.stepped.protocol.schedule import (
-    Schedule,
-    local_event,
-    parse_schedule,
-    write_schedule,
-)
+from model_check.stepped.protocol.schedule import Schedule, local_event, parse_schedule
 from model_check.stepped.protocol.states import ReadProgress
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.stepped.setup import AdapterSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup
 from model_check.web.explorer.address import UNBOUNDED
 from model_check.web.explorer.subjects import ExploredSubject, implementation_subject
-from raft_ref import (
-    Apply,
-    Members,
-    NodeId,
-    PersistentState,
-    ReadReady,
-    Restart,
-    Restore,
-    RoleName,
-    role_name,
-)
+from raft_ref import Apply, Members, NodeId, PersistentState, ReadReady, Restart, Restore, RoleName
 from raft_ref.disk import AsyncDisk, Write
 from spec.monitor.profiles import Profile, profile_named
 from spec.observation.observed_step import BARE_ROLES
@@ -73,15 +56,6 @@ class FindingDisk(Struct):
     waiting: tuple[AdapterMessage, ...]
     writes: list[tuple[PersistentState, list[int]]]
     """Each pending write, with the indexes in `waiting` of its messages that the rules can read."""
-
-    @staticmethod
-    def of(state: ObservedState) -> FindingDisk | None:
-        """The disk of ``state``; None if it is synchronous."""
-        if state.disk is None:
-            return None
-        place = [*map(understood, state.waiting)].index
-        writes = [(each.persistent, [*map(place, each.messages)]) for each in state.disk.writes]
-        return FindingDisk(state.disk.durable, state.waiting, writes)
 
     def added_to(self, state: ObservedState) -> ObservedState:
         """``state`` with this disk."""
@@ -130,45 +104,6 @@ def finding_files() -> dict[str, Path]:
     """By the name of a finding's page: its recording (``.json``), or its trace."""
     files = sorted(DIRECTORY.iterdir())
     return {each.name.removesuffix(".gz").rpartition(".")[0]: each for each in files}
-
-
-def record(name: str, setup: AdapterSetup, hidden: frozenset[str], run: AdapterReplay) -> bytes:
-    """The recording of a run of the implementation ``name``."""
-    needs_members = run.violation is not None and run.violation.property.startswith("MEMBERS-")
-
-    def recorded(step: AdapterStep) -> FindingStep:
-        return FindingStep(
-            step.state.persistent,
-            role_name(step.state.role),
-            step.state.commit_index,
-            step.messages,
-            step.applied,
-            step.redirect,
-            step.failure and without_traceback(step.failure),
-            step.restored,
-            step.answers,
-            step.state.reads,
-            FindingDisk.of(step.state),
-            step.state.members if needs_members else None,
-            step.broken,
-        )
-
-    schedule = schedule_of(setup, run)
-    schedule = replace(schedule, finding=without_traceback(schedule.finding))
-    recording = FindingRecord(
-        name,
-        setup.profile.name,
-        sorted(hidden - {"answers"}),  # the explorer does not check them
-        msgspec.Raw(write_schedule(schedule).strip()),
-        [recorded(AdapterStep(state)) for state in run.initial],
-        [
-            recorded(step_in_outcome(each.outcome))
-            for each in run.moments
-            if each.outcome is not None
-        ],
-        sorted(setup.features),
-    )
-    return msgspec.json.format(msgspec.json.encode(recording), indent=0) + b"\n"
 
 
 def setup_for(

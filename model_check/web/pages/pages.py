@@ -1,8 +1,6 @@
 """Writes the pages about the mutants (the bug catalogue), the rules and the proof.
 
 `write_mutants` shows the results of searches that have just run, and `write_rules` the rules.
-`write_gallery` writes all pages for the project's site without searching: it replays the *kept*
-run, a stored counterexample, of each mutant and of each rule that safety needs.
 """
 
 from __future__ import annotations
@@ -17,23 +15,19 @@ from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
-from model_check.raft.most_general import most_general_steps
 from model_check.raft.mutant_run import MutantRun, MutantVerdict
-from model_check.raft.mutants.catalogue import MUTANTS, breaking
+from model_check.raft.mutants.catalogue import breaking
 from model_check.raft.mutants.mutant import Mutant
-from model_check.raft.runs.replays import FIXED_RUNS, run_of_mutant
+from model_check.raft.runs.replays import FIXED_RUNS
 from model_check.rules.necessity import NECESSITY
-from model_check.rules.runs import run_without
 from model_check.rules.text import describe_need
 from model_check.web.pages.captions import alarms_of
 from model_check.web.pages.diagram import diagram
-from model_check.web.pages.environment import environment, rule_page
+from model_check.web.pages.environment import environment
 from model_check.web.pages.proof import proof_drawing
-from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 from spec.proof.guards import WITHOUT_GUARD
 from spec.properties import ALL_PROPERTIES
-from spec.rules import ALL_RULES
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,18 +53,6 @@ def found_page(run: MutantRun) -> MutantPage:
     )
 
 
-def kept_page(mutant: Mutant) -> MutantPage:
-    """Return the page's data for the stored run. Tests compare it with `found_page`."""
-    run = run_of_mutant(mutant)
-    return MutantPage(
-        mutant,
-        "killed" if mutant.kind == "bug" else mutant.kind,
-        run,
-        is_shortest=run is not None and not mutant.eager and mutant.beam is None,
-        is_auxiliary=run is not None and mutant.is_auxiliary,
-    )
-
-
 def write_mutants(runs: Sequence[MutantRun], directory: Path) -> None:
     """Write a page for each of ``runs``, and an index, into ``directory``.
 
@@ -78,7 +60,7 @@ def write_mutants(runs: Sequence[MutantRun], directory: Path) -> None:
 
     Raises: OSError: if a file cannot be written.
     """
-    _write_mutants(_templates(directory), [*map(found_page, runs)], directory)
+    write_mutant_pages(gallery_templates(directory), [*map(found_page, runs)], directory)
 
 
 def write_rules(directory: Path) -> None:
@@ -88,31 +70,11 @@ def write_rules(directory: Path) -> None:
 
     Raises: OSError: if it cannot be written.
     """
-    _write(_templates(directory), "rules", directory / "rules.html")
+    write_template(gallery_templates(directory), "rules", directory / "rules.html")
 
 
-def write_gallery(site: Path) -> None:
-    """Write the pages of all mutants, all rules and the proof into a site, from the kept runs.
-
-    Raises:
-        LookupError: if a kept run no longer leads to its violation.
-        OSError: if a file cannot be written.
-    """
-    directory = site / "gallery"
-    pages = _templates(directory, site="../")
-    _write_mutants(pages, [*map(kept_page, MUTANTS.values())], directory)
-    _write(pages, "rules", directory / "rules.html")
-    _write(pages, "proof_page", directory / "proof.html")
-    for rule in ALL_RULES:
-        run, breach = None if rule.serves_liveness else run_without(rule), None
-        if run is not None:
-            checker = RuleChecker(features=NECESSITY[rule.id].searches[0].features)
-            broken = rule_violations(run.initial, most_general_steps(run.moments), checker)
-            breach = next((each for each in broken if each.rule is rule), None)
-        _write(pages, "rule", site / rule_page(rule.id), rule=rule, run=run, breach=breach)
-
-
-def _templates(directory: Path, site: str | None = None) -> Environment:
+def gallery_templates(directory: Path, site: str | None = None) -> Environment:
+    """The templates of the pages in ``directory``. ``site`` is the path from there to the site."""
     directory.mkdir(parents=True, exist_ok=True)
     pages = environment(site=site)
     pages.globals |= {
@@ -132,18 +94,20 @@ def _templates(directory: Path, site: str | None = None) -> Environment:
     return pages
 
 
-def _write(pages: Environment, template: str, path: Path, **values: object) -> None:
+def write_template(pages: Environment, template: str, path: Path, **values: object) -> None:
+    """Write the page of a template."""
     path.write_text(pages.get_template(f"{template}.html.j2").render(values), "utf-8")
 
 
-def _write_mutants(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:
-    _write(pages, "mutants", directory / "index.html", results=results)
+def write_mutant_pages(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:
+    """Write the page of each result, and their index."""
+    write_template(pages, "mutants", directory / "index.html", results=results)
     for number, result in enumerate(results):
         run, breach = result.run, None
         if run is not None:
             checker = result.mutant.bounds.checker
             breach = next(rule_violations(run.initial, core_steps(run.moments), checker), None)
-        _write(
+        write_template(
             pages,
             "mutant",
             directory / f"{result.mutant.id}.html",

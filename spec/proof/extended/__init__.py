@@ -35,5 +35,5 @@ its synchronous writes:
 
 **Reading order.** `scope`; `vocabulary`, `step` and `guards`; `state`, `own_step`, `actions`,
 `step_lemmas` and `decomposition`; `invariants`, `consequences`, `in_force` and `properties`;
-`obligations`. `interpretation` evaluates guards on observed steps.
+`obligations`. `interpretation` ties symbols to observed steps.
 """
