@@ -11,16 +11,19 @@ import json
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import NamedTuple, cast
+from typing import Any, NamedTuple, cast
 
-from model_check.kernel.actions import Deliver, Occur
+from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import replay
 from model_check.raft.check import Setup
+from model_check.raft.json_actions import encode_action
+from model_check.raft.most_general import Forged
 from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs import stored
 from model_check.raft.runs.replays import FIXED_RUNS, run_of_mutant
-from model_check.raft.runs.stored import KeptAction, encode_kept
+from model_check.raft.runs.stored import KeptAction
+from model_check.raft.system import AnyDiskAction
 from model_check.rules.necessity import NECESSITY, find_need
 from model_check.rules.runs import run_without
 from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Event, Members, NodeId
@@ -55,6 +58,15 @@ EXCHANGES = {
         Exchange(1, ElectionTimeout(), (4,)),
     ),
 }
+
+
+def encode_kept(action: KeptAction) -> dict[str, Any]:
+    """An action as in reports, with the step that a most general server chose, and a forger."""
+    more = {"choice": action.choice} if not isinstance(action, Lose) and action.choice else {}
+    if isinstance(action, Deliver) and isinstance(action.message, Forged):
+        more["forged_by"] = action.message.sender
+        action = Deliver(action.message.message)
+    return cast("dict[str, Any]", encode_action(cast("AnyDiskAction", action))) | more
 
 
 def with_fix(name: str) -> list[KeptAction]:

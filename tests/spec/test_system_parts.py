@@ -34,6 +34,7 @@ from model_check.raft.system import RaftNode
 from raft_ref import ElectionTimeout, NodeState, PersistentState, Receive, Transition
 from raft_ref.disk import WriteCompleted
 from spec.most_general.scope import Scope
+from tests.regenerate.kept_runs import encode_kept
 from tests.support.observed_steps import request_vote
 
 # --- stored runs ---------------------------------------------------------------------------------
@@ -44,16 +45,16 @@ ACTIONS = Occur(2, ElectionTimeout()), Occur(1, WriteCompleted()), Deliver(MESSA
 
 def test_each_stored_run_is_written_as_it_was_read():
     for name, actions in stored._stored().items():
-        assert [*map(stored.encode_kept, stored.kept_actions(name))] == actions, name
+        assert [*map(encode_kept, stored.kept_actions(name))] == actions, name
 
 
 def test_each_kind_of_action_is_read_as_it_was_written():
     forged = Deliver(Forged(3, MESSAGE), 2)
     for action in (*ACTIONS, forged, Occur(1, ElectionTimeout(), 1)):
-        assert stored._decode(stored.encode_kept(action), "$") == action
+        assert stored._decode(encode_kept(action), "$") == action
     for action in ACTIONS:
-        assert decode_action(stored.encode_kept(action), "$", 2) == action
-        assert encode_action(action) == stored.encode_kept(action)
+        assert decode_action(encode_kept(action), "$", 2) == action
+        assert encode_action(action) == encode_kept(action)
     with pytest.raises(ReportError, match=r"at \$: there is no server 2"):
         decode_action(encode_action(ACTIONS[0]), "$", 1)
 

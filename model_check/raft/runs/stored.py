@@ -11,10 +11,10 @@ from importlib.resources import files
 from typing import Any, TypeAlias, cast
 
 from model_check.kernel.actions import Action, Deliver, Lose
-from model_check.raft.json_actions import decode_action, encode_action
+from model_check.raft.json_actions import decode_action
 from model_check.raft.most_general import Forged, MessageOrForged
 from model_check.raft.mutants.catalogue import MUTANTS
-from model_check.raft.system import AnyDiskAction, RaftAction
+from model_check.raft.system import RaftAction
 from raft_ref.disk import ServerEvent
 
 KeptAction: TypeAlias = Action[ServerEvent, MessageOrForged]
@@ -50,15 +50,6 @@ def recorded_runs() -> Mapping[str, tuple[RaftAction, ...]]:
         for name in _stored()
         if name in MUTANTS and MUTANTS[name].kind == "bug" and not MUTANTS[name].is_of_disk
     }
-
-
-def encode_kept(action: KeptAction) -> dict[str, Any]:
-    """An action as in reports, with the step that a most general server chose, and a forger."""
-    more = {"choice": action.choice} if not isinstance(action, Lose) and action.choice else {}
-    if isinstance(action, Deliver) and isinstance(action.message, Forged):
-        more["forged_by"] = action.message.sender
-        action = Deliver(action.message.message)
-    return cast("dict[str, Any]", encode_action(cast("AnyDiskAction", action))) | more
 
 
 def _decode(data: dict[str, Any], path: str) -> KeptAction:
