@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.raft.bounds import following
-from model_check.raft.mutants.mutant import mutant
+from model_check.raft.mutants.mutant import loses_entry
 from raft_ref import Config, Leader, Members, NodeState, commit
 from raft_ref.extensions import membership
 from raft_ref.members import members
@@ -28,7 +28,6 @@ TWO_LEADERS = on_apply(
     "timeout 1, change 1, timeout 2, change 2, request 2, timeout 1", configurations=("1+2", "2")
 )
 
-loses_entry = partial(mutant, expected="LeaderCompleteness")
 overlapping = partial(loses_entry, rule=ONE_AT_A_TIME, breaks="MEMBERS-ONE")
 
 

@@ -7,7 +7,7 @@ from functools import partial
 
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants.mutant import mutant
+from model_check.raft.mutants.mutant import loses_entry, mutant
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -74,7 +74,7 @@ _RECORD_MATCH = replication.record_match
 # --- leaders -------------------------------------------------------------------------------------
 
 
-@mutant(
+@loses_entry(
     commit.may_commit_by_counting,
     rule="Leaders: log[N].term == currentTerm (§5.3, §5.4.2)",
     breaks="COMMIT-CURRENT-TERM",
@@ -87,7 +87,6 @@ _RECORD_MATCH = replication.record_match
         "willemt/raft before 97c9183",
     ),
     bounds=FIGURE_8,
-    expected="LeaderCompleteness",
     eager=True,
 )
 def commit_old_term_by_counting(
@@ -182,13 +181,12 @@ def _record_and_remember(
     return transition
 
 
-@mutant(
+@loses_entry(
     election.become_leader,
     rule=REINITIALIZED,
     breaks="COMMIT-QUORUM",
     seen_in="copycat#29",
     bounds=LEADER_AGAIN,
-    expected="LeaderCompleteness",
     also=((replication.record_match, _record_and_remember),),
     initial=_LedBefore(),
     eager=True,
@@ -209,13 +207,12 @@ def match_index_kept_from_earlier_term(config: Config, state: NodeState) -> Tran
     return replace(elected, state=replace(after, role=role))
 
 
-@mutant(
+@loses_entry(
     replication.handle_append_entries_reply,
     rule="AppendEntries RPC, results: term, for the leader to update itself (§5.1)",
     breaks="COMMIT-QUORUM",
     seen_in=("willemt/raft before 285fdff and 8b444aa",),
     bounds=LEADER_AGAIN,
-    expected="LeaderCompleteness",
     eager=True,
     beam=NARROW,
 )
@@ -273,12 +270,11 @@ def commit_to_own_last_index(state: NodeState, leader_commit: Index, confirmed: 
     return max(state.commit_index, min(leader_commit, state.log.last_index))
 
 
-@mutant(
+@loses_entry(
     commit.follower_commit_index,
     rule=RULE_5,
     breaks="COMMIT-CLAIMED",
     bounds=FIVE_SERVERS,
-    expected="LeaderCompleteness",
     eager=True,
 )
 def commit_whatever_is_confirmed(state: NodeState, leader_commit: Index, confirmed: Index) -> Index:

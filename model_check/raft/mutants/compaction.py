@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.raft.bounds import following
-from model_check.raft.mutants.mutant import control, mutant
+from model_check.raft.mutants.mutant import control, loses_entry, mutant
 from raft_ref import (
     AppendEntries,
     Apply,
@@ -41,12 +41,11 @@ _STEP = node.step
 _script = partial(following, snapshots=True)
 
 
-@mutant(
+@loses_entry(
     snapshots.may_compact,
     rule=COMPACTING,
     breaks="SNAPSHOT-COMMITTED",
     bounds=_script("timeout 1, request 1, compact 1, timeout 2, request 2, timeout 1"),
-    expected="LeaderCompleteness",
 )
 def uncommitted_entries_compacted(state: NodeState, index: Index) -> bool:
     """A server compacts entries that are not committed.
@@ -56,12 +55,11 @@ def uncommitted_entries_compacted(state: NodeState, index: Index) -> bool:
     return state.log.snapshot_index < index <= state.log.last_index
 
 
-@mutant(
+@loses_entry(
     snapshots.handle_compact,
     rule=BASE,
     breaks="SNAPSHOT-SOURCE",
     bounds=_script("timeout 1, request 1, heartbeat 1, timeout 2, compact 2"),
-    expected="LeaderCompleteness",
 )
 def snapshot_stored_with_current_term(
     config: Config, state: NodeState, event: Compact
@@ -76,12 +74,11 @@ def snapshot_stored_with_current_term(
     return Transition(state.with_log(replace(log, snapshot_term=state.current_term)))
 
 
-@mutant(
+@loses_entry(
     node.restart,
     rule=BASE,
     breaks="RESTART-LOG",
     bounds=_script("timeout 1, request 1, compact 1, restart 1, timeout 2"),
-    expected="LeaderCompleteness",
 )
 def snapshot_not_loaded_in_restart(state: NodeState) -> NodeState:
     """A server that restarts without entries takes itself for new, and does not load its snapshot.
@@ -91,12 +88,11 @@ def snapshot_not_loaded_in_restart(state: NodeState) -> NodeState:
     return _RESTART(state if state.log.entries else state.with_log(Log()))
 
 
-@mutant(
+@loses_entry(
     election.is_up_to_date,
     rule=BASE,
     breaks="VOTE-UP-TO-DATE",
     bounds=_script("timeout 1, request 1, compact 1, timeout 2"),
-    expected="LeaderCompleteness",
 )
 def compacted_log_votes_as_empty(log: Log, last_log_index: Index, last_log_term: Term) -> bool:
     """A voter that has compacted all its entries compares logs as if its own were empty.
@@ -124,13 +120,12 @@ def compacted_entries_appended_again(
     return _MERGE(log, prev_log_index or log.snapshot_index, entries)
 
 
-@mutant(
+@loses_entry(
     replication.handle_append_entries,
     rule=BASE,
     breaks="FOLLOWER-SPLICE-CONFLICT",
     seen_in="openraft#511",
     bounds=_script("timeout 1, request 1, request 1, compact 2, timeout 2"),
-    expected="LeaderCompleteness",
 )
 def compacted_prev_taken_for_conflict(
     config: Config, state: NodeState, request: AppendEntries

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from model_check.kernel.explore import Beam
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants.mutant import WriteStep, mutant
+from model_check.raft.mutants.mutant import WriteStep, loses_entry, mutant
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -154,13 +154,12 @@ def vote_cleared_before_term_is_stored(
     return submit(disk, persistent, messages)
 
 
-@mutant(
+@loses_entry(
     disk.submit,
     rule=STORED,
     breaks="ACK-DURABLE",
     seen_in=("yugabyte#32875", "camunda#4160 and #6784", "d-engine#447", "RaftFsync.tla"),
     bounds=ENTRIES,
-    expected="LeaderCompleteness",
 )
 def entries_acknowledged_before_durable(
     disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
@@ -172,12 +171,11 @@ def entries_acknowledged_before_durable(
     return _submit_but(AppendEntriesReply, disk, persistent, messages)
 
 
-@mutant(
+@loses_entry(
     disk.submit,
     rule="Persistent state: currentTerm and log[]",
     breaks="ACK-DURABLE",
     bounds=_script("write 3, write 3, write 1, timeout 1, write 1, write 3, write 5"),
-    expected="LeaderCompleteness",
     eager=True,
     beam=Beam(width=150, seed=4),
 )
@@ -197,13 +195,12 @@ def entries_stored_before_their_term(
     return submit(disk, persistent, ())
 
 
-@mutant(
+@loses_entry(
     disk.complete,
     rule=STORED,
     breaks="ACK-DURABLE",
     seen_in="etcd-io/raft: why stableTo compares the term as well as the index",
     bounds=_script("write 1, timeout 1, write 1, write 3, write 5"),
-    expected="LeaderCompleteness",
     eager=True,
     beam=Beam(width=60, seed=1),
 )
@@ -228,12 +225,11 @@ def acknowledged_once_index_is_durable(
     return replace(disk, writes=tuple(waiting)), leaving
 
 
-@mutant(
+@loses_entry(
     node.restart,
     rule="Volatile state: commitIndex, if it is stored, not before the entries",
     breaks="COMMIT-CONFIRMED",
     bounds=ENTRIES,
-    expected="LeaderCompleteness",
     eager=True,
 )
 def commit_index_stored_before_entries(state: NodeState) -> NodeState:
@@ -245,13 +241,12 @@ def commit_index_stored_before_entries(state: NodeState) -> NodeState:
     return NodeState(state.persistent, Follower(), state.commit_index, last_applied=base)
 
 
-@mutant(
+@loses_entry(
     disk.submit,
     rule="Leaders: a majority of servers, the leader included, have stored the entry (§5.3)",
     breaks="COMMIT-QUORUM",
     seen_in=("RaftFsync.tla", "etcd#14370, before 437bcb8", "d-engine#447"),
     bounds=ENTRIES,
-    expected="LeaderCompleteness",
     eager=True,
 )
 def leader_counts_what_it_has_not_written(

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants.mutant import mutant, with_messages
+from model_check.raft.mutants.mutant import loses_entry, mutant, with_messages
 from raft_ref import (
     Candidate,
     Config,
@@ -193,12 +193,11 @@ def votes_kept_for_next_candidacy(config: Config, state: NodeState) -> Transitio
     return replace(counted, outputs=started.outputs + counted.outputs)
 
 
-@mutant(
+@loses_entry(
     election.start_election,
     rule="RequestVote RPC: lastLogIndex, lastLogTerm (§5.4.1)",
     breaks="VOTE-REQUEST-TRUTHFUL",
     bounds=Bounds(max_term=2, values=1),
-    expected="LeaderCompleteness",
 )
 def request_overstates_log(config: Config, state: NodeState) -> Transition:
     """A candidate claims in its RequestVote that its log ends with an entry of the new term.
@@ -328,12 +327,11 @@ def vote_cleared_on_becoming_leader(config: Config, state: NodeState) -> Transit
     return _without_vote(_BECOME_LEADER(config, state))
 
 
-@mutant(
+@loses_entry(
     election.become_leader,
     rule="Leaders: append-only (Figure 3, §5.3)",
     breaks="LEADER-APPEND-ONLY",
     bounds=Bounds(max_term=2, values=1),
-    expected="LeaderCompleteness",
 )
 def new_leader_drops_uncommitted(config: Config, state: NodeState) -> Transition:
     """A new leader deletes the entries of its log that it does not know to be committed.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants.mutant import control, mutant
+from model_check.raft.mutants.mutant import control, loses_entry
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -28,7 +28,7 @@ _AFTER_SENDING = pipelining.after_sending
 _BACK_OFF = replication.back_off
 
 
-@mutant(
+@loses_entry(
     replication.back_off,
     rule=MATCH_INDEX,
     breaks="COMMIT-QUORUM",
@@ -48,7 +48,6 @@ _BACK_OFF = replication.back_off
             "timeout 1",
         ),
     ),
-    expected="LeaderCompleteness",
 )
 def hint_counts_as_match(
     config: Config, state: NodeState, leader: Leader, reply: AppendEntriesReply
@@ -63,7 +62,7 @@ def hint_counts_as_match(
     return replication.record_match(config, state, leader, reply.source, match_index)
 
 
-@mutant(
+@loses_entry(
     pipelining.after_sending,
     rule=MATCH_INDEX,
     breaks="COMMIT-QUORUM",
@@ -74,7 +73,6 @@ def hint_counts_as_match(
         window=2,
         script=("timeout 1", "request 1", "request 1", "timeout 2"),
     ),
-    expected="LeaderCompleteness",
 )
 def sent_counts_as_match(config: Config, leader: Leader, request: AppendEntries) -> Leader:
     """A leader that pipelines considers entries replicated as soon as it has sent them.

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.mutants.disk import ENTRIES, STORED, VOTES
-from model_check.raft.mutants.mutant import WriteStep, control, mutant, with_messages
+from model_check.raft.mutants.mutant import WriteStep, control, loses_entry, mutant, with_messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -73,12 +73,11 @@ def leader_answered_before_write(
     return disk, early + leaving
 
 
-@mutant(
+@loses_entry(
     disk.submit,
     rule=STORED,
     breaks="ACK-DURABLE",
     bounds=ENTRIES,
-    expected="LeaderCompleteness",
     eager=True,
 )
 def heartbeat_acknowledges_unwritten_entries(
@@ -203,12 +202,11 @@ _BOTH_WAYS = following(
 )
 
 
-@mutant(
+@loses_entry(
     membership.is_adjacent,
     rule=_LEAVING,
     breaks="MEMBERS-ADJACENT",
     bounds=_BOTH_WAYS,
-    expected="LeaderCompleteness",
     eager=True,
 )
 def joint_left_either_way_at_once(config: Config, old: Members, new: Members) -> bool:
@@ -288,7 +286,7 @@ def commit_index_acknowledged(
     )
 
 
-@mutant(
+@loses_entry(
     replication.handle_install_snapshot,
     rule=_DECLINING,
     breaks="ACK-CONFIRMED",
@@ -296,7 +294,6 @@ def commit_index_acknowledged(
         "timeout 1, request 1, request 1, timeout 2, request 2, compact 2, request 2, timeout 1",
         snapshots=True,
     ),
-    expected="LeaderCompleteness",
     eager=True,
 )
 def declined_snapshot_acknowledges_last_index(

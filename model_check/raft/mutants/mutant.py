@@ -184,6 +184,8 @@ def mutant(
 
 control = partial(mutant, kind="control", eager=True)
 """As `mutant`, for a change that loses no safety."""
+loses_entry = partial(mutant, expected="LeaderCompleteness")
+"""As `mutant`, for a bug by which a leader lacks a committed entry."""
 
 
 def written_late(**declared: Unpack[_Declared]) -> Callable[[CrashLeaves], Mutant]:

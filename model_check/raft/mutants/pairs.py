@@ -8,7 +8,7 @@ from functools import partial
 from model_check.raft.bounds import following
 from model_check.raft.mutants.compaction import BASE
 from model_check.raft.mutants.disk import ENTRIES, STORED
-from model_check.raft.mutants.mutant import control, mutant
+from model_check.raft.mutants.mutant import control, loses_entry
 from model_check.raft.mutants.reads import OWN_TERM, wrong_read
 from raft_ref import (
     AppendEntriesReply,
@@ -32,7 +32,7 @@ _MAY_GRANT_VOTE = election.may_grant_vote
 # --- snapshots and asynchronous disks --------------------------------------------------------
 
 
-@mutant(
+@loses_entry(
     disk.submit,
     rule=STORED,
     breaks="ACK-DURABLE",
@@ -43,7 +43,6 @@ _MAY_GRANT_VOTE = election.may_grant_vote
         disk="async",
         max_writes=2,
     ),
-    expected="LeaderCompleteness",
 )
 def replies_bypass_snapshot_write(
     disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
@@ -84,7 +83,7 @@ def snapshot_acknowledged_before_write(
     return disk, leaving + early
 
 
-@mutant(
+@loses_entry(
     disk.submit,
     rule="A server discards entries once it has completed writing a snapshot (§7)",
     breaks="SNAPSHOT-KEEPS",
@@ -95,7 +94,6 @@ def snapshot_acknowledged_before_write(
         disk="async",
         max_writes=2,
     ),
-    expected="LeaderCompleteness",
 )
 def log_deleted_before_snapshot_stored(
     disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
@@ -135,14 +133,13 @@ def compacted_commit_taken_for_own(state: NodeState) -> bool:
 # --- snapshots and transfers -----------------------------------------------------------------
 
 
-@mutant(
+@loses_entry(
     election.may_grant_vote,
     rule=BASE,
     breaks="VOTE-UP-TO-DATE",
     bounds=following(
         "timeout 1, request 1, compactions", max_term=2, snapshots=True, transfer=True
     ),
-    expected="LeaderCompleteness",
 )
 def transfer_vote_ignores_snapshot(state: NodeState, request: RequestVote) -> bool:
     """A voter compares the target of a transfer only with its entries, not with its snapshot.

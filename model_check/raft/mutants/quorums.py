@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from model_check.raft.mutants.changes import TWO_REMOVALS, joint, loses_entry, on_apply, single
-from model_check.raft.mutants.mutant import mutant
+from model_check.raft.mutants.changes import TWO_REMOVALS, joint, on_apply, single
+from model_check.raft.mutants.mutant import loses_entry, mutant
 from model_check.raft.mutants.reads import wrong_read
 from raft_ref import (
     AppendEntries,

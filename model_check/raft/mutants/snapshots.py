@@ -7,7 +7,7 @@ from functools import partial
 
 from model_check.raft.bounds import following
 from model_check.raft.mutants.compaction import LAGGING
-from model_check.raft.mutants.mutant import control, mutant, with_messages
+from model_check.raft.mutants.mutant import control, loses_entry, mutant, with_messages
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -147,13 +147,12 @@ def snapshot_overwrites_current_term(state: NodeState, request: InstallSnapshot)
     return _RESTORE(replace(state, persistent=persistent), request)
 
 
-@mutant(
+@loses_entry(
     snapshots.install,
     rule=RETAINING,
     breaks="SNAPSHOT-KEEPS",
     seen_in="etcd 80615be",
     bounds=replace(LAGGING, max_entries=2),
-    expected="LeaderCompleteness",
 )
 def snapshot_discards_matching_log(state: NodeState, request: InstallSnapshot) -> Transition:
     """A follower discards its log even if that contains the last entry of the snapshot.
@@ -183,12 +182,11 @@ def snapshot_keeps_conflicting_suffix(state: NodeState, request: InstallSnapshot
     return replace(restored, state=restored.state.with_log(restored.state.log.append(*suffix)))
 
 
-@mutant(
+@loses_entry(
     snapshots.install,
     rule="A snapshot may be retransmitted, or sent by mistake (dissertation §5.1)",
     breaks="SNAPSHOT-AHEAD",
     bounds=_script("timeout 1, request 1, compact 1, request 1, heartbeat 1, compact 2, timeout 2"),
-    expected="LeaderCompleteness",
 )
 def older_snapshot_installed(state: NodeState, request: InstallSnapshot) -> Transition:
     """A follower replaces its log by a snapshot that is older than its own.
@@ -202,14 +200,13 @@ def older_snapshot_installed(state: NodeState, request: InstallSnapshot) -> Tran
     return _INSTALL(state, request)
 
 
-@mutant(
+@loses_entry(
     replication.handle_install_snapshot,
     rule=DISCARDING,
     breaks="ACK-CONFIRMED",
     bounds=_script(
         "timeout 1, request 1, request 1, timeout 2, request 2, compact 2, request 2, timeout 1"
     ),
-    expected="LeaderCompleteness",
 )
 def snapshot_acknowledges_old_log(
     config: Config, state: NodeState, request: InstallSnapshot

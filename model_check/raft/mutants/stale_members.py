@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from model_check.kernel.explore import Beam
-from model_check.raft.mutants.changes import joint, loses_entry, on_apply, single
-from model_check.raft.mutants.mutant import control
+from model_check.raft.mutants.changes import joint, on_apply, single
+from model_check.raft.mutants.mutant import control, loses_entry
 from raft_ref import (
     AppendEntries,
     Compact,
