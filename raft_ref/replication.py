@@ -8,14 +8,7 @@ from dataclasses import replace
 from raft_ref import commit
 from raft_ref.compat.signatures import also_with_peer
 from raft_ref.config import Config
-from raft_ref.events import (
-    Appended,
-    ClientRequest,
-    NotLeader,
-    ResetElectionTimer,
-    Send,
-    Transition,
-)
+from raft_ref.events import Appended, ClientRequest, NotLeader, ResetElectionTimer, Send, Transition
 from raft_ref.extensions import conflict_hints, pipelining, reads, snapshots
 from raft_ref.members import members
 from raft_ref.messages import (

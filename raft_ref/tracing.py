@@ -10,9 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TypeAlias, assert_never
 
 from raft_ref.codec import encode
-from raft_ref.event_kinds import (
-    kind_of,
-)
+from raft_ref.event_kinds import kind_of
 from raft_ref.events import (
     Appended,
     Apply,
@@ -28,10 +26,7 @@ from raft_ref.events import (
     Restore,
     Send,
 )
-from raft_ref.messages import (
-    BasicMessage,
-    Message,
-)
+from raft_ref.messages import BasicMessage, Message
 from raft_ref.types import Index, NodeId, NodeState, role_name
 
 TracePart: TypeAlias = Mapping[str, object]

@@ -35,9 +35,7 @@ from spec.extensions.reads import milestones as reads
 from spec.extensions.replication import milestones as replication
 from spec.extensions.snapshots import milestones as snapshots
 from spec.observation.observed_step import becomes_leader
-from spec.observation.sequences import (
-    common_length,
-)
+from spec.observation.sequences import common_length
 from spec.observation.shared_log import differences
 from spec.properties import RaftStep
 from spec.property_forms import Milestone

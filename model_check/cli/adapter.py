@@ -12,10 +12,7 @@ from model_check.cli.determinism import saved_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.common import json_option
-from model_check.cli.options.groups import (
-    group_field,
-    pass_options,
-)
+from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import WithSpeed, long_phase, write_json

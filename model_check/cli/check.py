@@ -21,9 +21,7 @@ from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import BudgetOptions, deadline_of
-from model_check.cli.options.checkpoints import (
-    CheckpointOptions,
-)
+from model_check.cli.options.checkpoints import CheckpointOptions
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
 from model_check.cli.options.groups import (
     group_field,
@@ -34,26 +32,10 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
-from model_check.cli.options.settings import (
-    completed_setup,
-    require_explorable,
-    settings_field,
-)
+from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import (
-    STARTING,
-    live_progress,
-    require_writable,
-    usable,
-    write_json,
-)
-from model_check.cli.plan import (
-    PLAN_OPTIONS,
-    PlanOptions,
-    plan_exit_code,
-    plan_progress,
-    uses_plan,
-)
+from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
+from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress, uses_plan
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
@@ -65,22 +47,14 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.junit import as_junit
 from model_check.plan.report import core_plan_report
-from model_check.plan.text import (
-    answer_of_core_plan,
-    describe_core_finding,
-    summary_of_core_plan,
-)
+from model_check.plan.text import answer_of_core_plan, describe_core_finding, summary_of_core_plan
 from model_check.plan.verdict import PlanResult
 from model_check.plan.watchdog import watchdog
 from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import report
 from model_check.present.text.check_answer import check_answer, core_name
 from model_check.present.text.runs import Rendering
-from model_check.present.text.summary import (
-    as_rows,
-    describe_bounds,
-    summary,
-)
+from model_check.present.text.summary import as_rows, describe_bounds, summary
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import check_with_fallbacks

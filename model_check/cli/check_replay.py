@@ -17,10 +17,7 @@ from model_check.present.json.healing import StallPart
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.check_answer import check_replay_answer
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.summary import (
-    describe_unreproduced,
-    describe_violation,
-)
+from model_check.present.text.summary import describe_unreproduced, describe_violation
 from model_check.present.text.tables import show_table
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.json_actions import ReportError

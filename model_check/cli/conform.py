@@ -23,23 +23,13 @@ from model_check.cli.against import AgainstOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions, play_runs
 from model_check.cli.coverage import require_coverage
-from model_check.cli.options.budget import (
-    deadline_of,
-)
+from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.building import build_session
-from model_check.cli.options.groups import (
-    group_field,
-    option_field,
-    pass_options,
-)
+from model_check.cli.options.groups import group_field, option_field, pass_options
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.settings import completed_setup
 from model_check.cli.output import explain_slowness, require_writable
-from model_check.cli.plan import (
-    PLAN_OPTIONS,
-    PlanOptions,
-    uses_plan,
-)
+from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, uses_plan
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.check import check

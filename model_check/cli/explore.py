@@ -21,15 +21,8 @@ from model_check.cli.check_replay import report_in
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import option_pairs, refuse_bad_options
 from model_check.cli.options.building import build_session
-from model_check.cli.options.groups import (
-    names_in,
-    option_field,
-    parameter_field,
-    pass_options,
-)
-from model_check.cli.options.library import (
-    LibraryOptions,
-)
+from model_check.cli.options.groups import names_in, option_field, parameter_field, pass_options
+from model_check.cli.options.library import LibraryOptions
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import readable

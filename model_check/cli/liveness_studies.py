@@ -19,11 +19,7 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.liveness import mutant_option, show_lassos
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.options.groups import (
-    option_field,
-    parameter_field,
-    pass_options,
-)
+from model_check.cli.options.groups import option_field, parameter_field, pass_options
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, write_json

@@ -10,9 +10,7 @@ import click
 
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.options.groups import (
-    pass_options,
-)
+from model_check.cli.options.groups import pass_options
 from model_check.cli.output import usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows

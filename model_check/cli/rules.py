@@ -18,9 +18,7 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.liveness_studies import run_liveness_bugs, show_study
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.options.groups import (
-    pass_options,
-)
+from model_check.cli.options.groups import pass_options
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows

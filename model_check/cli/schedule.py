@@ -18,9 +18,7 @@ from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import JudgeOptions
 from model_check.cli.options.building import build_session
-from model_check.cli.options.groups import (
-    pass_options,
-)
+from model_check.cli.options.groups import pass_options
 from model_check.cli.options.project import project_use
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.output import readable
@@ -37,10 +35,7 @@ from model_check.stepped.protocol.schedule import Schedule, parse_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.setup import AdapterSetup
-from model_check.targets.known_bugs import (
-    KnownBug,
-    libraries_with_schedule,
-)
+from model_check.targets.known_bugs import KnownBug, libraries_with_schedule
 from model_check.targets.target import Target
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile

@@ -9,9 +9,7 @@ from typing import Literal, TypeVar
 
 import click
 
-from model_check.cli.options.groups import (
-    option_field,
-)
+from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import in_turn, live_status

@@ -11,10 +11,7 @@ import msgspec
 
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.common import json_option
-from model_check.cli.options.groups import (
-    option_field,
-    pass_options,
-)
+from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import (
     STARTING,

@@ -13,12 +13,7 @@ from model_check.encoding.messages import FORMAT
 from model_check.encoding.parts import Format
 from model_check.encoding.values import ConfigurationPart, configuration_part, members_in
 from raft_ref import Members
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-    EnvironmentEvent,
-    EventKind,
-    kind_of,
-)
+from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, EventKind, kind_of
 
 _S = TypeVar("_S", bound=Struct)
 

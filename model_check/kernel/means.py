@@ -11,14 +11,7 @@ from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, cast, get_args
 from model_check.kernel.actions import Action
 from model_check.kernel.checkpoints import CheckpointError, Checkpoints, read_manifest
 from model_check.kernel.deadline import interrupts_deferred
-from model_check.kernel.explore import (
-    Beam,
-    Budget,
-    Exploration,
-    Figures,
-    explore,
-    ignore,
-)
+from model_check.kernel.explore import Beam, Budget, Exploration, Figures, explore, ignore
 from model_check.kernel.forgetting import DropPolicy, RefutedClaimError
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Memory

@@ -13,13 +13,7 @@ from model_check.liveness.search import LivenessFailure
 from model_check.liveness.table import LivenessCell, LivenessTable, missing_for_dead_links
 from model_check.liveness.text import ON_APPLY, describe_step, headline, summary_rows
 from model_check.present.text.advice import advice_after_stop
-from model_check.present.text.answer import (
-    AnswerCause,
-    Caveat,
-    KeyStep,
-    ShortAnswer,
-    rows_without,
-)
+from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer, rows_without
 from model_check.present.text.story import joined
 from model_check.present.text.summary import count
 from model_check.raft.own_core import mutant_named

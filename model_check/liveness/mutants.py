@@ -24,12 +24,7 @@ from model_check.liveness.known import (
 )
 from model_check.liveness.marks import FailureKind
 from model_check.liveness.search import LivenessFailure
-from model_check.liveness.table import (
-    LivenessCell,
-    LivenessColumn,
-    core_column,
-    features_in,
-)
+from model_check.liveness.table import LivenessCell, LivenessColumn, core_column, features_in
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.own_core import mutant_named

@@ -42,11 +42,7 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import comparison_with
-from model_check.targets.known_bugs import (
-    KnownBug,
-    matching_bugs,
-    without_consequences,
-)
+from model_check.targets.known_bugs import KnownBug, matching_bugs, without_consequences
 from model_check.targets.target import Target
 from spec.properties import PROPERTY_NAMES
 

@@ -16,9 +16,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import WriteCompleted
-from raft_ref.event_kinds import (
-    KINDS_BY_TYPE,
-)
+from raft_ref.event_kinds import KINDS_BY_TYPE
 from spec.property_forms import InOrder
 
 _FREE: dict[str, type] = {

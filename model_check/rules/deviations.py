@@ -12,17 +12,9 @@ from typing import Literal, TypeAlias, cast
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
 from model_check.raft.monitored import StepChecker
-from model_check.rules.necessity import (
-    NECESSITY,
-    Explored,
-    SearchScope,
-    explore_most_general,
-)
+from model_check.rules.necessity import NECESSITY, Explored, SearchScope, explore_most_general
 from spec.monitor.deviations import Deviation
-from spec.monitor.profiles import (
-    ON_APPLY,
-    Profile,
-)
+from spec.monitor.profiles import ON_APPLY, Profile
 from spec.monitor.run import MonitoredStep
 from spec.most_general.server import GUARDS
 from spec.observation.aspects import ASPECTS

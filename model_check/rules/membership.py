@@ -11,13 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from model_check.kernel.explore import UNLIMITED, Budget, Figures, ignore
-from model_check.rules.necessity import (
-    HANDOVER,
-    NECESSITY,
-    RuleRun,
-    find_need,
-    in_variant,
-)
+from model_check.rules.necessity import HANDOVER, NECESSITY, RuleRun, find_need, in_variant
 from spec.extensions.membership.rules import members_one, members_own_term
 from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES

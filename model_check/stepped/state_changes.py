@@ -5,18 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from model_check.stepped.describe import describe_log, listed, server_name
-from model_check.stepped.protocol.observed import (
-    ObservedState,
-)
-from raft_ref import (
-    Candidate,
-    Follower,
-    Leader,
-    NodeState,
-    PreCandidate,
-    Role,
-    role_name,
-)
+from model_check.stepped.protocol.observed import ObservedState
+from raft_ref import Candidate, Follower, Leader, NodeState, PreCandidate, Role, role_name
 from raft_ref.disk import AsyncDisk
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import disk_of, storage_of

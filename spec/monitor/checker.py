@@ -8,12 +8,7 @@ from functools import lru_cache
 from itertools import product
 
 from raft_ref.compat.changes import renamed_methods
-from raft_ref.events import (
-    ClientRequest,
-    Compact,
-    ElectionTimeout,
-    Send,
-)
+from raft_ref.events import ClientRequest, Compact, ElectionTimeout, Send
 from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import Leader, NodeState

@@ -8,11 +8,7 @@ from raft_ref.messages import AppendEntries, AppendEntriesReply, ReadIndexReply
 from raft_ref.types import Index, Members, NodeId, NodeState
 from spec.observation.monitor_state import updated_evidence
 from spec.observation.observed_step import ObservedStep
-from spec.observation.sequences import (
-    id_of,
-    places_of,
-    term_of,
-)
+from spec.observation.sequences import id_of, places_of, term_of
 
 
 def inherited_index(state: NodeState) -> Index:

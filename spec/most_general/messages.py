@@ -12,11 +12,7 @@ from functools import cache
 from itertools import product
 from typing import assert_never
 
-from raft_ref.events import (
-    HeartbeatTimeout,
-    Receive,
-    Send,
-)
+from raft_ref.events import HeartbeatTimeout, Receive, Send
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,

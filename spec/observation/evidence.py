@@ -21,20 +21,8 @@ from functools import cache
 from operator import attrgetter, itemgetter
 from typing import Any, TypeGuard, cast
 
-from raft_ref.messages import (
-    AppendEntries,
-    Message,
-    RequestVoteReply,
-)
-from raft_ref.types import (
-    Index,
-    IndexMap,
-    Log,
-    NodeId,
-    NodeState,
-    PersistentState,
-    Term,
-)
+from raft_ref.messages import AppendEntries, Message, RequestVoteReply
+from raft_ref.types import Index, IndexMap, Log, NodeId, NodeState, PersistentState, Term
 from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence

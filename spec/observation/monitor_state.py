@@ -6,15 +6,7 @@ from dataclasses import replace
 from typing import get_args
 
 from raft_ref.disk import AsyncDisk
-from raft_ref.events import (
-    Apply,
-    Output,
-    QuorumCheck,
-    Receive,
-    Restart,
-    Restore,
-    Send,
-)
+from raft_ref.events import Apply, Output, QuorumCheck, Receive, Restart, Restore, Send
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -26,16 +18,7 @@ from raft_ref.messages import (
     RequestVoteReply,
     as_append_entries,
 )
-from raft_ref.types import (
-    Index,
-    Leader,
-    Log,
-    Members,
-    NodeId,
-    NodeState,
-    PersistentState,
-    Term,
-)
+from raft_ref.types import Index, Leader, Log, Members, NodeId, NodeState, PersistentState, Term
 from spec.extensions.disk.evidence import (
     Released,
     after_crash,
@@ -50,16 +33,10 @@ from spec.extensions.timers.evidence import TimerStep, reporting_timer
 from spec.observation import candidacies
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, UnknownMessage, term_received
-from spec.observation.evidence import (
-    MESSAGE_VARIABLES,
-    NO_EVIDENCE,
-    Evidence,
-)
+from spec.observation.evidence import MESSAGE_VARIABLES, NO_EVIDENCE, Evidence
 from spec.observation.records import derived, monitor_record
 from spec.observation.updates import with_applied, with_event, with_expiring, with_reads
-from spec.observation.variables import (
-    ApplyStep,
-)
+from spec.observation.variables import ApplyStep
 from spec.observation.writes import stages
 
 _KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))

@@ -7,21 +7,8 @@ from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from raft_ref.disk import AsyncDisk
-from raft_ref.events import (
-    Apply,
-    NotLeader,
-    Output,
-    ReadReady,
-    Receive,
-    Restart,
-    Send,
-)
-from raft_ref.messages import (
-    AppendEntries,
-    InstallSnapshot,
-    Message,
-    RequestVoteReply,
-)
+from raft_ref.events import Apply, NotLeader, Output, ReadReady, Receive, Restart, Send
+from raft_ref.messages import AppendEntries, InstallSnapshot, Message, RequestVoteReply
 from raft_ref.types import (
     Candidate,
     Entry,
@@ -45,10 +32,7 @@ from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.records import derived, monitor_record
-from spec.observation.sequences import (
-    id_of,
-    places_of,
-)
+from spec.observation.sequences import id_of, places_of
 from spec.observation.shared_log import differences, unshared_entries
 from spec.observation.writes import is_waiting, new_stages, no_longer_waiting, released_from
 

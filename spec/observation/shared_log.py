@@ -21,9 +21,7 @@ from weakref import WeakValueDictionary
 
 from raft_ref.messages import AppendEntries
 from raft_ref.types import Entry, Index, Log, Members, Term
-from spec.observation.sequences import (
-    common_length,
-)
+from spec.observation.sequences import common_length
 
 LINKS_IN_MEMORY = 8192
 """How many references from a chain to one of its prefixes are kept."""

@@ -5,17 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, get_args
 
-from raft_ref.events import (
-    Receive,
-)
-from raft_ref.messages import (
-    AppendEntries,
-    Message,
-)
-from raft_ref.types import (
-    Candidate,
-    NodeState,
-)
+from raft_ref.events import Receive
+from raft_ref.messages import AppendEntries, Message
+from raft_ref.types import Candidate, NodeState
 from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import PULL_TYPES, FetchRefused, LastEntryReply
 from spec.extensions.reads.begun import begun_after
@@ -28,10 +20,7 @@ from spec.observation.evidence import (
     MESSAGE_VARIABLES,
     Evidence,
 )
-from spec.observation.variables import (
-    ApplyStep,
-    MessageVariable,
-)
+from spec.observation.variables import ApplyStep, MessageVariable
 
 _CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]] = {
     kind: tuple(

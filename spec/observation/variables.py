@@ -13,17 +13,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-from raft_ref.messages import (
-    AppendEntries,
-    AppendEntriesReply,
-    Message,
-)
-from raft_ref.types import (
-    Index,
-    IndexMap,
-    Log,
-    NodeId,
-)
+from raft_ref.messages import AppendEntries, AppendEntriesReply, Message
+from raft_ref.types import Index, IndexMap, Log, NodeId
 from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
 from spec.observation.records import monitor_record

@@ -8,19 +8,9 @@ leader that sent it.
 
 from __future__ import annotations
 
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    ForAll,
-    Implies,
-    Not,
-    Or,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Not, Or
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import (
-    SymbolicLog,
-)
+from spec.proof.vocabulary import SymbolicLog
 
 
 def are_kept(step: SymbolicStep) -> Expr:

@@ -7,14 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from raft_ref.events import (
-    Apply,
-    Event,
-    NotLeader,
-    Output,
-    Restart,
-    Restore,
-)
+from raft_ref.events import Apply, Event, NotLeader, Output, Restart, Restore
 from raft_ref.types import NodeState
 from spec.describe import entry_in_log, indexed_entry
 from spec.observation.events import TermlessHeartbeat

@@ -13,9 +13,7 @@ from typing import TypeAlias
 from raft_ref.events import Event, Output
 from raft_ref.types import Index, NodeState, Term
 from spec.describe import position_text
-from spec.observation.sequences import (
-    term_of,
-)
+from spec.observation.sequences import term_of
 from spec.properties.figure_3 import RaftStep, newly_committed
 from spec.property_forms import HistoryProperty
 

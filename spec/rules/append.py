@@ -11,9 +11,7 @@ from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import unshared_entries
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import (
-    current_term_text,
-)
+from spec.rule_text import current_term_text
 
 
 @rule(

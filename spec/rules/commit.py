@@ -7,11 +7,7 @@ from spec.describe import term_text
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import (
-    majority_text,
-    other_entry,
-    voters_text,
-)
+from spec.rule_text import majority_text, other_entry, voters_text
 
 
 @rule(

@@ -6,11 +6,7 @@ from raft_ref import election, role_name
 from raft_ref.types import Candidate
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import (
-    majority_text,
-    not_a_voter,
-    voters_text,
-)
+from spec.rule_text import majority_text, not_a_voter, voters_text
 
 
 @rule(

@@ -10,11 +10,7 @@ from spec.extensions.pulling.messages import FetchDiverged
 from spec.observation.observed_step import ObservedStep, additions, first_conflict
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import (
-    current_term_text,
-    other_entry,
-    other_log,
-)
+from spec.rule_text import current_term_text, other_entry, other_log
 
 
 @rule(

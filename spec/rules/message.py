@@ -24,9 +24,7 @@ from raft_ref.wellformed import MalformedEvent, check_contents
 from spec.extensions.pulling.messages import Fetch, FetchDiverged, FetchRefused
 from spec.observation.long_log import LONG
 from spec.observation.observed_step import ObservedStep
-from spec.observation.sequences import (
-    term_of,
-)
+from spec.observation.sequences import term_of
 from spec.rule_forms import Mismatch, rule
 
 

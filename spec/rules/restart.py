@@ -5,10 +5,7 @@ from __future__ import annotations
 from raft_ref import node
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import (
-    other_log,
-    vote_text,
-)
+from spec.rule_text import other_log, vote_text
 
 
 @rule(

@@ -8,11 +8,7 @@ from raft_ref.types import Candidate
 from spec.describe import position_text
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
-from spec.rule_text import (
-    current_term_text,
-    not_a_voter,
-    vote_text,
-)
+from spec.rule_text import current_term_text, not_a_voter, vote_text
 
 
 @rule(

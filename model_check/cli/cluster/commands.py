@@ -20,10 +20,7 @@ from model_check.cli.cluster.errors import complaining
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
 from model_check.cli.options import usage
 from model_check.cli.options.common import jobs_option, json_option
-from model_check.cli.options.groups import (
-    composite_field,
-    pass_options,
-)
+from model_check.cli.options.groups import composite_field, pass_options
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from raft_ref.cluster.io.limits import LIMIT_HELP
 

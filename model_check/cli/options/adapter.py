@@ -8,9 +8,7 @@ from dataclasses import dataclass, replace
 import click
 
 from model_check.cli.options.building import build_session
-from model_check.cli.options.groups import (
-    option_field,
-)
+from model_check.cli.options.groups import option_field
 from model_check.cli.options.library import LibraryOptions
 from model_check.cli.options.project import project_use
 from model_check.cli.options.values import POSITIVE

@@ -9,10 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from model_check.cli.adjustments import adjustments
-from model_check.cli.options.groups import (
-    option_field,
-    parameter_field,
-)
+from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from model_check.cli.output import announce

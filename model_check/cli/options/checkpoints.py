@@ -14,9 +14,7 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.options.groups import (
-    option_field,
-)
+from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import DurationOption
 from model_check.kernel.checkpoints import (

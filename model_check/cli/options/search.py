@@ -7,9 +7,7 @@ from typing import Literal
 
 import click
 
-from model_check.cli.options.groups import (
-    option_field,
-)
+from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.kernel.explore import Beam

@@ -11,10 +11,7 @@ from typing import TYPE_CHECKING, TypeVar, get_type_hints
 
 import click
 
-from model_check.cli.options.groups import (
-    Parameter,
-    composite_field,
-)
+from model_check.cli.options.groups import Parameter, composite_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.kernel.option import Option, options_of

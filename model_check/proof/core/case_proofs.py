@@ -20,11 +20,7 @@ from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_triv
 from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.refutation import refute, tested
 from model_check.proof.core.replay import RuleBreach
-from model_check.proof.core.scope import (
-    FURTHER_READS,
-    ProofCase,
-    has_changes,
-)
+from model_check.proof.core.scope import FURTHER_READS, ProofCase, has_changes
 from model_check.proof.core.side_cases import SideCase, contract_case
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.interpreter.machine import SourceLine

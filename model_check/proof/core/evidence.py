@@ -11,12 +11,7 @@ from functools import cache, partial
 from typing import Any, NamedTuple, TypeAlias
 
 from model_check.proof.core.scope import READS
-from model_check.proof.core.translation import (
-    Meanings,
-    StepTranslation,
-    constants,
-    of_output,
-)
+from model_check.proof.core.translation import Meanings, StepTranslation, constants, of_output
 from model_check.proof.core.views import kinds_of, term
 from model_check.proof.interpreter.binders import exists
 from model_check.proof.interpreter.terms import (

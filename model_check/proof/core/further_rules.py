@@ -17,12 +17,7 @@ from model_check.proof.core.views import (
 )
 from model_check.proof.interpreter.sequences import for_each, has_elements, part_length
 from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, ite, term_of
-from model_check.proof.interpreter.values import (
-    Stretch,
-    SymObject,
-    SymSequence,
-    SymValue,
-)
+from model_check.proof.interpreter.values import Stretch, SymObject, SymSequence, SymValue
 from raft_ref import events
 from raft_ref.messages import AppendEntries, AppendEntriesReply, ConflictHint, InstallSnapshot
 from raft_ref.types import Follower, Leader

@@ -40,11 +40,7 @@ from model_check.proof.core.invariant import NO_QUORUM, keeps_pre_votes, local_i
 from model_check.proof.core.scope import CHANGE_FEATURES
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.stages import has_old_lease
-from model_check.proof.core.translation import (
-    StepTranslation,
-    constants,
-    of_output,
-)
+from model_check.proof.core.translation import StepTranslation, constants, of_output
 from model_check.proof.core.views import (
     ServerView,
     StepView,

@@ -39,14 +39,7 @@ from model_check.proof.interpreter.objects import (
 from model_check.proof.interpreter.operators import attribute
 from model_check.proof.interpreter.reductions import ABSENT, mapped, number_in
 from model_check.proof.interpreter.sequences import NO_KEYS, described, fixed
-from model_check.proof.interpreter.terms import (
-    FALSE,
-    ONE,
-    ZERO,
-    Sym,
-    maximum,
-    term_of,
-)
+from model_check.proof.interpreter.terms import FALSE, ONE, ZERO, Sym, maximum, term_of
 from model_check.proof.interpreter.values import (
     EMPTY,
     TEXT,

@@ -16,12 +16,7 @@ from itertools import count, takewhile
 from random import Random
 from typing import Any
 
-from model_check.linearizability.format import (
-    AnyOperationLine,
-    CompareAndSetLine,
-    GetLine,
-    SetLine,
-)
+from model_check.linearizability.format import AnyOperationLine, CompareAndSetLine, GetLine, SetLine
 from model_check.recorded.maelstrom.protocol import (
     DEFINITE,
     NO_SUCH_KEY,

@@ -18,13 +18,7 @@ from random import Random
 from typing import NamedTuple, TypeAlias
 
 from model_check.recorded.maelstrom.clients import LinKvClients
-from model_check.recorded.maelstrom.network import (
-    AT_ONCE,
-    HELD,
-    LOST,
-    MessageInFlight,
-    NodeNetwork,
-)
+from model_check.recorded.maelstrom.network import AT_ONCE, HELD, LOST, MessageInFlight, NodeNetwork
 
 MIN_ELECTION_WAIT = 8.0
 """The minimum time limit for an election, in seconds. Maelstrom's own demos take up to four."""

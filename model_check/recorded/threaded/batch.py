@@ -18,11 +18,7 @@ from model_check.kernel.worker_processes import workers
 from model_check.recorded.runner.series import RunProgress
 from model_check.recorded.threaded.against import FrequencyComparison
 from model_check.recorded.threaded.calm import long_value_doubt
-from model_check.recorded.threaded.causes import (
-    FindingGroup,
-    FindingTally,
-    consequence_of,
-)
+from model_check.recorded.threaded.causes import FindingGroup, FindingTally, consequence_of
 from model_check.recorded.threaded.examples.merging import without_foreign_harm
 from model_check.recorded.threaded.harness import UPGRADE
 from model_check.recorded.threaded.planning import Runner, ThreadedSearch

@@ -18,9 +18,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.recorded.runner.series import results_in_order
 from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.causes import (
-    FindingGroup,
-)
+from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.scenes import HASTY, patient_seed, scene_seeds

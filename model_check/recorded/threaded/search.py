@@ -24,11 +24,7 @@ from model_check.findings.controls import ControlResult
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.threaded.batch import Batch
-from model_check.recorded.threaded.causes import (
-    FindingGroup,
-    RunCounts,
-    consequence_of,
-)
+from model_check.recorded.threaded.causes import FindingGroup, RunCounts, consequence_of
 from model_check.recorded.threaded.examples.keeping import (
     findings_directory,
     shorten_examples,

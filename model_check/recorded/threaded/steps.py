@@ -23,15 +23,7 @@ import msgspec
 from model_check.stepped.describe import describe_message
 from raft_ref.events import ContactLost, ElectionTimeout, Event, HeartbeatTimeout, Receive, Send
 from raft_ref.messages import Message
-from raft_ref.types import (
-    Entry,
-    Log,
-    Members,
-    NodeState,
-    PersistentState,
-    RoleName,
-    role_name,
-)
+from raft_ref.types import Entry, Log, Members, NodeState, PersistentState, RoleName, role_name
 from spec.describe import position_text
 from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.checker import RuleChecker

@@ -18,15 +18,7 @@ from msgspec import UNSET, UnsetType
 
 from model_check.recorded.traces.shown_logs import changed_log, holds_entry, rebased_log
 from model_check.recorded.traces.steps import LogBase, ObservedFields, TraceStep
-from raft_ref import (
-    Entry,
-    Index,
-    NodeId,
-    NodeState,
-    PersistentState,
-    RoleName,
-    Term,
-)
+from raft_ref import Entry, Index, NodeId, NodeState, PersistentState, RoleName, Term
 from raft_ref.types import Members
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import UnknownMessage

@@ -14,9 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-)
+from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import events_of
 from raft_ref.tracing import EVENTS
 from spec.extensions.leases.rules import lease_kept, lease_transfer

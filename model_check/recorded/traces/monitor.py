@@ -23,15 +23,8 @@ from model_check.recorded.traces.belief import contradiction
 from model_check.recorded.traces.candidates import StepContext
 from model_check.recorded.traces.cluster_properties import ClusterProperties
 from model_check.recorded.traces.delivery import Delivery
-from model_check.recorded.traces.describe import (
-    describe_belief,
-    describe_observed_message,
-)
-from model_check.recorded.traces.estimator import (
-    MAX_BELIEFS,
-    CheckedStep,
-    allowed_changes,
-)
+from model_check.recorded.traces.describe import describe_belief, describe_observed_message
+from model_check.recorded.traces.estimator import MAX_BELIEFS, CheckedStep, allowed_changes
 from model_check.recorded.traces.lookahead import Lookahead, end_of
 from model_check.recorded.traces.outputs import with_entries
 from model_check.recorded.traces.property_checks import PropertyChecks

@@ -25,16 +25,12 @@ from model_check.recorded.traces.cluster_properties import (
     PropertyViolation,
 )
 from model_check.recorded.traces.delivery import Delivery
-from model_check.recorded.traces.estimator import (
-    CheckedStep,
-)
+from model_check.recorded.traces.estimator import CheckedStep
 from model_check.recorded.traces.late import in_time
 from model_check.recorded.traces.outputs import COVERED_ENTRY
 from model_check.recorded.traces.refusals import changing_a_vote, custom_vote_deviations
 from model_check.recorded.traces.server import TracedServer
-from model_check.recorded.traces.single_steps import (
-    violated_property,
-)
+from model_check.recorded.traces.single_steps import violated_property
 from model_check.recorded.traces.steps import (
     LogBase,
     MessageArrival,

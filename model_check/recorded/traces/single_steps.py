@@ -7,12 +7,8 @@ from dataclasses import replace
 
 from model_check.recorded.traces.belief import is_possible_within
 from model_check.recorded.traces.cluster_properties import PropertyViolation
-from model_check.recorded.traces.describe import (
-    describe_observed_fields,
-)
-from model_check.recorded.traces.estimator import (
-    CheckedStep,
-)
+from model_check.recorded.traces.describe import describe_observed_fields
+from model_check.recorded.traces.estimator import CheckedStep
 from model_check.recorded.traces.outputs import reaches_into_snapshot, with_entries
 from model_check.recorded.traces.steps import (
     NOTHING_OBSERVED,
@@ -21,9 +17,7 @@ from model_check.recorded.traces.steps import (
     TraceStep,
     is_elided,
 )
-from raft_ref import (
-    Message,
-)
+from raft_ref import Message
 from spec.properties import ALL_PROPERTIES, StateMachineOrder
 from spec.property_forms import Step, StepProperty
 from spec.rules.apply import apply_order

@@ -28,9 +28,7 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
-from raft_ref.event_kinds import (
-    EnvironmentEvent,
-)
+from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import Members
 
 

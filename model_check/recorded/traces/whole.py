@@ -22,11 +22,7 @@ from model_check.recorded.traces.steps import (
     Start,
     TraceStep,
 )
-from raft_ref import (
-    NodeId,
-    ReadRequest,
-    Restart,
-)
+from raft_ref import NodeId, ReadRequest, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import MEMBERSHIP
 from raft_ref.types import ReadRequestId

@@ -21,12 +21,7 @@ from model_check.findings.base import OldEvidence
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
-from model_check.runs.against.batches import (
-    LARGEST_LIMIT,
-    batches_of,
-    numeric_settings,
-    with_value,
-)
+from model_check.runs.against.batches import LARGEST_LIMIT, batches_of, numeric_settings, with_value
 from model_check.runs.against.replay import Occurrence, TolerantReplay, violations_by
 from model_check.runs.run import NEW_COMMAND, RunMove
 from model_check.runs.servers import Servers

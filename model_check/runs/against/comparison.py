@@ -36,10 +36,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import TOTALITY
 from model_check.runs.against.build import Build
 from model_check.runs.against.inputs import FedServers, InputReplay
-from model_check.runs.against.replay import (
-    Occurrence,
-    TolerantReplay,
-)
+from model_check.runs.against.replay import Occurrence, TolerantReplay
 from model_check.runs.against.similar import SimilarRuns, conditions_of, evidence_by
 from model_check.runs.run import Run, RunMove
 from model_check.runs.servers import Servers

@@ -12,12 +12,7 @@ from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.runs.against.build import Build
-from model_check.runs.against.replay import (
-    Occurrence,
-    listing_run,
-    possible_event,
-    violations_by,
-)
+from model_check.runs.against.replay import Occurrence, listing_run, possible_event, violations_by
 from model_check.runs.run import Run
 from raft_ref import NodeId
 

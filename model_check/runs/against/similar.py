@@ -37,10 +37,7 @@ from model_check.runs.against.batches import BatchComparison
 from model_check.runs.against.build import Build
 from model_check.runs.against.last_step import StepEffect, effect_of, shortened_to_last_step
 from model_check.runs.against.nearby import NearbySearch
-from model_check.runs.against.replay import (
-    Occurrence,
-    TolerantReplay,
-)
+from model_check.runs.against.replay import Occurrence, TolerantReplay
 from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened_within

@@ -31,9 +31,7 @@ from model_check.runs.healing.healer import Healing, PhaseHealer
 from model_check.runs.healing.lasting.phase import heal_despite
 from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
-from raft_ref import (
-    NodeId,
-)
+from raft_ref import NodeId
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import events_of
 

@@ -11,18 +11,11 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import TypeAlias
 
-from model_check.stepped.confirming.determinism import (
-    NotRepeated,
-    RunInputs,
-)
+from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.live_servers import LiveServers
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.confirming.step import (
-    AdapterStep,
-    kind_of_failure,
-    step_in_outcome,
-)
+from model_check.stepped.confirming.step import AdapterStep, kind_of_failure, step_in_outcome
 from model_check.stepped.describe import describe_action, describe_event
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import (

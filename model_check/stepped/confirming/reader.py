@@ -39,10 +39,7 @@ from model_check.stepped.protocol.reported_outputs import (
 )
 from model_check.stepped.protocol.reported_state import observed_state
 from model_check.stepped.protocol.settings import ChosenSettings, RunSettings
-from raft_ref import (
-    NodeId,
-    role_name,
-)
+from raft_ref import NodeId, role_name
 from raft_ref.features import MEMBERSHIP, events_of
 from spec.describe import members_text
 from spec.monitor.run import MonitoredStep

@@ -28,10 +28,7 @@ from model_check.stepped.protocol.observed import (
     Arrival,
     ObservedState,
 )
-from raft_ref import (
-    NodeId,
-    Restart,
-)
+from raft_ref import NodeId, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of, from_durable_state

@@ -30,10 +30,7 @@ from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, 
 from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
 from model_check.kernel.stop_reason import StopReason, limit_of
 from model_check.runs.failures import is_known
-from model_check.stepped.confirming.determinism import (
-    NotRepeated,
-    as_nondeterminism,
-)
+from model_check.stepped.confirming.determinism import NotRepeated, as_nondeterminism
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
@@ -53,12 +50,7 @@ from model_check.stepped.exploring.table import Table
 from model_check.stepped.exploring.witness import WitnessResult, find_witness
 from model_check.stepped.protocol.declarations import StateField
 from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, describe_undelivered
-from model_check.stepped.setup import (
-    AdapterSetup,
-    ConformanceVerdict,
-    judgeable,
-    judged_vacuously,
-)
+from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judgeable, judged_vacuously
 
 AdapterExploration: TypeAlias = Exploration[AdapterEvent, AdapterMessage]
 

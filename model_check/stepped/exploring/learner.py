@@ -19,10 +19,7 @@ from typing import TypeAlias
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.kernel.deadline import Deadline
 from model_check.stepped.confirming.confirm import confirm
-from model_check.stepped.confirming.determinism import (
-    NotRepeated,
-    RunInputs,
-)
+from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.exploring.table import LocalEvent, Table

@@ -39,12 +39,7 @@ from model_check.stepped.play.selection import Job, RunSelection, ScheduleKind, 
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import (
-    AdapterSetup,
-    ConformanceVerdict,
-    judged_vacuously,
-    unjudged,
-)
+from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judged_vacuously, unjudged
 from raft_ref import ElectionTimeout
 from spec.rules import RULES_BY_ID
 

@@ -52,13 +52,7 @@ from model_check.stepped.protocol.observed import AdapterMoment, AdapterReplay
 from model_check.stepped.protocol.schedule import AdapterAction
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
-from raft_ref import (
-    ChangeRequest,
-    ClientRequest,
-    Compact,
-    InstallSnapshot,
-    ReadRequest,
-)
+from raft_ref import ChangeRequest, ClientRequest, Compact, InstallSnapshot, ReadRequest
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import events_of
 from raft_ref.messages import BasicMessage, ReadMessage

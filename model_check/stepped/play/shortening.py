@@ -17,10 +17,7 @@ from model_check.kernel.deadline import REPLAY_GRACE, Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened
-from model_check.stepped.confirming.determinism import (
-    NotRepeated,
-    RunInputs,
-)
+from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.play.player import Player
 from raft_ref.event_kinds import EnvironmentEvent

@@ -38,11 +38,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from operator import attrgetter
 
-from model_check.encoding.messages import (
-    ADAPTER_TYPES,
-    AdapterMessage,
-    understood,
-)
+from model_check.encoding.messages import ADAPTER_TYPES, AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.raft.system import RaftAction
 from model_check.runs.run import delivery_of

@@ -36,11 +36,7 @@ from model_check.stepped.protocol.old_start import (
     starts_at,
     wrong_start,
 )
-from model_check.stepped.protocol.process import (
-    AdapterFailed,
-    AdapterProcess,
-    Unanswered,
-)
+from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.stepped.protocol.replies import (
     AnyReply,
     DecodeOk,
@@ -71,10 +67,7 @@ from model_check.stepped.protocol.requests import (
 from model_check.stepped.protocol.settings import ChosenSettings, unmet_options
 from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.protocol.step_failure import IN_REPEAT, RESET, StepFailed
-from raft_ref import (
-    NodeId,
-    Restart,
-)
+from raft_ref import NodeId, Restart
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.features import MEMBERSHIP
 from raft_ref.files.text import printable

@@ -54,9 +54,7 @@ from raft_ref import (
 )
 from raft_ref.codec import decode_message, dumps, encode, parse
 from raft_ref.disk import ServerEvent
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-)
+from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import all_events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads

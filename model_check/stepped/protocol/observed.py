@@ -26,9 +26,7 @@ from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome
 from model_check.raft.custom_events import EventDeclaration, as_custom
 from model_check.stepped.protocol.settings import RunSettings
-from model_check.stepped.protocol.states import (
-    ReadProgress,
-)
+from model_check.stepped.protocol.states import ReadProgress
 from model_check.stepped.protocol.timers import TimerOutput
 from raft_ref import (
     Apply,

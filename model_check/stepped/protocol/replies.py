@@ -11,11 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, TypeAlias, 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.encoding.events import (
-    published_stem,
-    subtype,
-    union_of,
-)
+from model_check.encoding.events import published_stem, subtype, union_of
 from model_check.encoding.messages import ADAPTER_TYPES, MessagePart
 from model_check.encoding.values import (
     ConfigurationPart,
@@ -52,10 +48,7 @@ from model_check.stepped.protocol.simulation import ReturnedRun
 from model_check.stepped.protocol.states import StatePart
 from model_check.stepped.protocol.timers import TimerEffect, check_timeouts, majority_shares_timeout
 from raft_ref import ClientRequest
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-    EventKind,
-)
+from raft_ref.event_kinds import EVENT_KINDS, EventKind
 from raft_ref.features import MEMBERSHIP, WITH_RULES
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.observation.answers import WriteOutcome

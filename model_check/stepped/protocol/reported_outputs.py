@@ -10,17 +10,10 @@ from msgspec import UNSET
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.entries import entry_in
-from model_check.encoding.messages import (
-    AdapterMessage,
-    message_in,
-    understood,
-)
+from model_check.encoding.messages import AdapterMessage, message_in, understood
 from model_check.encoding.values import optional_members
 from model_check.stepped.protocol.continuations import ContinuedDelivery
-from model_check.stepped.protocol.declarations import (
-    ELECTION_TIMER,
-    require_as_declared,
-)
+from model_check.stepped.protocol.declarations import ELECTION_TIMER, require_as_declared
 from model_check.stepped.protocol.key_value import store_outputs
 from model_check.stepped.protocol.observed import (
     NO_READS,

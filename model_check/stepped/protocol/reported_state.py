@@ -11,10 +11,7 @@ from msgspec import UNSET, UnsetType
 
 from model_check.encoding.cache import BoundedCache
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import (
-    AdapterMessage,
-    understood,
-)
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.encoding.number_sets import numbers_in
 from model_check.encoding.values import optional_members
 from model_check.stepped.protocol.custom import NO_DECLARATIONS, CustomDeclarations
@@ -26,26 +23,11 @@ from model_check.stepped.protocol.declarations import (
     SOLE_VOTER_WAITS,
     STRICT_TIMER,
 )
-from model_check.stepped.protocol.observed import (
-    NO_READS,
-    ObservedState,
-    adapter_message,
-)
-from model_check.stepped.protocol.states import (
-    DiskPart,
-    ReadProgress,
-    ReadsPart,
-    StatePart,
-)
+from model_check.stepped.protocol.observed import NO_READS, ObservedState, adapter_message
+from model_check.stepped.protocol.states import DiskPart, ReadProgress, ReadsPart, StatePart
 from model_check.stepped.protocol.stored import durable_state, persistent_state
 from model_check.stepped.protocol.timers import reports_timer
-from raft_ref import (
-    Follower,
-    Leader,
-    NodeId,
-    Role,
-    RoleName,
-)
+from raft_ref import Follower, Leader, NodeId, Role, RoleName
 from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.evidence import StorageReport
 from spec.observation.observed_step import BARE_ROLES, ShutDown

@@ -11,10 +11,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from model_check.encoding.cache import BoundedCache
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
-from model_check.encoding.events import (
-    EventTypes,
-    union_of,
-)
+from model_check.encoding.events import EventTypes, union_of
 from model_check.encoding.messages import message_in
 from model_check.encoding.values import AgePart, Natural, NodeNumber
 from model_check.raft.custom_events import CustomEvent, DeclaredName, EventArgument, as_custom

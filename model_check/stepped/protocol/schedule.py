@@ -13,16 +13,9 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
-from model_check.encoding.events import (
-    EventTypes,
-    union_of,
-)
+from model_check.encoding.events import EventTypes, union_of
 from model_check.encoding.messages import AdapterMessage, MessagePart
-from model_check.encoding.values import (
-    AgePart,
-    NodeNumber,
-    age_part,
-)
+from model_check.encoding.values import AgePart, NodeNumber, age_part
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
@@ -37,14 +30,8 @@ from model_check.raft.custom_events import (
 from model_check.runs.configurations import is_requestable
 from model_check.stepped.protocol.observed import AdapterEvent, Arrival, adapter_message
 from model_check.stepped.protocol.requests import REPEATED_EVENTS, StandardEventPart, like_part
-from raft_ref import (
-    Members,
-    NodeId,
-)
-from raft_ref.event_kinds import (
-    EnvironmentEvent,
-    kind_of,
-)
+from raft_ref import Members, NodeId
+from raft_ref.event_kinds import EnvironmentEvent, kind_of
 from raft_ref.files.limits import MAX_RUN_SERVERS
 from raft_ref.schema import Kind
 

@@ -10,12 +10,7 @@ from msgspec import UNSET, UnsetType
 from model_check.encoding.entries import EntryRun
 from model_check.encoding.messages import MessagePart
 from model_check.encoding.number_sets import NumberRanges, lowest_absent
-from model_check.encoding.values import (
-    ConfigurationPart,
-    Natural,
-    NodeNumber,
-    ProtocolPart,
-)
+from model_check.encoding.values import ConfigurationPart, Natural, NodeNumber, ProtocolPart
 from model_check.stepped.protocol.custom import ListedEventPart, OpenCallPart
 from raft_ref import RoleName
 

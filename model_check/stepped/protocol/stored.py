@@ -12,17 +12,9 @@ from msgspec import UnsetType
 from model_check.encoding.cache import BoundedCache
 from model_check.encoding.entries import EntryRun, entries_in
 from model_check.encoding.values import ConfigurationPart, optional_members
-from model_check.stepped.protocol.declarations import (
-    require_as_declared,
-)
-from model_check.stepped.protocol.states import (
-    StoredPart,
-)
-from raft_ref import (
-    Log,
-    NodeId,
-    PersistentState,
-)
+from model_check.stepped.protocol.declarations import require_as_declared
+from model_check.stepped.protocol.states import StoredPart
+from raft_ref import Log, NodeId, PersistentState
 from spec.observation.long_log import indexed
 
 _encoded = msgspec.json.Encoder().encode

@@ -41,9 +41,7 @@ from model_check.stepped.schedules.steps import (
     TextSchedule,
 )
 from raft_ref import ChangeRequest, Members
-from raft_ref.event_kinds import (
-    EventKind,
-)
+from raft_ref.event_kinds import EventKind
 from raft_ref.files.errors import TOO_DEEP, InputError
 from raft_ref.files.limits import MAX_RUN_SERVERS, MAX_TIMES, is_too_deep
 from raft_ref.schema import Kind

@@ -17,21 +17,8 @@ from model_check.raft.custom_events import as_custom
 from model_check.runs.configurations import change_towards
 from model_check.stepped.protocol.observed import ObservedState
 from model_check.stepped.protocol.schedule import NetworkPart
-from raft_ref import (
-    ChangeRequest,
-    Compact,
-    LeaseExpired,
-    NodeId,
-    ReadRequest,
-    Restart,
-    role_name,
-)
-from raft_ref.event_kinds import (
-    KINDS_BY_TYPE,
-    KINDS_BY_WORD,
-    EnvironmentEvent,
-    EventKind,
-)
+from raft_ref import ChangeRequest, Compact, LeaseExpired, NodeId, ReadRequest, Restart, role_name
+from raft_ref.event_kinds import KINDS_BY_TYPE, KINDS_BY_WORD, EnvironmentEvent, EventKind
 
 CRASH = "crash"
 """A synonym of ``restart``. Saved schedules use this word."""

@@ -42,16 +42,8 @@ from model_check.stepped.schedules.steps import (
     fields_of,
 )
 from model_check.stepped.setup import AdapterSetup
-from raft_ref import (
-    Members,
-    Message,
-    NodeId,
-    Restart,
-)
-from raft_ref.event_kinds import (
-    EnvironmentEvent,
-    kind_of,
-)
+from raft_ref import Members, Message, NodeId, Restart
+from raft_ref.event_kinds import EnvironmentEvent, kind_of
 from raft_ref.files.text import printable_json
 from raft_ref.schema import Kind
 from raft_ref.tracing import message_part

@@ -21,10 +21,7 @@ from model_check.findings.conditions import CUSTOM
 from model_check.kernel.deadline import Deadline
 from model_check.raft.custom_events import as_custom
 from model_check.runs.configurations import last_members
-from model_check.stepped.confirming.determinism import (
-    NotDeterministic,
-    diagnosed,
-)
+from model_check.stepped.confirming.determinism import NotDeterministic, diagnosed
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.reader import StepReader, step_in

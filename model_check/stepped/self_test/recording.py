@@ -21,25 +21,11 @@ from model_check.stepped.confirming.reader import step_in
 from model_check.stepped.confirming.step import AdapterStep, can_occur, outcome_of
 from model_check.stepped.describe import describe_event
 from model_check.stepped.protocol.cluster import Cluster
-from model_check.stepped.protocol.observed import (
-    AdapterEvent,
-    Arrival,
-    ObservedState,
-)
+from model_check.stepped.protocol.observed import AdapterEvent, Arrival, ObservedState
 from model_check.stepped.protocol.replies import InitOk
-from raft_ref import (
-    ApplyTurn,
-    Leader,
-    Members,
-    NodeId,
-    Restart,
-    role_name,
-)
+from raft_ref import ApplyTurn, Leader, Members, NodeId, Restart, role_name
 from raft_ref.disk import WriteCompleted
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-    EnvironmentEvent,
-)
+from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 
 MOST_DELIVERIES = 40

@@ -12,10 +12,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Literal, TypeAlias
 
-from model_check.stepped.confirming.determinism import (
-    NotDeterministic,
-    RunInputs,
-)
+from model_check.stepped.confirming.determinism import NotDeterministic, RunInputs
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader, step_in
 from model_check.stepped.confirming.step import AdapterStep, without_fingerprint
@@ -27,9 +24,7 @@ from model_check.stepped.protocol.replies import AdapterReply
 from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.self_test.old_cluster import try_old_start
 from model_check.stepped.self_test.recording import RecordedStep
-from raft_ref import (
-    NodeId,
-)
+from raft_ref import NodeId
 
 AdapterCheck: TypeAlias = Literal["protocol", "determinism", "reset", "isolation", "fingerprint"]
 

@@ -12,9 +12,7 @@ from time import perf_counter
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.stepped.confirming.determinism import (
-    diagnosed,
-)
+from model_check.stepped.confirming.determinism import diagnosed
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.self_test.checks import SelfTest
 from model_check.stepped.servers.adapter import AdapterServers

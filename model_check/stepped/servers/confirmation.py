@@ -18,10 +18,7 @@ from model_check.findings.stall import Stall
 from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
 from model_check.stepped.confirming.confirm import confirm
-from model_check.stepped.confirming.determinism import (
-    NotRepeated,
-    RunInputs,
-)
+from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.finding import (
     Finding,
     cut_after,
@@ -33,10 +30,7 @@ from model_check.stepped.confirming.live_servers import LiveServers
 from model_check.stepped.confirming.promises import promise_finding, promise_findings
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.recheck import recheck
-from model_check.stepped.protocol.observed import (
-    AdapterReplay,
-    ObservedState,
-)
+from model_check.stepped.protocol.observed import AdapterReplay, ObservedState
 from model_check.stepped.protocol.reuse import start_or_reuse
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup

@@ -22,17 +22,9 @@ from model_check.raft.custom_events import as_custom
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import EventStep
 from model_check.stepped.schedules.writer import event_words
-from raft_ref import (
-    ChangeRequest,
-    ClientRequest,
-    Members,
-    Receive,
-)
+from raft_ref import ChangeRequest, ClientRequest, Members, Receive
 from raft_ref.disk import ServerEvent
-from raft_ref.event_kinds import (
-    KINDS_BY_WORD,
-    kind_of,
-)
+from raft_ref.event_kinds import KINDS_BY_WORD, kind_of
 from raft_ref.files.limits import MAX_RUN_SERVERS
 
 EVENTS: dict[str, ServerEvent] = {

@@ -28,13 +28,7 @@ from model_check.web.pages.captions import NO_ALARMS, Alarms, heading_of
 from model_check.web.pages.flights import arrivals, in_flight, server_of
 from model_check.web.pages.routes import GUTTER, Point, lanes, svg_path
 from model_check.web.pages.states import describe_state
-from raft_ref import (
-    ChangeRefused,
-    NodeId,
-    ReadLost,
-    ReadReady,
-    role_name,
-)
+from raft_ref import ChangeRefused, NodeId, ReadLost, ReadReady, role_name
 
 Face: TypeAlias = Literal["heading", "change", "alarm"]
 """The style of a line of text."""

@@ -23,11 +23,7 @@ from model_check.linearizability.judging import (
 )
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.linearizability.stores.replay import states_along
-from model_check.present.text.linearizable import (
-    history_reason,
-    history_rows,
-    tally,
-)
+from model_check.present.text.linearizable import history_reason, history_rows, tally
 from model_check.web.pages.environment import write_page
 from raft_ref.files.text import abridged, listed
 

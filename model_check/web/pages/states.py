@@ -7,16 +7,7 @@ from dataclasses import dataclass
 from typing import assert_never
 
 from model_check.stepped.describe import describe_log, describe_members, server_name
-from raft_ref import (
-    Candidate,
-    Entry,
-    Follower,
-    Leader,
-    NodeState,
-    PreCandidate,
-    Role,
-    role_name,
-)
+from raft_ref import Candidate, Entry, Follower, Leader, NodeState, PreCandidate, Role, role_name
 from raft_ref.types import Reads
 from spec.extensions.disk.evidence import disk_of
 

@@ -13,13 +13,7 @@ from typing import Any, TypeAlias
 from raft_ref.cluster.io.durable import write_durably
 from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.secret import make_secret, read_secret
-from raft_ref.cluster.io.settings import (
-    DATABASE,
-    SECRET,
-    TRACE,
-    Address,
-    SettingsError,
-)
+from raft_ref.cluster.io.settings import DATABASE, SECRET, TRACE, Address, SettingsError
 from raft_ref.cluster.io.snapshot_files import DirectoryFiles
 from raft_ref.cluster.server.jobs import snapshot_names
 from raft_ref.types import NodeId

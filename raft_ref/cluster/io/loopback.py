@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import socket
 
-from raft_ref.cluster.io.settings import (
-    Address,
-)
+from raft_ref.cluster.io.settings import Address
 
 HOST = "127.0.0.1"
 

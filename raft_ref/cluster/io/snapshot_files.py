@@ -14,14 +14,7 @@ from typing import TypeAlias
 from raft_ref.cluster.io.durable import sync
 from raft_ref.cluster.io.logs import log_failure
 from raft_ref.cluster.io.storage_errors import damaged
-from raft_ref.cluster.server.jobs import (
-    SYNC_EVERY,
-    FileJob,
-    JobDone,
-    WriteSnapshot,
-    load,
-    run_job,
-)
+from raft_ref.cluster.server.jobs import SYNC_EVERY, FileJob, JobDone, WriteSnapshot, load, run_job
 from raft_ref.cluster.server.snapshot_format import DamagedSnapshot
 from raft_ref.cluster.server.state_machine import MachineImage
 from raft_ref.cluster.server.storage import SnapshotFile, StorageError

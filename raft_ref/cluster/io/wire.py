@@ -45,16 +45,7 @@ from raft_ref.cluster.server.frames import (
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.config import Config
 from raft_ref.messages import InstallSnapshot, Message, PreVote, PreVoteReply
-from raft_ref.schema import (
-    Array,
-    Kind,
-    Nullable,
-    Record,
-    Scalar,
-    Shape,
-    fields_of,
-    members_of,
-)
+from raft_ref.schema import Array, Kind, Nullable, Record, Scalar, Shape, fields_of, members_of
 from raft_ref.types import Entry, Members, NodeId, Term
 
 MAX_FRAME = 8 * 2**20

@@ -14,13 +14,7 @@ from raft_ref.messages import AppendEntriesReply, Message
 from raft_ref.types import Index, Leader, Members, NodeId, ReadId, Round, Term
 from spec.extensions.reads.evidence import ReadEvidence, ReadStep
 from spec.observation.changed import changed
-from spec.observation.sequences import (
-    first_where,
-    id_of,
-    mapped_between,
-    places_of,
-    without_ids,
-)
+from spec.observation.sequences import first_where, id_of, mapped_between, places_of, without_ids
 
 
 @dataclass(frozen=True, slots=True)

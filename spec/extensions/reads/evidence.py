@@ -59,11 +59,7 @@ from spec.extensions.reads.pending import (
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, may_bring_evidence
 from spec.observation.records import monitor_record
-from spec.observation.sequences import (
-    first_where,
-    id_of,
-    without_ids,
-)
+from spec.observation.sequences import first_where, id_of, without_ids
 
 __all__ = [
     "ALL_ROUNDS",

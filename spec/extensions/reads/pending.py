@@ -17,10 +17,7 @@ from raft_ref.types import Index, NodeId, ReadId, ReadRequestId, Round
 from spec.observation.changed import changed
 from spec.observation.events import UnknownMessage
 from spec.observation.records import monitor_record
-from spec.observation.sequences import (
-    first_where,
-    mapped_between,
-)
+from spec.observation.sequences import first_where, mapped_between
 
 
 @monitor_record

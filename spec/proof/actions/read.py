@@ -35,12 +35,7 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.state import PRE, ClusterState, StateSymbol
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import (
-    LEADER,
-    entry_term,
-    is_confirming,
-    is_member,
-)
+from spec.proof.vocabulary import LEADER, entry_term, is_confirming, is_member
 
 
 def _with(**values: Expr) -> ClusterState:

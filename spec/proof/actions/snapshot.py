@@ -5,13 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from spec.proof import discarded
-from spec.proof.actions.action import (
-    SERVER,
-    ProofAction,
-    raised,
-    step_to,
-    updated,
-)
+from spec.proof.actions.action import SERVER, ProofAction, raised, step_to, updated
 from spec.proof.actions.log import (
     NEW_LOG,
     leader_has_known,
@@ -19,17 +13,7 @@ from spec.proof.actions.log import (
     step_to_log,
     with_new_log,
 )
-from spec.proof.logic.formulas import (
-    FALSE,
-    And,
-    Equal,
-    Expr,
-    If,
-    Implies,
-    Max,
-    Not,
-    constant,
-)
+from spec.proof.logic.formulas import FALSE, And, Equal, Expr, If, Implies, Max, Not, constant
 from spec.proof.state import PRE, ClusterState
 from spec.proof.step import SymbolicStep
 

@@ -19,16 +19,7 @@ from spec.proof.extended.vocabulary import (
     is_active,
     voters_of,
 )
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    ForAll,
-    FunctionSymbol,
-    If,
-    Not,
-    Or,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, FunctionSymbol, If, Not, Or
 from spec.proof.state import PRE as BASIC_PRE
 from spec.proof.state import ZEROS, ClusterState, StateSymbol, changed_parts, initial, uninterpreted
 from spec.proof.vocabulary import CANDIDATE, SymbolicLog, SymbolicPersistent, entry_term, is_member

@@ -2,19 +2,9 @@
 
 from __future__ import annotations
 
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    If,
-    Implies,
-    Or,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, If, Implies, Or
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import (
-    APPEND_ENTRIES_REPLY,
-    message_round,
-)
+from spec.proof.vocabulary import APPEND_ENTRIES_REPLY, message_round
 
 
 def read_leader(step: SymbolicStep) -> Expr:

@@ -2,21 +2,9 @@
 
 from __future__ import annotations
 
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    Implies,
-    Not,
-    Or,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, Implies, Not, Or
 from spec.proof.step import SymbolicStep
-from spec.proof.vocabulary import (
-    INSTALL_SNAPSHOT,
-    LEADER,
-    last_included_index,
-    last_included_term,
-)
+from spec.proof.vocabulary import INSTALL_SNAPSHOT, LEADER, last_included_index, last_included_term
 
 
 def snapshot_committed(step: SymbolicStep) -> Expr:

@@ -11,17 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    ForAll,
-    If,
-    Implies,
-    Not,
-    Or,
-    expr_of,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, Or, expr_of
 from spec.proof.state import ClusterState
 from spec.proof.vocabulary import (
     APPEND_ENTRIES,

@@ -9,14 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    ForAll,
-    Implies,
-    expr_of,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, expr_of
 from spec.proof.state import ClusterState
 from spec.proof.vocabulary import (
     INSTALL_SNAPSHOT,

@@ -38,11 +38,7 @@ from model_check.recorded.traces.reading import Reading
 from model_check.recorded.traces.spilling import SpillingDict, SpillingList
 from model_check.recorded.traces.steps import EmptyTrace, Place, PlacedLines, TraceStep
 from model_check.recorded.traces.whole import Trace, TraceSteps
-from raft_ref import (
-    Index,
-    NodeId,
-    Term,
-)
+from raft_ref import Index, NodeId, Term
 from raft_ref.features import MEMBERSHIP
 from raft_ref.files.records import Loose
 

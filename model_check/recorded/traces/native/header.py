@@ -8,14 +8,8 @@ from typing import Any, TypeVar
 import msgspec
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
-from model_check.recorded.traces.native.lines import (
-    Header,
-    VersionOfHeader,
-)
-from model_check.recorded.traces.steps import (
-    Place,
-    TraceError,
-)
+from model_check.recorded.traces.native.lines import Header, VersionOfHeader
+from model_check.recorded.traces.steps import Place, TraceError
 from raft_ref.files.limits import MAX_SERVERS
 
 T = TypeVar("T")

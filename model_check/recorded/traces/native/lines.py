@@ -12,20 +12,13 @@ from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.encoding.events import (
-    event_type,
-    regular_stem,
-    union_of,
-)
+from model_check.encoding.events import event_type, regular_stem, union_of
 from model_check.encoding.parts import MOST, Format
 from model_check.encoding.values import Natural, ProtocolPart
 from model_check.recorded.traces.claims import ClaimedEvent
 from raft_ref import AppendEntries, Entry, Members, RoleName
 from raft_ref.disk import WriteCompleted
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-    EventKind,
-)
+from raft_ref.event_kinds import EVENT_KINDS, EventKind
 
 Name: TypeAlias = int | str
 """The name of a server in a trace."""

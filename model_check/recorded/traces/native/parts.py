@@ -59,14 +59,7 @@ from model_check.recorded.traces.steps import (
     endpoints_of,
     source_of,
 )
-from raft_ref import (
-    AppendEntries,
-    Compact,
-    Entry,
-    InstallSnapshot,
-    NodeId,
-    RequestVote,
-)
+from raft_ref import AppendEntries, Compact, Entry, InstallSnapshot, NodeId, RequestVote
 from raft_ref.files.loggers import plain
 from raft_ref.files.records import as_json
 from raft_ref.files.text import listed, shortened

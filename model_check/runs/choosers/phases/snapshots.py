@@ -14,14 +14,7 @@ from model_check.runs.choosers.phases.partitions import MAX_EXCHANGE, PartitionC
 from model_check.runs.goals import content
 from model_check.runs.run import RunMove, SentMessage
 from model_check.runs.servers import MessageT
-from raft_ref import (
-    AppendEntries,
-    Compact,
-    HeartbeatTimeout,
-    InstallSnapshot,
-    NodeId,
-    Restart,
-)
+from raft_ref import AppendEntries, Compact, HeartbeatTimeout, InstallSnapshot, NodeId, Restart
 
 
 class SnapshotChooser(PartitionChooser[MessageT]):

@@ -8,17 +8,8 @@ from spec.proof.actions import read
 from spec.proof.actions.action import SERVER, updated
 from spec.proof.extended.actions.action import ExtendedAction
 from spec.proof.extended.own_step import UNCHANGED
-from spec.proof.extended.state import (
-    PRE,
-    WRITTEN,
-    ExtendedClusterState,
-    extended_post,
-)
-from spec.proof.extended.vocabulary import (
-    agree_up_to,
-    hold_bases,
-    holds,
-)
+from spec.proof.extended.state import PRE, WRITTEN, ExtendedClusterState, extended_post
+from spec.proof.extended.vocabulary import agree_up_to, hold_bases, holds
 from spec.proof.lemma import LemmaProof, lemma
 from spec.proof.logic.formulas import (
     And,
@@ -35,11 +26,7 @@ from spec.proof.logic.formulas import (
     expr_of,
 )
 from spec.proof.state import StateSymbol
-from spec.proof.vocabulary import (
-    FOLLOWER,
-    entry_term,
-    source,
-)
+from spec.proof.vocabulary import FOLLOWER, entry_term, source
 
 _LOG, _DURABLE = PRE.log(SERVER), PRE.durable(SERVER)
 _STORED = PRE.as_written(PRE.durable_write(SERVER))

@@ -13,11 +13,7 @@ from spec.proof.extended.invariants.disk import is_acknowledged_safely
 from spec.proof.extended.own_step import UNCHANGED
 from spec.proof.extended.state import PRE, WRITTEN_WITH_LOG
 from spec.proof.extended.step import ANY_EXTENDED_STEP
-from spec.proof.extended.vocabulary import (
-    HAS_ASYNCHRONOUS_DISKS,
-    holds,
-    holds_base,
-)
+from spec.proof.extended.vocabulary import HAS_ASYNCHRONOUS_DISKS, holds, holds_base
 from spec.proof.lemma import Lemma, LemmaProof, lemma, plain
 from spec.proof.logic.formulas import (
     TRUE,
@@ -33,12 +29,7 @@ from spec.proof.logic.formulas import (
     expr_of,
 )
 from spec.proof.state import StateSymbol
-from spec.proof.vocabulary import (
-    is_acknowledgement,
-    match_index,
-    message_term,
-    source,
-)
+from spec.proof.vocabulary import is_acknowledgement, match_index, message_term, source
 
 _LOG, _DURABLE = PRE.log(SERVER), PRE.durable(SERVER)
 _LATEST = PRE.latest_write(SERVER)

@@ -12,26 +12,10 @@ from spec.proof.extended.in_force import AS_OF, SETTLED
 from spec.proof.extended.invariants.election import is_candidacy_durable
 from spec.proof.extended.state import PRE
 from spec.proof.extended.step import ExtendedStep
-from spec.proof.extended.vocabulary import (
-    holds,
-)
+from spec.proof.extended.vocabulary import holds
 from spec.proof.lemma import LemmaProof, lemma, plain
-from spec.proof.logic.formulas import (
-    And,
-    Equal,
-    Expr,
-    If,
-    Implies,
-    Not,
-    Or,
-    expr_of,
-)
-from spec.proof.vocabulary import (
-    CANDIDATE,
-    FOLLOWER,
-    is_up_to_date,
-    source,
-)
+from spec.proof.logic.formulas import And, Equal, Expr, If, Implies, Not, Or, expr_of
+from spec.proof.vocabulary import CANDIDATE, FOLLOWER, is_up_to_date, source
 
 _TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
 

@@ -36,11 +36,7 @@ from spec.proof.logic.formulas import (
     constant,
     expr_of,
 )
-from spec.proof.vocabulary import (
-    common_member,
-    entry_term,
-    is_member,
-)
+from spec.proof.vocabulary import common_member, entry_term, is_member
 
 _TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
 VOTERS = constant("voters", "Quorum")

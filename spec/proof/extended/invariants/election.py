@@ -6,16 +6,7 @@ from spec.proof.extended.state import ExtendedClusterState
 from spec.proof.extended.vocabulary import ON_APPLY, is_active, is_quorum_of
 from spec.proof.invariants.election import of_vote_requests
 from spec.proof.invariants.invariant import invariant
-from spec.proof.logic.formulas import (
-    And,
-    Distinct,
-    Equal,
-    Expr,
-    ForAll,
-    If,
-    Implies,
-    expr_of,
-)
+from spec.proof.logic.formulas import And, Distinct, Equal, Expr, ForAll, If, Implies, expr_of
 from spec.proof.vocabulary import (
     destination,
     is_member,
