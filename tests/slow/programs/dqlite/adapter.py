@@ -8,6 +8,7 @@ from raft_ref.program import Program
 class Dqlite(Program):
     election_timeout = 6.0
     servers = 3
+    without = ("dead_connections",)  # libraft never gives up on a connection
 
     def command(self):
         self.environment["LD_PRELOAD"] = self.options.get("preload", "")
