@@ -10,6 +10,7 @@ import gc
 import json
 import os
 import re
+import shutil
 import socket
 import sys
 import time
@@ -25,7 +26,7 @@ _SUPERVISOR = 3
 _DIR = "/raft-ref/data"
 _CALL_TIMEOUT = 6
 """The time after which the world's clients give up, in election timeouts."""
-_SAMPLES_PER_TIMEOUT = 5
+_SAMPLES_PER_TIMEOUT, _SHOWN_ERRORS = 5, 3
 _METHODS = {
     "write": "write",
     "read": "read",
@@ -72,10 +73,8 @@ def _give_up(error: BaseException) -> NoReturn:
     import traceback
 
     frames = traceback.extract_tb(error.__traceback__)
-    own = [
-        it for it in frames if it.filename.startswith(os.getcwd()) and "/lib/" not in it.filename
-    ]
-    own = [it for it in own if os.path.dirname(it.filename) != os.path.dirname(__file__)]
+    own = [it for it in frames if it.filename.startswith(os.getcwd())]
+    own = [it for it in own if not re.search("/lib/|/raft_ref/program/", it.filename)]
     place = f" (line {own[-1].lineno} of {os.path.relpath(own[-1].filename)})" if own else ""
     kind = "" if isinstance(error, AdapterMistake) else f"{type(error).__name__}: "
     is_missing = isinstance(error, ModuleNotFoundError)
@@ -86,7 +85,7 @@ def _give_up(error: BaseException) -> NoReturn:
 
 def _started(program: type[Program], setup: dict[str, Any]) -> Program:
     """Return the adapter of this life, whose server the supervisor then starts."""
-    adapter, uses_threshold = program(), list[bool]()
+    adapter = program()
     adapter.id, adapter.life, adapter.members = setup["ID"], setup["Life"], setup["Members"]
     adapter.hosts = {int(number): host for number, host in setup["Addresses"].items()}
     adapter.host, adapter.dir = adapter.hosts[adapter.id], _DIR
@@ -95,7 +94,7 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
     socket.setdefaulttimeout(adapter.timeout)
 
     def snapshot_threshold() -> int:
-        uses_threshold.append(True)
+        _report(UsesThreshold=True)
         return int(setup["SnapshotThreshold"])
 
     adapter.snapshot_threshold = snapshot_threshold
@@ -104,14 +103,13 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
         isinstance(command, list | tuple) and command,
         f"command returns {command!r}: return a list of the program and its arguments",
     )
+    name, *arguments = map(str, command)
     has = [part for part, method in _METHODS.items() if defines(program, method)]
     _report(
-        Command=[*map(str, command)],
+        Command=[shutil.which(name, path=adapter.environment.get("PATH")) or name, *arguments],
         Env=[f"{name}={value}" for name, value in adapter.environment.items()],
         Started={"Has": has, "Calls": ["snapshot"] * ("call" in has)},
     )
-    if uses_threshold:
-        _report(UsesThreshold=True)
     return adapter
 
 
@@ -182,7 +180,7 @@ def _text(method: str, value: object) -> str:
 
 def _sample(adapter: Program) -> None:
     """Report the changes of the server's state, for ever."""
-    known = dict[str, object]()
+    known, errors = dict[str, object](), set[object]()
 
     def sample() -> str:
         state = adapter.state()
@@ -201,8 +199,11 @@ def _sample(adapter: Program) -> None:
 
     while True:
         time.sleep(adapter.election_timeout / _SAMPLES_PER_TIMEOUT)
-        if "Error" in _attempt(sample) and "role" in known:
+        if (error := _attempt(sample).get("Error")) and "role" in known:
             report({"role": "other"})  # the last role may be long over
+        elif error and not known and error not in errors and len(errors) < _SHOWN_ERRORS:
+            errors.add(error)
+            os.write(2, f"the adapter's state raises {error}\n".encode())
 
 
 def _role(role: str | bool | None) -> str | None:

@@ -69,9 +69,7 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
     known = {*vars(Program), *Program.__annotations__}
     for name in (it for it in dir(program) if it not in known and it[0] != "_"):
         for close in get_close_matches(name.lower(), known, 1, 0.87):
-            require(
-                name in Program.__annotations__, f"it has {name}: rename that, or write {close}"
-            )
+            raise AdapterMistake(f"it has {name}: rename that, or write {close}")
     for method in "command", "write":
         require(defines(program, method), f"{program.__name__} has no method {method}: add it")
     timeout = getattr(program, "election_timeout", None)
@@ -91,15 +89,11 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
     )
     without = _bits("without", program.without, FAULTS)
     disk_faults = _bits("disk_faults", program.disk_faults, DISK_FAULTS)
-    for fault, needed in (
-        ("reordered_writes", {"restarts", "power_losses"}),
-        ("torn_records", {"restarts", "power_losses"}),
-        ("bad_records", {"restarts"}),
-    ):
-        for missing in sorted(needed.intersection(program.without)):
-            require(
-                fault not in program.disk_faults, f"{fault} needs {missing}: remove one of them"
-            )
+    crashes = {"restarts", "power_losses"}
+    needs = {"reordered_writes": crashes, "torn_records": crashes, "bad_records": {"restarts"}}
+    for fault in program.disk_faults:
+        for missing in sorted(needs.get(fault, set()).intersection(program.without)):
+            raise AdapterMistake(f"{fault} needs {missing}: remove one of them")
     return {
         "ElectionTimeout": round(program.election_timeout * 1e9),
         "Members": [*range(1, size + 1)],

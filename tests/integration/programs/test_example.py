@@ -8,7 +8,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import run_and_check
+from model_check.recorded.threaded.runs import RunManner, run_and_check
 from model_check.recorded.threaded.scenes import scene_seeds
 from model_check.recorded.threaded.world.effects import LOST_WRITE
 from model_check.targets.projects.build import build_project
@@ -55,3 +55,19 @@ def test_a_wrong_port_is_no_finding_and_shows_the_output(capsys):
     error = " ".join(capsys.readouterr().err.split())
     assert "no write succeeds" in error
     assert "serving at 7000" in error
+
+
+def test_the_output_tells_once_why_state_always_raises(tmp_path):
+    edit("adapter.py", 'self._ask("state").split()', "{}['term']")
+    build_project(project := find_project(tmp_path), print)
+    harness = Harness(project.command, is_world=True, is_program=True)
+    (work := tmp_path / "runs").mkdir()
+    manner = RunManner(is_calm=True, is_detailed=True)
+    output = run_and_check(harness, 0, work, frozenset(), None, manner).files["harness"].read_text()
+    assert output.count("server 1] the adapter's state raises KeyError: 'term'") == 1
+
+
+def test_a_program_that_is_not_on_the_path_is_named(capsys):
+    edit("adapter.py", "sys.executable,", '"no-such-server",')
+    assert run(["adapter", "test"]) == 2
+    assert "no-such-server cannot be started" in " ".join(capsys.readouterr().err.split())

@@ -59,6 +59,68 @@ PROGRAMS = {
             dialer.send(second.recv(9))
             print(listener.accept()[0].recv(9))
         """),
+    "a signal that interrupts a call, or restarts it": python("""
+        import ctypes, os, signal, threading, time
+        def disturb(done, writes):
+            while not done.wait(0.1):
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+                if writes:
+                    time.sleep(0.1), os.write(sink, b"a")
+        signal.signal(signal.SIGUSR1, lambda *_: None)
+        for restarts in False, True:
+            signal.siginterrupt(signal.SIGUSR1, not restarts)
+            (source, sink), done = os.pipe(), threading.Event()
+            (thread := threading.Thread(target=disturb, args=(done, restarts))).start()
+            print(ctypes.CDLL(None).read(source, ctypes.create_string_buffer(1), 1))
+            done.set(), thread.join()
+        """),
+    "a signal that only a wait unblocks": python("""
+        import ctypes, os, select, signal, threading
+        libc, empty, poller = ctypes.CDLL(None), bytes(128), select.epoll()
+        signal.signal(signal.SIGUSR1, lambda *_: print("signal"))
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+        for delay in 0, 0.1:
+            for wait, *arguments in (
+                (libc.ppoll, None, 0, None),
+                (libc.pselect, 0, None, None, None, None),
+                (libc.epoll_pwait, poller.fileno(), ctypes.create_string_buffer(12), 1, -1),
+                (libc.sigsuspend,),
+            ):
+                sender = threading.Timer(delay, os.kill, (os.getpid(), signal.SIGUSR1))
+                sender.start(), delay or sender.join()
+                print(wait(*arguments, empty), signal.pthread_sigmask(signal.SIG_BLOCK, []))
+        """),
+    "sockets that are all opened before they get their ports": python("""
+        import socket
+        first, second, *dialers = sockets = [socket.socket() for _ in range(4)]
+        for listener in first, second:
+            listener.bind(("127.0.0.1", 0))
+            listener.listen()
+        for dialer in dialers:
+            dialer.connect(first.getsockname())
+        print(len({it.getsockname() for it in sockets}))
+        """),
+    "descriptors that are passed to a child": python("""
+        import os, socket
+        parent, child = socket.socketpair()
+        if os.fork() == 0:
+            print(child.recv(2))
+            text, (first, second), *_ = socket.recv_fds(child, 99, 2)
+            os.write(first, text), os.write(second, child.recv(99))
+            os._exit(0)
+        (first, first_sink), (second, second_sink) = os.pipe(), os.pipe()
+        parent.send(b"ab"), socket.send_fds(parent, [b"cd"], [first_sink, second_sink])
+        os.close(first_sink), os.close(second_sink), parent.send(b"ef")
+        print(open(first).read(), open(second).read())
+        """),
+    "passed descriptors that nobody takes": python("""
+        import os, socket
+        for lose in (lambda end: os.read(end.fileno(), 1), lambda end: end.close()):
+            (sender, receiver), (source, sink) = socket.socketpair(), os.pipe()
+            socket.send_fds(sender, [b"a"], [sink])
+            os.close(sink), lose(receiver)
+            print(os.read(source, 1))
+        """),
     "a death by SIGPIPE": ["sh", "-c", "exec 3>&1; (yes || echo $? >&3) | head -n 1 >/dev/null"],
 }
 

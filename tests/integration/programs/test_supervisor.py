@@ -94,6 +94,22 @@ def test_the_machine_has_its_own_name_and_interfaces(supervised):
     assert supervised(*program).lines == [*lines]
 
 
+def test_the_machine_has_its_own_ids(supervised):
+    names = "/etc/hostname", "/etc/machine-id", "/proc/sys/kernel/random/boot_id"
+    ids = f"1{1:031}", "00000001-0000-4000-8000-000000000001"
+    assert supervised("cat", *names).lines == ["server1", *ids]
+
+
+def test_the_ticks_of_times_follow_the_virtual_clock(supervised):
+    program = python("""
+        import os, time
+        began = os.times().elapsed
+        time.sleep(30)
+        print(round(os.times().elapsed - began))
+        """)
+    assert supervised(*program).lines == ["30"]
+
+
 def test_a_program_changes_no_real_file(supervised, tmp_path):
     (folder := tmp_path / "real").mkdir()
     (folder / "old").write_text("kept\n")
@@ -121,6 +137,14 @@ def test_a_program_cannot_reach_a_real_socket(supervised):
         (
             "import signal; signal.setitimer(0, 1)",
             "makes the system call setitimer, which is not modelled",
+        ),
+        (
+            "import socket; socket.send_fds(socket.socket(socket.AF_UNIX), [b'a'], [0])",
+            "sendmsg with control data other than descriptors for a socket pair",
+        ),
+        (
+            "import socket as s; a, b = s.socketpair(); s.send_fds(a, [b'a'], [0]); b.recvmsg(1)",
+            "recvmsg with too little room for the passed descriptors",
         ),
         ("while True: pass", "computes for 5s without a system call: the loop is endless"),
     ],

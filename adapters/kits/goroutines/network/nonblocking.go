@@ -42,6 +42,7 @@ func (s *socket) Bind(local syscall.Sockaddr, isOnlyIPv6 bool) syscall.Errno {
 		bound.port = s.kernel.freePort(bound)
 	case bound.protocol == tcp && bound.port == 0:
 		bound.port = s.kernel.ephemeralPort()
+		s.kernel.opened++ // or the next socket may get the same port
 	case bound.protocol == tcp && s.kernel.isInUse(bound, s.sharesPort):
 		return syscall.EADDRINUSE
 	}
@@ -72,6 +73,7 @@ func (s *socket) Dial(remote syscall.Sockaddr) syscall.Errno {
 	case s.isKnown:
 		return syscall.EALREADY
 	}
+	defer func() { s.kernel.opened++ }() // as in Bind
 	if err := s.dial(s.local.sockaddr(s.family), remote); err != nil || s.isConnected {
 		return errnoOf(err)
 	}

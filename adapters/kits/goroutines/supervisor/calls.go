@@ -81,7 +81,7 @@ func (t *thread) finish(result int64, number uint64, a args) {
 		t.regs.rip -= uint64(len(systemCall))
 		result = int64(number)
 	}
-	t.regs.load(uint64(result), a)
+	t.regs.load(uint64(result), a[:]...)
 	t.setRegisters(&t.regs)
 }
 

@@ -19,7 +19,7 @@ import (
 	"raftref/goroutines/wall"
 )
 
-// A launch is the client's first message in a life.
+// A launch is the client's message that starts the server.
 type launch struct {
 	Command, Env []string
 	Started      protocol.Started
@@ -27,10 +27,7 @@ type launch struct {
 
 // A mailbox is the client's descriptor 3. It reads the protocol.Setup and then each protocol.Request as a line.
 // Each write is a protocol.Report, or the launch.
-type mailbox struct {
-	requests []byte
-	launches chan launch
-}
+type mailbox struct{ queue }
 
 const (
 	// clientID is the id of the client's process, which all its copies must share.
@@ -40,16 +37,14 @@ const (
 )
 
 var (
-	client mailbox
+	client   mailbox
+	launches = make(chan launch, 1)
 	// onFirstRead, unless nil, takes the client's thread once that has loaded the adapter.
 	onFirstRead func(*thread)
 )
 
-func (m *mailbox) events() uint32 { return pollOut | when(len(m.requests) > 0, pollIn) }
-func (m *mailbox) close()         {}
-
 func (m *mailbox) add(request []byte) {
-	m.requests = append(append(m.requests, request...), '\n')
+	m.unread = append(append(m.unread, request...), '\n')
 	changed()
 }
 
@@ -57,20 +52,16 @@ func (m *mailbox) read(data []byte) (int, syscall.Errno) {
 	if onFirstRead != nil {
 		onFirstRead(running)
 	}
-	count := copy(data, m.requests)
-	m.requests = m.requests[count:]
-	return count, syscall.Errno(when(count == 0, int(syscall.EAGAIN)))
+	return m.queue.read(data)
 }
 
 func (m *mailbox) write(data []byte) (int, syscall.Errno) {
-	if m.launches == nil {
-		link.Send(link.Server, data)
-		return len(data), 0
-	}
 	var given launch
-	check(json.Unmarshal(data, &given))
-	m.launches <- given
-	m.launches = nil
+	if check(json.Unmarshal(data, &given)); given.Command != nil {
+		launches <- given
+	} else {
+		link.Send(link.Server, data)
+	}
 	return len(data), 0
 }
 

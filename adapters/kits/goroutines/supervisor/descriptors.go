@@ -4,6 +4,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"slices"
 	"syscall"
 	"time"
@@ -88,6 +89,20 @@ func (f *file) release() {
 	}
 }
 
+// A queue is the reading half of a stream whose bytes come from the supervisor.
+type queue struct {
+	silence
+	unread []byte
+}
+
+func (q *queue) events() uint32 { return pollOut | when(len(q.unread) > 0, pollIn) }
+
+func (q *queue) read(data []byte) (int, syscall.Errno) {
+	count := copy(data, q.unread)
+	q.unread = q.unread[count:]
+	return count, syscall.Errno(when(count == 0, int(syscall.EAGAIN)))
+}
+
 // A kernelFile is a descriptor of the supervisor's own. Its calls go through package disk.
 type kernelFile struct {
 	number uintptr
@@ -162,15 +177,11 @@ func (t *thread) scatter(vectors []vector, data []byte) {
 func (t *thread) persist(f *file, events uint32, isPrompt bool, attempt func() syscall.Errno) int64 {
 	f.users++ // another thread may close it meanwhile
 	defer f.release()
-	deadline, timeout := never, f.readTimeout
+	timeout := f.readTimeout
 	if events == pollOut {
 		timeout = f.writeTimeout
 	}
-	if isPrompt || f.flags&syscall.O_NONBLOCK != 0 {
-		deadline = 0
-	} else if timeout > 0 {
-		deadline = deadlineAfter(timeout)
-	}
+	deadline := when(!isPrompt && f.flags&syscall.O_NONBLOCK == 0, deadlineAfter(cmp.Or(timeout, endless)))
 	for {
 		if errno := attempt(); errno != syscall.EAGAIN {
 			return failure(errno)
@@ -179,7 +190,8 @@ func (t *thread) persist(f *file, events uint32, isPrompt bool, attempt func() s
 		case syscall.ETIMEDOUT:
 			return failure(syscall.EAGAIN)
 		case syscall.EINTR:
-			return restart
+			require(timeout == 0, syscall.EINTR)
+			return t.restartOrFail()
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"unsafe"
 
 	"raftref/goroutines/wall"
 )
@@ -88,11 +87,9 @@ func (t *thread) begin() {
 
 // step is inject for a thread that is stopped before its first instruction.
 func (t *thread) step(name string, given ...uint64) int64 {
-	var a args
-	copy(a[:], given)
 	saved, code := t.regs, t.peek(t.regs.rip, make([]byte, len(systemCall)))
 	t.patch(saved.rip, []byte(systemCall))
-	t.regs.load(numberOf(name), a)
+	t.regs.load(numberOf(name), given...)
 	t.setRegisters(&t.regs)
 	t.resume(syscall.PTRACE_SINGLESTEP)
 	t.patch(saved.rip, code)
@@ -113,7 +110,7 @@ func (t *thread) patch(address uint64, code []byte) {
 
 func (t *thread) prepareImage() {
 	const noReplace, vdsoAddress, randomBytes = 0x100000, 33, 25 // MAP_FIXED_NOREPLACE, AT_SYSINFO_EHDR, AT_RANDOM
-	t.hasImage, t.mappings, t.mapped = false, nil, nil
+	t.hasImage, t.mappings = false, nil
 	if t.transfer(readsMemory, t.regs.rip, make([]byte, 1)) == 0 {
 		unsupported("this kernel forbids reading the memory of "+t.name(), "make that file readable; or "+tracingRemedy)
 	}
@@ -175,7 +172,7 @@ func (p *process) fillRandomly(address, size uint64) int64 {
 func (t *thread) proc(name string) (text string) {
 	wall.Directly(func() {
 		data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", t.tid, name))
-		text = unsafe.String(unsafe.SliceData(data), len(data))
+		text = string(data)
 	})
 	return text
 }

@@ -33,6 +33,12 @@ func machineFile(name string) (text string, exists bool) {
 		text = "0\n"
 	case "/proc/meminfo":
 		text = fmt.Sprintf("MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %[2]d kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n", memorySize>>10, memorySize>>11)
+	case "/etc/hostname", "/proc/sys/kernel/hostname":
+		text = must(os.Hostname()) + "\n"
+	case "/etc/machine-id", "/var/lib/dbus/machine-id": // from which a server may derive its id
+		text = fmt.Sprintf("1%031x\n", setup.ID)
+	case "/proc/sys/kernel/random/boot_id":
+		text = fmt.Sprintf("%08x-0000-4000-8000-%012x\n", setup.ID, setup.Life)
 	case "/proc/sys/kernel/random/uuid":
 		text = fmt.Sprintf("%08x-0000-4000-8000-%012x\n", rand.Uint32(), rand.Uint64()>>16)
 	}
@@ -92,25 +98,14 @@ func (p *process) askDevice(request int, at uint64) int64 {
 }
 
 // A routing is a netlink socket, which lists the interfaces and their addresses; see rtnetlink(7).
-type routing struct {
-	silence
-	answer []byte
-}
-
-func (r *routing) events() uint32 { return pollOut | when(len(r.answer) > 0, pollIn) }
-
-func (r *routing) read(data []byte) (int, syscall.Errno) {
-	count := copy(data, r.answer)
-	r.answer = r.answer[count:]
-	return count, syscall.Errno(when(count == 0, int(syscall.EAGAIN)))
-}
+type routing struct{ queue }
 
 func (r *routing) write(request []byte) (int, syscall.Errno) {
 	require(len(request) >= syscall.SizeofNlMsghdr, syscall.EINVAL)
 	add := func(kind uint16, parts ...[]byte) {
 		body := slices.Concat(parts...)
 		header := syscall.NlMsghdr{Len: uint32(syscall.SizeofNlMsghdr + len(body)), Type: kind, Flags: syscall.NLM_F_MULTI, Seq: order.Uint32(request[8:])}
-		r.answer = slices.Concat(r.answer, bytesOf(header), body)
+		r.unread = slices.Concat(r.unread, bytesOf(header), body)
 	}
 	attribute := func(kind uint16, value []byte) []byte {
 		return slices.Concat(bytesOf(uint16(4+len(value)), kind), value, make([]byte, -len(value)&3))
@@ -131,13 +126,17 @@ func (r *routing) write(request []byte) (int, syscall.Errno) {
 
 func init() {
 	for name, output := range map[string]struct{ position, size int }{
-		"getrusage": {1, 144}, "times": {0, 32}, "getcpu": {0, 4}, "sched_getparam": {1, 4}, "getitimer": {1, 32}, "capget": {1, 12},
+		"getrusage": {1, 144}, "getcpu": {0, 4}, "sched_getparam": {1, 4}, "getitimer": {1, 32}, "capget": {1, 12},
 	} {
 		on(name, func(t *thread, a args) int64 {
 			put(t.process, a[output.position], make([]byte, output.size)...)
 			return 0
 		})
 	}
+	on("times", func(t *thread, a args) int64 {
+		put(t.process, a[0], syscall.Tms{})
+		return t.readClock(monotonic) / 1e7 // in ticks of 10 ms
+	})
 	on("sched_getaffinity", func(t *thread, a args) int64 {
 		put(t.process, a[2], uint64(1))
 		return 8

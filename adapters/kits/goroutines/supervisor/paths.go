@@ -180,26 +180,15 @@ type mapping struct {
 	mirror          uintptr
 }
 
-// A mappedFile is the only real descriptor of a process: that of the file which it has last mapped.
-type mappedFile struct {
-	file   *file
-	number uint64
-}
-
 func mmap(t *thread, a args) int64 {
 	f := t.file(a.int(4))
 	require(a[1] > 0, syscall.EINVAL)
 	real := streamOf[*kernelFile](t.process, a.int(4), syscall.ENODEV)
 	isWritable := f.flags&syscall.O_ACCMODE == syscall.O_RDWR
-	if t.mapped == nil || t.mapped.file != f {
-		if t.mapped != nil {
-			t.inject("close", t.mapped.number)
-		}
-		t.poke(scratch, fmt.Appendf(nil, "/proc/%d/fd/%d\x00", raw(syscall.SYS_GETPID), real.number))
-		t.mapped = nil
-		t.mapped = &mappedFile{f, uint64(succeeded(t.inject("open", scratch, uint64(f.flags&syscall.O_ACCMODE|syscall.O_CLOEXEC))))}
-	}
-	address := t.inject("mmap", a[0], a[1], a[2], a[3], t.mapped.number, a[5])
+	t.poke(scratch, fmt.Appendf(nil, "/proc/%d/fd/%d\x00", raw(syscall.SYS_GETPID), real.number))
+	number := uint64(succeeded(t.inject("open", scratch, uint64(f.flags&syscall.O_ACCMODE)))) // the process has no real descriptor
+	address := t.inject("mmap", a[0], a[1], a[2], a[3], number, a[5])
+	t.inject("close", number)
 	if address == failure(syscall.EPERM) && a[2]&syscall.PROT_EXEC != 0 {
 		unsupported(t.name()+" loads the library "+real.path+" from a file system with the option noexec", "mount /dev/shm with exec")
 	}

@@ -172,6 +172,8 @@ type pipe struct {
 	own     *file
 	peer    *pipe
 	current uint32
+	// passed has the files of each unread message that has some; see sendFiles.
+	passed [][]*file
 }
 
 var pollTrap = uintptr(numberOf("poll"))
@@ -193,6 +195,9 @@ func (p *pipe) refresh() {
 }
 
 func (p *pipe) read(data []byte) (int, syscall.Errno) {
+	if len(p.passed) > 0 {
+		return p.receive(data, 0, func(*file) {})
+	}
 	defer p.refresh()
 	return p.kernelFile.read(data)
 }
@@ -204,6 +209,7 @@ func (p *pipe) write(data []byte) (int, syscall.Errno) {
 }
 
 func (p *pipe) close() {
+	p.drop(len(p.passed))
 	p.kernelFile.close()
 	p.refresh()
 }
@@ -266,13 +272,14 @@ func (t *timer) report(p *process, address uint64) {
 
 func init() {
 	on("poll", func(t *thread, a args) int64 { return t.pollArray(a[0], a[1], milliseconds(a, 2)) })
-	on("ppoll", func(t *thread, a args) int64 { return t.pollArray(a[0], a[1], t.deadlineAt(a[2], relative)) })
+	on("ppoll", masked(3, func(t *thread, a args) int64 { return t.pollArray(a[0], a[1], t.deadlineAt(a[2], relative)) }))
 	on("select", selectIn(time.Microsecond))
-	on("pselect6", selectIn(time.Nanosecond))
+	on("pselect6", masked(5, selectIn(time.Nanosecond)))
 	on("epoll_create1", func(t *thread, a args) int64 { return t.installStream(&epoll{}, a[0]) })
 	alias("epoll_create", "epoll_create1", func(args) args { return args{} })
 	on("epoll_ctl", epollControl)
-	on("epoll_wait epoll_pwait", epollWait)
+	on("epoll_wait", epollWait)
+	on("epoll_pwait", masked(4, epollWait))
 	on("pipe2", func(t *thread, a args) int64 {
 		var real [2]int32
 		succeeded(raw(syscall.SYS_PIPE2, uintptr(unsafe.Pointer(&real)), privately))

@@ -3,7 +3,9 @@
 package supervisor
 
 import (
+	"cmp"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -33,7 +35,6 @@ type process struct {
 	dir         string
 	descriptors []descriptor
 	mappings    []mapping
-	mapped      *mappedFile
 }
 
 // A thread is a traced thread.
@@ -44,6 +45,8 @@ type thread struct {
 	isGone  bool
 	// clearedAtExit is the address at which other threads wait for its end.
 	clearedAtExit uint64
+	// maskAt is the address of the signal mask that the current call waits with, or 0 for the thread's own.
+	maskAt uint64
 	// hasSignal is set if a signal may be pending.
 	hasSignal        bool
 	calls, idleCalls int
@@ -61,10 +64,7 @@ var (
 )
 
 func newID() int {
-	if lastID == 0 { // programs seed their timeouts by their id
-		lastID = 1000 + rand.IntN(20_000)
-	}
-	lastID++
+	lastID = cmp.Or(lastID, 1000+rand.IntN(20_000)) + 1 // programs seed their timeouts by their id
 	return lastID
 }
 
@@ -190,20 +190,19 @@ func (p *process) end(status syscall.WaitStatus) {
 	changed()
 }
 
-// awaitChild returns a child that has ended, or nil if the thread would not wait. Any negative id means all.
-func (t *thread) awaitChild(id int, options uint64) (child *process, errno syscall.Errno) {
+// awaitChild returns a child that has ended, or else the result of the call. Any negative id means all.
+func (t *thread) awaitChild(id int, options uint64) (child *process, result int64) {
 	isMeant := func(p *process) bool { return id <= 0 || p.id == id }
 	require(slices.ContainsFunc(t.children, isMeant), syscall.ECHILD)
-	index, deadline := -1, never
-	if options&syscall.WNOHANG != 0 {
-		deadline = 0
-	}
-	errno = t.await(deadline, func() bool {
+	index := -1
+	switch t.await(when(options&syscall.WNOHANG == 0, never), func() bool {
 		index = slices.IndexFunc(t.children, func(p *process) bool { return isMeant(p) && p.status != nil })
 		return index >= 0
-	})
-	if errno != 0 {
-		return nil, errno
+	}) {
+	case syscall.ETIMEDOUT:
+		return nil, 0
+	case syscall.EINTR:
+		return nil, t.restartOrFail()
 	}
 	if child = t.children[index]; options&syscall.WNOWAIT == 0 {
 		t.children = slices.Delete(t.children, index, index+1)
@@ -212,9 +211,9 @@ func (t *thread) awaitChild(id int, options uint64) (child *process, errno sysca
 }
 
 func wait4(t *thread, a args) int64 {
-	child, errno := t.awaitChild(a.int(0), a[2])
+	child, result := t.awaitChild(a.int(0), a[2])
 	if child == nil {
-		return when(errno == syscall.EINTR, int64(restart))
+		return result
 	}
 	put(t.process, a[1], *child.status)
 	put(t.process, a[3], syscall.Rusage{})
@@ -224,7 +223,7 @@ func wait4(t *thread, a args) int64 {
 func waitid(t *thread, a args) int64 {
 	const byID, hasExited, isKilled = 1, 1, 2
 	var info struct{ signal, _, code, _, id, _, status int32 }
-	child, errno := t.awaitChild(when(a.int(0) == byID, a.int(1)), a[3])
+	child, result := t.awaitChild(when(a.int(0) == byID, a.int(1)), a[3])
 	if child != nil {
 		info.signal, info.code, info.id, info.status = int32(syscall.SIGCHLD), hasExited, int32(child.id), int32(child.status.ExitStatus())
 		if child.status.Signaled() {
@@ -232,7 +231,7 @@ func waitid(t *thread, a args) int64 {
 		}
 	}
 	put(t.process, a[2], info)
-	return when(errno == syscall.EINTR, int64(restart))
+	return result
 }
 
 // notify lets the threads of a process look for a new signal.
@@ -258,15 +257,44 @@ func (t *thread) signals(sets ...string) (union uint64) {
 	return union
 }
 
-// pending returns the pending signals that the process does not ignore.
+// pending returns the pending signals that the thread neither ignores nor blocks.
 func (t *thread) pending() uint64 {
 	const ignoredByDefault = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1) | 1<<(syscall.SIGCONT-1)
-	return t.signals("SigPnd", "ShdPnd") &^ t.signals("SigIgn") &^ (ignoredByDefault &^ t.signals("SigCgt"))
+	blocked := t.signals("SigBlk")
+	if t.maskAt != 0 {
+		blocked = get[uint64](t.process, t.maskAt)
+	}
+	return t.signals("SigPnd", "ShdPnd") &^ blocked &^ t.signals("SigIgn") &^ (ignoredByDefault &^ t.signals("SigCgt"))
 }
 
 func (t *thread) isInterrupted() bool {
-	t.hasSignal = t.hasSignal && t.pending()&^t.signals("SigBlk") != 0
+	t.hasSignal = t.hasSignal && t.pending() != 0
 	return t.hasSignal
+}
+
+// restartOrFail returns the result of a call that a signal interrupts, as that signal's handler asks; see signal(7).
+func (t *thread) restartOrFail() int64 {
+	t.inject("rt_sigaction", uint64(bits.TrailingZeros64(t.pending())+1), 0, scratch, 8)
+	require(get[signalAction](t.process, scratch).flags&restartsCalls != 0, syscall.EINTR)
+	return restart
+}
+
+// masked serves a call that waits with the signal mask to which one of its arguments points, unless that is null.
+func masked(position int, serve handler) handler {
+	return func(t *thread, a args) int64 {
+		address := a[position]
+		if address != 0 && t.regs.call == numberOf("pselect6") { // which has a pointer to a pointer
+			address = get[uint64](t.process, address)
+		}
+		t.maskAt, t.hasSignal = address, t.hasSignal || address != 0
+		result := t.attempt(func() int64 { return serve(t, a) })
+		if t.maskAt = 0; address != 0 && result == failure(syscall.EINTR) { // only the kernel can restore the mask after the handler
+			t.regs.call, t.regs.rdi, t.regs.rsi = numberOf("rt_sigsuspend"), address, 8
+			t.setRegisters(&t.regs)
+			t.resume(syscall.PTRACE_SYSCALL)
+		}
+		return result
+	}
 }
 
 // signal sends a signal to the thread or the process with an id. Only the traced ones can be reached.
@@ -293,17 +321,6 @@ func (t *thread) signal(id int, signal syscall.Signal, isForThread bool) int64 {
 	}
 	target.notify()
 	return raw(syscall.SYS_KILL, uintptr(target.pid), uintptr(signal))
-}
-
-// awaitSignal lets the kernel make a call that waits for one of some signals, once it would not block.
-func (t *thread) awaitSignal(deadline time.Duration, isPending func() bool) int64 {
-	switch t.block(deadline, isPending) {
-	case syscall.ETIMEDOUT:
-		return failure(syscall.EAGAIN)
-	case syscall.EINTR:
-		return failure(syscall.EINTR)
-	}
-	return byKernel
 }
 
 func init() {
@@ -337,12 +354,12 @@ func init() {
 		t.readsSignals = true
 		return t.installStream(&silence{}, a[3])
 	})
-	on("rt_sigsuspend", func(t *thread, a args) int64 {
-		blocked := get[uint64](t.process, a[0])
-		return t.awaitSignal(never, func() bool { return t.pending()&^blocked != 0 })
-	})
+	on("rt_sigsuspend", masked(0, func(t *thread, _ args) int64 { return t.sleep(never, 0) }))
 	on("rt_sigtimedwait", func(t *thread, a args) int64 {
 		wanted := get[uint64](t.process, a[0])
-		return t.awaitSignal(t.deadlineAt(a[2], relative), func() bool { return t.signals("SigPnd", "ShdPnd")&wanted != 0 })
+		errno := t.block(t.deadlineAt(a[2], relative), func() bool { return t.signals("SigPnd", "ShdPnd")&wanted != 0 })
+		require(errno != syscall.ETIMEDOUT, syscall.EAGAIN)
+		require(errno == 0, errno)
+		return byKernel // which no longer blocks
 	})
 }

@@ -3,9 +3,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"encoding/binary"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -132,10 +134,7 @@ func connect(t *thread, a args) int64 {
 	if errno != syscall.EINPROGRESS || f.flags&syscall.O_NONBLOCK != 0 && !isLocal {
 		return failure(errno)
 	}
-	deadline := never
-	if f.writeTimeout > 0 {
-		deadline = deadlineAfter(f.writeTimeout)
-	}
+	deadline := deadlineAfter(cmp.Or(f.writeTimeout, endless))
 	for errno = syscall.EINTR; errno == syscall.EINTR; t.hasSignal = false { // a signal waits for the end of the call
 		errno = t.await(deadline, func() bool { return s.events() != 0 })
 	}
@@ -159,12 +158,13 @@ func accept4(t *thread, a args) int64 {
 
 // A message is a struct msghdr.
 type message struct {
-	name, nameSize, vectors, vectorCount, _, controlSize uint64
-	flags                                                int32
+	name, nameSize, vectors, vectorCount, control, controlSize uint64
+	flags                                                      int32
 }
 
-// receiveFrom is any call that reads a socket. It stores the sender's address as putAddress does.
-func (t *thread) receiveFrom(number int, vectors []vector, flags, at, sizeAt uint64) int64 {
+// receiveFrom is any call that reads a socket. It stores the sender's address as putAddress does, and hands over
+// each file that has been passed.
+func (t *thread) receiveFrom(number int, vectors []vector, flags, at, sizeAt uint64, take func(*file)) int64 {
 	f := t.file(number)
 	var sender syscall.Sockaddr
 	require(flags&(syscall.MSG_OOB|syscall.MSG_ERRQUEUE) == 0, syscall.EAGAIN)
@@ -175,12 +175,11 @@ func (t *thread) receiveFrom(number int, vectors []vector, flags, at, sizeAt uin
 			return count, errno
 		case *routing:
 			if sender = (&syscall.SockaddrNetlink{}); flags&syscall.MSG_PEEK != 0 {
-				return copy(data, s.answer), 0
+				return copy(data, s.unread), 0
 			}
 			return s.read(data)
 		case *pipe:
-			defer s.refresh()
-			return s.transfer(syscall.SYS_RECVFROM, data, int64(flags&syscall.MSG_PEEK))
+			return s.receive(data, flags&syscall.MSG_PEEK, take)
 		}
 		return 0, syscall.ENOTSOCK
 	})
@@ -202,10 +201,62 @@ func (t *thread) sendTo(number int, vectors []vector, flags uint64, receiver sys
 	})
 }
 
+// sendFiles passes descriptors through a socket pair; see unix(7). The kernel carries a stand-in, and so decides which read gets them.
+func (t *thread) sendFiles(f *file, m message, flags uint64) int64 {
+	control := getAll[int32](t.process, m.control, m.controlSize/4) // a struct cmsghdr, and the descriptors
+	end, isPair := f.stream.(*pipe)
+	if !isPair || control[2] != syscall.SOL_SOCKET || control[3] != syscall.SCM_RIGHTS || int(control[0])/4+1 < len(control) {
+		t.refuse(" with control data other than descriptors for a socket pair")
+	}
+	var files []*file
+	for _, number := range control[4 : control[0]/4] {
+		files = append(files, t.file(int(number)))
+	}
+	return t.send(f, t.gather(getAll[vector](t.process, m.vectors, m.vectorCount)), flags, func(data []byte) (int, syscall.Errno) {
+		if files == nil || len(data) == 0 {
+			return end.write(data)
+		}
+		defer end.refresh()
+		count, err := syscall.SendmsgN(int(end.number), data, syscall.UnixRights(int(standIns()[1][0])), nil, syscall.MSG_NOSIGNAL)
+		if err != nil {
+			return 0, err.(syscall.Errno)
+		}
+		for _, each := range files {
+			each.users++
+		}
+		end.peer.passed, files = append(end.peer.passed, files), nil
+		end.peer.own.edges++
+		return count, 0
+	})
+}
+
+// receive reads from a socket pair, and hands over the files that come with the bytes.
+func (p *pipe) receive(data []byte, peek uint64, take func(*file)) (int, syscall.Errno) {
+	defer p.refresh()
+	count, _, flags, _, err := syscall.Recvmsg(int(p.number), data, nil, int(peek))
+	if flags&syscall.MSG_CTRUNC != 0 { // the stand-in has found no room
+		for _, f := range p.passed[0] {
+			take(f)
+		}
+		p.drop(when(peek == 0, 1))
+	}
+	errno, _ := err.(syscall.Errno)
+	return max(count, 0), errno
+}
+
+// drop releases the files of the oldest messages.
+func (p *pipe) drop(messages int) {
+	files := slices.Concat(p.passed[:messages]...)
+	p.passed = p.passed[messages:]
+	for _, f := range files {
+		f.release()
+	}
+}
+
 func sendmsg(t *thread, a args) int64 {
 	m := get[message](t.process, a[1])
 	if m.controlSize > 0 {
-		t.refuse(" with descriptors or other control data")
+		return t.sendFiles(t.file(a.int(0)), m, a[2])
 	}
 	return t.sendTo(a.int(0), getAll[vector](t.process, m.vectors, m.vectorCount), a[2], t.address(m.name, m.nameSize))
 }
@@ -214,7 +265,16 @@ func recvmsg(t *thread, a args) int64 {
 	const nameSizeAt, controlSizeAt = 8, 40
 	m := get[message](t.process, a[1])
 	put(t.process, a[1]+controlSizeAt, make([]byte, 12)...) // and the flags
-	return t.receiveFrom(a.int(0), getAll[vector](t.process, m.vectors, m.vectorCount), a[2], m.name, a[1]+nameSizeAt)
+	var numbers []int
+	return t.receiveFrom(a.int(0), getAll[vector](t.process, m.vectors, m.vectorCount), a[2], m.name, a[1]+nameSizeAt, func(f *file) {
+		numbers = append(numbers, int(t.install(f, 0, a[2]&syscall.MSG_CMSG_CLOEXEC != 0)))
+		control := syscall.UnixRights(numbers...)[:syscall.CmsgLen(4*len(numbers))]
+		if uint64(len(control)) > m.controlSize {
+			t.refuse(" with too little room for the passed descriptors")
+		}
+		t.poke(m.control, control)
+		put(t.process, a[1]+controlSizeAt, len(control))
+	})
 }
 
 // firstOnly serves a call for several messages by a handler for one. Callers must expect such a short count.
@@ -330,7 +390,7 @@ func init() {
 	on("accept4", accept4)
 	alias("accept", "accept4", func(a args) args { return args{a[0], a[1], a[2]} })
 	on("recvfrom", func(t *thread, a args) int64 {
-		return t.receiveFrom(a.int(0), []vector{{a[1], a[2]}}, a[3], a[4], a[5])
+		return t.receiveFrom(a.int(0), []vector{{a[1], a[2]}}, a[3], a[4], a[5], func(*file) {})
 	})
 	on("sendto", func(t *thread, a args) int64 {
 		return t.sendTo(a.int(0), []vector{{a[1], a[2]}}, a[3], t.address(a[4], a[5]))

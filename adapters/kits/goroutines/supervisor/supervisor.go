@@ -23,7 +23,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -70,11 +69,7 @@ func Main() {
 	prepareTracing()
 	readWallClock()
 	disk.IsStarting = true
-	dir, launches := os.Args[1], make(chan launch, 1)
-	if setup.Describe == 0 {
-		client.launches = launches
-	}
-	startClient(dir, os.Args[2:])
+	startClient(os.Args[1], os.Args[2:])
 	given := <-launches
 	syscall.Sync() // what the client has prepared is the operator's work, which no fault takes
 	onListen = func() {
@@ -82,7 +77,7 @@ func Main() {
 		report, _ := json.Marshal(protocol.Report{Started: &given.Started}) // only texts
 		link.Send(link.Server, report)
 	}
-	newProgram(dir, false).start(given.Command, given.Env)
+	newProgram(os.Args[1], false).start(given.Command, given.Env)
 	select {}
 }
 
@@ -109,32 +104,14 @@ func newProgram(dir string, isClient bool) *process {
 // start starts a program, which first runs when the caller blocks.
 func (p *process) start(command, variables []string) {
 	var err error
-	wall.Unhooked(func() {
-		program := command[0]
-		if !strings.Contains(program, "/") {
-			program, err = lookPath(program, variables)
-		}
-		if err == nil {
-			attributes := &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL}
-			p.pid, err = syscall.ForkExec(program, command, &syscall.ProcAttr{Dir: p.dir, Env: variables, Sys: attributes})
-		}
-	})
+	attributes := &syscall.ProcAttr{Dir: p.dir, Env: variables, Sys: &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL}}
+	wall.Unhooked(func() { p.pid, err = syscall.ForkExec(command[0], command, attributes) })
 	if err == syscall.EPERM && p.isClient {
 		unsupported("this kernel forbids ptrace", tracingRemedy)
 	} else if err != nil {
 		link.Fail(fmt.Sprintf("%s cannot be started (%v): install it, set build in raft-ref.toml, which also builds a base, or correct the adapter's command", command[0], err))
 	}
 	go p.newThread(p.pid, p.id).begin()
-}
-
-// lookPath finds a program by the PATH among some variables.
-func lookPath(program string, variables []string) (string, error) {
-	for _, each := range variables {
-		if folders, isPath := strings.CutPrefix(each, "PATH="); isPath {
-			os.Setenv("PATH", folders)
-		}
-	}
-	return exec.LookPath(program)
 }
 
 // unsupported ends the run without a verdict, since the supervisor cannot do what a program needs.
@@ -152,7 +129,7 @@ func must[T any](value T, err error) T {
 }
 
 // when returns a value if a condition holds, and else 0.
-func when[T int | int64 | uint32 | uint64](holds bool, value T) T {
+func when[T ~int | ~int64 | ~uint32 | ~uint64](holds bool, value T) T {
 	if holds {
 		return value
 	}

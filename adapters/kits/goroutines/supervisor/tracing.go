@@ -22,8 +22,9 @@ const (
 	// stopAtExit is the signal of a stop at the end of a system call.
 	stopAtExit = syscall.SIGTRAP | 0x80
 	// spinLimit is the processor time for which a thread may compute without a system call.
-	spinLimit   = 5 * time.Second
-	memoryLimit = 2 << 30
+	spinLimit     = 5 * time.Second
+	memoryLimit   = 2 << 30
+	restartsCalls = 0x10000000 // SA_RESTART
 
 	tracingRemedy = "set kernel.yama.ptrace_scope to 0 or 1, allow ptrace and seccomp in the container, and use no debugger on raft-ref"
 )
@@ -36,6 +37,8 @@ type registers struct {
 	others                               [10]uint64
 }
 
+type signalAction struct{ handler, flags, restorer, mask uint64 }
+
 // args are the arguments of a system call.
 type args [6]uint64
 
@@ -44,8 +47,10 @@ func (a args) int(position int) int { return int(int32(a[position])) }
 
 func (r *registers) args() args { return args{r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9} }
 
-func (r *registers) load(number uint64, a args) {
+func (r *registers) load(number uint64, given ...uint64) {
 	const skipped = ^uint64(0)
+	var a args
+	copy(a[:], given)
 	r.call, r.rax, r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9 = skipped, number, a[0], a[1], a[2], a[3], a[4], a[5]
 }
 
@@ -92,12 +97,11 @@ func prepareTracing() {
 	raw(syscall.SYS_SCHED_SETAFFINITY, 0, uintptr(len(ownProcessor)), uintptr(unsafe.Pointer(&ownProcessor)))
 	const batch = 3 // SCHED_BATCH, with which a waking thread does not preempt the waker, which is about to sleep
 	raw(syscall.SYS_SCHED_SETSCHEDULER, 0, batch, uintptr(unsafe.Pointer(new(int32))))
-	var action struct{ handler, flags, restorer, mask uint64 }
+	var action signalAction
 	// Each stop would run Go's handler of this signal.
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGCHLD), uintptr(unsafe.Pointer(&action)), 0, 8)
-	const restarts = 0x10000000 // SA_RESTART
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), 0, uintptr(unsafe.Pointer(&action)), 8)
-	action.flags &^= restarts
+	action.flags &^= restartsCalls
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), uintptr(unsafe.Pointer(&action)), 0, 8)
 	eachSecond := [2]syscall.Timeval{{Sec: 1}, {Sec: 1}}
 	raw(syscall.SYS_SETITIMER, 0, uintptr(unsafe.Pointer(&eachSecond)))
@@ -201,9 +205,7 @@ func (t *thread) readCounter() bool {
 
 // jump makes a stopped thread continue with a call in injectorCode.
 func (t *thread) jump(name string, given ...uint64) {
-	var a args
-	copy(a[:], given)
-	t.regs.load(numberOf(name), a)
+	t.regs.load(numberOf(name), given...)
 	t.regs.rip = injector
 	t.setRegisters(&t.regs)
 }

@@ -82,7 +82,8 @@ func (p *process) deadlineAt(address uint64, clock int) time.Duration {
 	return deadlineAfter(max(p.durationAt(address, time.Nanosecond)-reading(clock), 0))
 }
 
-const relative = -1
+// relative stands for no clock, and endless for no timeout.
+const relative, endless = -1, -1
 
 // deadlineAfter returns the end of a timeout, or never for a negative one.
 func deadlineAfter(timeout time.Duration) time.Duration {
