@@ -183,3 +183,15 @@ def test_no_process_outlives_a_run(supervised):
 def test_a_program_that_cannot_start_is_an_error_with_its_last_words(supervised):
     with pytest.raises(RefusedSettings, match="although there is no fault: unknown flag"):
         supervised("sh", "-c", "echo unknown flag; exit 2")
+
+
+@pytest.mark.parametrize(
+    ("printed", "reason"),
+    [
+        (["[ERROR] bad node id", "[INFO] exiting"], r"\[ERROR\] bad node id"),
+        (["[ERROR] no peer", "[INFO] peer found", "bad flag"], "bad flag"),
+    ],
+)
+def test_an_error_before_a_farewell_explains_an_exit(supervised, printed, reason):
+    with pytest.raises(RefusedSettings, match=f"although there is no fault: {reason}"):
+        supervised("sh", "-c", 'printf "%s\\n" "$@"; exit 1', "sh", *printed)

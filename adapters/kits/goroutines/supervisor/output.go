@@ -49,8 +49,9 @@ func (o *output) write(data []byte) (int, syscall.Errno) {
 var (
 	// goPanic matches the start of Go's report of a crash, which the world can read.
 	goPanic = regexp.MustCompile(`(?m)^(panic|fatal error): `)
-	// crashLine matches the line by which a program in C, C++, Rust, Java or Python explains its crash.
+	// crashLine matches the line by which a program in C, C++, Rust, Java or Python explains its crash, and lastError a logged error before a farewell.
 	crashLine = regexp.MustCompile(`(?m)^(.*(Assertion .* failed|what\(\): )|Exception in thread|thread '.* panicked at .*\n|\w*Error: ).*`)
+	lastError = regexp.MustCompile(`(?m)^(.*\b(?:ERROR|FATAL)\b.*)\n.*\z|\z`)
 )
 
 // end ends this life, since the client or the server has ended.
@@ -68,7 +69,7 @@ func (o *output) end(status syscall.WaitStatus, isClient bool) {
 	if status.Signaled() {
 		link.End("panic: " + strings.TrimSuffix(fmt.Sprintf("signal %q: %s", status.Signal(), reason), ": "))
 	}
-	if reason != "" && !strings.HasSuffix(text, reason) {
+	if reason = cmp.Or(reason, lastError.FindStringSubmatch(text)[1]); reason != "" && !strings.HasSuffix(text, reason) {
 		fmt.Println(reason)
 	}
 	os.Exit(status.ExitStatus())
