@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import count
+from types import FrameType
 from typing import Any
 
 from raft_ref.adapter import Unsupported
@@ -18,6 +19,7 @@ from raft_ref.aio.clients import Clients
 from raft_ref.aio.errors import (
     Stopped,
     is_mistake,
+    is_ours,
     note_denial,
     place,
     raise_refusal,
@@ -86,6 +88,8 @@ class Process:
         """The number of calls of clients that have not returned."""
         self._proposed: list[str] = []
         """The commands of a sole leader that its log has not shown yet."""
+        self._logged: dict[str, None] = {}
+        """The commands that its log has had since the last observation, in their order."""
         self._unobserved: list[Message] = []
         self._has_started = self._is_on_timer = False
         self._before = INITIAL
@@ -108,6 +112,7 @@ class Process:
         main, sys.argv = sys.modules["__main__"], self.threads.arguments
         sys.modules.update(self.loop.modules)
         self._variables.enter()
+        self._watch_log()
         try:
             yield
         except SystemExit as error:
@@ -116,6 +121,8 @@ class Process:
             note_denial(error)
             raise
         finally:
+            if sys.getprofile() == self._note_logged:
+                sys.setprofile(None)
             current.loop = Files.current = None
             asyncio._set_running_loop(None)
             for name in self.loop.modules:
@@ -197,6 +204,7 @@ class Process:
         leads = self.state.role == "leader"
         if leads and not self.member.peers and self.outbox.states.has_snapshots:
             self._proposed.append(command)
+            self._watch_log()
 
         def done(_: object, error: Exception | None) -> None:
             is_precondition = isinstance(error, AssertionError) and (size or not leads)
@@ -212,6 +220,16 @@ class Process:
         else:
             self.spawn_client(self.server.propose, value, done=done)
         self.settle()
+
+    def _watch_log(self) -> None:
+        """Read the log at each call and return, if several commands may enter and leave it."""
+        if len(self._proposed) > 1 and self._has_started:
+            sys.setprofile(self._note_logged)
+
+    def _note_logged(self, frame: FrameType, *_: object) -> None:
+        if not is_ours(frame.f_code.co_filename):
+            with suppress(Exception):  # the Raft may be replacing a part of itself
+                self._logged |= dict.fromkeys(self.outbox.states.logged_commands())
 
     def forget_command(self, command: str) -> None:
         """Expect no entry for a proposed command."""
@@ -439,16 +457,18 @@ class Process:
 
     def _observe_new_entries(self, state: Snapshot) -> None:
         """A sole server can append, commit and discard entries within one callback. Those are its
-        own entries, and then the latest commands."""
+        own entries, and then the commands that `_watch_log` has seen, or the only one."""
         old = self.state
         if (hidden := state.snapshot_index - old.last_index) > 0 and state.role == "leader":
             for entry in state.log:
                 self.forget_command(entry["command"])
-            commands = ([None] * hidden + self._proposed)[-hidden:]
+            seen = [each for each in self._logged if each in self._proposed]
+            commands = ([None] * hidden + (seen or self._proposed))[-hidden:]
             entries = [{"term": state.snapshot_term, "command": each} for each in commands]
             log = [*old.log, *entries, *state.log]
             self.steps.observe(Snapshot(*state[:3], log, state.commit_index, *old[5:]), [])
-            self._proposed.clear()
+            self._proposed = [each for each in self._proposed if each not in commands]
+        self._logged.clear()
         for entry in state.between(old.last_index, state.last_index):
             self.forget_command(entry["command"])
 

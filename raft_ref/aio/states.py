@@ -162,6 +162,12 @@ class StateReader:
         self._raw, self._last = raw, self._last if state == self._last else state
         return self._last
 
+    def logged_commands(self) -> list[str]:
+        """The commands in the log. Unlike `read`, this learns nothing from a halfway update."""
+        log = self._state()[3]
+        entries = log.values() if isinstance(log, Mapping) else log
+        return [self._entry(each)["command"] for each in entries]
+
     def _inferred_vote(self, term: int, role: Any) -> Any:
         if self.cast_vote and self.cast_vote[0] > term:  # a crash has lost the term
             self.cast_vote = None

@@ -195,3 +195,44 @@ def test_a_lease_may_be_longer_if_a_new_leader_waits_for_it(tmp_path):
             driver.event("read", 1, read=1)
             (read,) = driver.event("heartbeat_timeout", 1)["key_value"]["reads"]
             assert read["lease"] == lease
+
+
+SOLE = f"""
+import sys
+sys.path.insert(0, {str(THREADED_STORE.parent)!r})
+from store import *
+
+class Mine(KeyValue):
+    # Its log discards each entry that a sole server commits.
+    def last_included(self):
+        index = 0 if self.peers else self.node.commit
+        return index, self.node.term_at(index)
+
+    def state(self):
+        state = KeyValue.state(self)
+        return state._replace(log=state.log[self.last_included()[0] :])
+
+    def client_write(self, key, value):
+        self.waiting = getattr(self, "waiting", dict())
+        self.waiting[value] = threading.Event()
+        if not self.peers and value != "v4":
+            self.waiting[value].wait()
+        for turn in self.options.get("order", "").split() * (value == "v4"):
+            self.waiting[turn].set()
+        return KeyValue.client_write(self, key, value)
+
+serve(Mine)
+"""
+
+
+@pytest.mark.parametrize("order", ["v1 v3", "v3 v1"])
+def test_a_sole_server_shows_the_entries_that_it_discards_at_once(tmp_path, order):
+    (tmp_path / "mine.py").write_text(SOLE)
+    with driving(tmp_path, "mine.py") as driver:
+        driver.request("init", protocol_version=1, nodes=[1], options={"order": order})
+        driver.event("election_timeout", 1)
+        driver.finish(1)
+        replies = [driver.event("propose", 1, command=it) for it in ("v1", "v3", "v4")]
+        logs = (reply["state"]["log"] for reply in [*replies, *driver.finish(1)])
+    commands = dict.fromkeys(entry["command"] for log in logs for entry in log)
+    assert [*filter(None, commands)] == ["v4", *order.split()]
