@@ -185,6 +185,13 @@ def test_odd_states_that_are_legal(name, found):
     assert found(LEGAL_STATES[name]) == []
 
 
+def test_a_log_from_zero_may_get_its_first_entry_after_a_restart(found):
+    run = WorldNotes().state(1, term=0, role="follower", commit=-1, log="", first=0).restart(1)
+    run.state(1, term=1, role="leader", commit=-1, log="", first=0).write(1, "v0001")
+    run.write(1, "v0002").state(1, commit=1, log="1:v0001 1:v0002", first=0)
+    assert found(run) == []
+
+
 def test_a_first_index_that_ignores_snapshots_is_a_mistake_of_the_adapter(found):
     with pytest.raises(TargetError, match="FirstIndex"):
         found(leading("1:v0001 1:v0002 1:v0003").state(1, log="1:v0003"))

@@ -59,6 +59,10 @@ func start(s *goroutines.Server) (raft goroutines.Raft, err error) {
 		raft.State = func() goroutines.State {
 			return goroutines.State{Term: n.term, Role: n.role, Commit: goroutines.Field(n, "commitIndex"), Log: n.log, FirstIndex: 0}
 		}
+	} else if is("counts-commits") {
+		raft.State = func() goroutines.State {
+			return goroutines.State{Term: n.term, Role: n.role, Commit: n.commitIndex, Log: n.log[1:], FirstIndex: 0}
+		}
 	} else if is("roles") {
 		raft.State = func() goroutines.State { return goroutines.State{Term: goroutines.Field(n, "term"), Role: n.role} }
 	}

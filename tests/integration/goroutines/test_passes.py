@@ -142,6 +142,10 @@ def test_a_cluster_that_begins_with_one_voter_gets_time_to_form(check, monkeypat
     assert not check("joins-late no-messages in-memory declares-memory")["causes"]
 
 
+def test_a_log_from_zero_with_a_count_of_commits_passes(check):
+    assert not check("counts-commits no-messages")["causes"]
+
+
 def test_a_pass_names_what_it_has_not_reached(check):
     left_out = {it["what"] for it in check("read")["scope"]["faults_left_out"]}
     assert {"removals of servers", "long logs"} & left_out == {"removals of servers"}

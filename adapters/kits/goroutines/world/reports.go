@@ -33,6 +33,8 @@ type progress struct {
 	// These tell which evidence of a commit the adapter has given so far.
 	showsApplied, showsCommit, showsLogValues bool
 	highestCommit                             int64
+	// If the first commit index is 0, and so is the index of a real entry, the Raft counts its commits.
+	commitsFromZero, hasEntryAtZero bool
 	// emptyApplications counts the applied commands without a value.
 	emptyApplications int
 	// wasTooSlow is set if the planner has given up on a cluster that did not begin to work.
@@ -133,6 +135,7 @@ func (w *world) changed(s *server, change *protocol.Change) {
 			w.candidatesFollow = true
 		}
 		fields["commit"], l.commit = *change.Commit, *change.Commit
+		w.commitsFromZero = w.commitsFromZero || !w.showsCommit && l.commit == 0
 		isNewCommit = w.showsCommit && l.commit > w.highestCommit
 		if isNewCommit || !w.showsCommit {
 			w.highestCommit = l.commit
@@ -140,10 +143,13 @@ func (w *world) changed(s *server, change *protocol.Change) {
 		w.showsCommit, w.hasCommitted = true, w.hasCommitted || isNewCommit
 	}
 	note("state", fields)
+	w.hasEntryAtZero = w.hasEntryAtZero || l.first == 0 && len(l.log) > 0 && l.log[0] != protocol.Entry{}
 	if (w.haveEnded || len(w.cutOff) > 0) && w.showsCommit {
-		for _, entry := range l.log[:max(0, min(int64(len(l.log)), l.commit-l.first+1))] {
+		for i, entry := range l.log[:max(0, min(int64(len(l.log)), l.commit-l.first+1))] {
 			l.committedProbe = l.committedProbe || w.hasProbe(entry.Values)
-			w.seeCommitted(entry.Values, "commits")
+			if l.first+int64(i) < l.commit || !(w.commitsFromZero && w.hasEntryAtZero) {
+				w.seeCommitted(entry.Values, "commits")
+			}
 		}
 	}
 	w.planner.seeChange(s, change, isNewCommit)

@@ -80,22 +80,21 @@ def with_first_values(notes: Iterable[Note]) -> Sequence[Note]:
     return [*map(restored, notes)]
 
 
-def numbering(notes: Iterable[Note]) -> tuple[int, int]:
+def numbering(notes: Sequence[Note]) -> tuple[int, int]:
     """Return the first index of a log that was never compacted, and by how much a reported commit
     index exceeds the index of the last committed entry.
 
     Some Rafts number their entries from 0, and count the committed ones. Their first commit index
     is then 0, although the log is empty.
     """
-    origin, commit, is_empty = None, None, False
-    for note in notes:
-        if type(note) is StateNote and note.life <= 1:
-            if commit is None and note.commit is not UNSET:
-                commit = note.commit
-            if note.log and note.log.add:
-                origin, (term, value) = note.log.first, note.log.add[0]
-                is_empty = note.log.start == origin and (term > 0 or bool(value))
-                break
-    if origin is None:
-        return 1, 0
-    return origin, int(is_empty and origin == 0 and commit == 0)
+    commit = None
+    # All servers may crash before the first entry. A later life may load a compacted log.
+    for note in sorted(notes_of(StateNote, notes), key=lambda it: it.life > 1):
+        if commit is None and note.commit is not UNSET:
+            commit = note.commit
+        if note.log and note.log.add:
+            origin, (term, value) = note.log.first, note.log.add[0]
+            is_empty = note.log.start == origin and (term > 0 or bool(value))
+            is_counted = is_empty and origin == 0 and commit == 0
+            return origin if note.life <= 1 else min(origin, 1), int(is_counted)
+    return 1, 0
