@@ -218,6 +218,15 @@ def test_a_story_lacks_the_warnings_that_a_passing_run_has_too(world, answer):
     assert ("[WRN] torn" in text, "no TLS" in text) == (True, False)
 
 
+def test_the_blocked_goroutines_of_a_stall_are_no_stack(world, answer):
+    dump = "\n\n".join(
+        f"goroutine {line} [sync.Mutex.Lock]:\nmain.{name}(...)\n\texample/raft.go:{line}"
+        for line, name in enumerate(("tick", "vote"), start=1)
+    )
+    world(healthy().note("stall", key="behind", text="it lags", stacks={"1": dump}).given())
+    assert "blocked in tick (raft.go:1), vote (raft.go:2)" in flat(answer(1, CONFORM))
+
+
 @pytest.mark.parametrize("why", ["", "the adapter switches them off"])
 def test_an_unsynced_write_is_told_only_if_power_losses_are_on(why, world, answer):
     notes = healthy().note("event", server=1, text="server 1 had not synced its last write to log")

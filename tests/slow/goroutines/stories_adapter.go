@@ -53,6 +53,18 @@ func giveUp() goroutines.Raft {
 func start(s *goroutines.Server) (goroutines.Raft, error) {
 	os.Chdir(s.Dir)
 	os.WriteFile("lock", []byte(strings.Repeat("x", s.Life)), 0o600)
+	if is("allocates") {
+		defer func() {
+			for _, name := range []string{"lock", "settings.1.tmp"} {
+				os.Remove(name)
+			}
+			os.WriteFile("spare", nil, 0o600)
+			os.Truncate("spare", 4096)
+			if is("writes") {
+				os.WriteFile("spare", []byte("data"), 0o600)
+			}
+		}()
+	}
 	if is("needs-name") && s.Life > 1 { // a second missing sync, with the same panic
 		if name, _ := os.ReadFile("name"); len(name) == 0 {
 			return giveUp(), nil

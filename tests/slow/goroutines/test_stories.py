@@ -93,6 +93,13 @@ def test_data_that_a_majority_has_deleted_is_named_with_its_servers(play):
     assert finding.summary.startswith("a majority has deleted acknowledged writes: no file and no")
 
 
+@pytest.mark.parametrize("writes", ["", "writes"])
+def test_a_file_that_is_only_allocated_has_no_unsynced_write(play, writes):
+    kill = {"at": 3 * SECOND, "kind": "kill", "servers": [1]}
+    events = play(f"allocates needs-no-settings {writes}", (kill,)).world.events
+    assert any("had not synced its last write to spare" in it.text for it in events) == bool(writes)
+
+
 def test_a_minority_that_has_erased_its_store_only_stalls(play):
     made = next(made for made, servers in blackouts(play, "deletes") if servers == 1)
     (finding,) = made.findings

@@ -107,7 +107,11 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 		w.noteCondition("restart")
 		// The writes survive, but the kill may have come between two that belong together.
 		if files, _ := s.disk.Unsynced(); it.Kind == kill && len(files) > 0 {
-			noteEvent(object{"server": s.id}, "server %d had not synced its last write to %s", s.id, strings.Join(files[:min(len(files), 2)], " and "))
+			text, hasData := fmt.Sprintf("server %d had not synced its last write to %s", s.id, strings.Join(files[:min(len(files), 2)], " and ")), false
+			noteEvent(object{"server": s.id}, "%s", text) // the checksums of saved runs include it
+			if s.disk.Read(func(name, data string) { hasData = hasData || data != "" && slices.Contains(files, name) }) == nil && !hasData {
+				note("allocation", object{"text": text})
+			}
 		}
 		w.stop(s, it.Kind)
 		w.startAfter(s, it.Lasts)

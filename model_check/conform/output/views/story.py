@@ -194,13 +194,15 @@ def _rule_row(finding: RunFinding) -> AnswerRow:
 
 
 def _stack_rows(cause: Cause[FindingGroup]) -> list[AnswerRow]:
-    """Return the calls of a blocked goroutine, and those of a crash that was not located."""
+    """Return the places of blocked goroutines, and the calls of a crash that was not located."""
     rows = {}
     for finding in filter(None, (cause.worst.finding, cause.worst.finding.harm)):
         is_noted = isinstance(finding.evidence, NotedFinding)
         if isinstance(finding.evidence, Crash | NotedFinding) and (is_noted or finding.moments):
             stack = finding.evidence.stack[: MOST_FRAMES if is_noted else None]
-            calls = " < ".join(f"{frame.function} ({frame.place})" for frame in stack)
+            # The world's stall has one place for each goroutine.
+            between = ", " if finding.rule == PROGRESS and not is_noted else " < "
+            calls = between.join(f"{frame.function} ({frame.place})" for frame in stack)
             if finding.rule == PROGRESS or is_noted:
                 rows["blocked in"] = calls
             elif not (cause.location and cause.location.stack):

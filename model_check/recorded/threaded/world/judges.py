@@ -355,4 +355,5 @@ def _events(
     for term, note in states.elections.items():
         text = f"server {note.server} becomes leader of term {term}"
         moments[term] = Moment(note.t, note.line, note.server, text)
-    return [*events_of(notes, moments)]
+    untold = {(it["t"], it["text"]) for it in map(_decoded, ended.notes.get("allocation", ()))}
+    return [it for it in events_of(notes, moments) if (it.time, it.text) not in untold]
