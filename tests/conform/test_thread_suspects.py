@@ -21,25 +21,30 @@ CODE = {
     "resolve": "r.pending[applied] <- result",
     "apply": "r.lastApplied++",
     "handleRead": "work()",
+    "campaign": "r.role = Candidate",
+    "save": "if mustSync { work() }",
+    "countAppendStats": "s.leader = leader",
+    "handleAppend": "work()",
 }
 SOURCE = "package raft\n" + "".join(f"func {it}() {{\n\t{CODE[it]}\n}}\n" for it in CODE)
 TABLE = ProbeTable(
     {"raft.go": SOURCE}, [SourceProbe("raft.go", 3 * at + 3, 3 * at + 3) for at in range(len(CODE))]
 )
 STEPS = [
-    ProbedStep(1, 2, frozenset({0, 2})),
-    ProbedStep(10, 1, frozenset({1, 3, 4})),
-    ProbedStep(30, 1, frozenset({5, 6})),
+    ProbedStep(1, 2, frozenset({0, 2, 7})),
+    ProbedStep(10, 1, frozenset({1, 3, 4, 8})),
+    ProbedStep(30, 1, frozenset({5, 6, 9, 10})),
 ]
+RESTART = StoryEvent(20, "fault", "server 1 restarts")
 ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
 SNAPSHOT = StoryEvent(9, "fault", "an operator calls snapshot at server 1")
 
 
-def names(rule, key="", events=(), needs=frozenset(), earlier="a"):
+def names(rule, key="", events=(), needs=frozenset(), earlier="a", steps=STEPS):
     finding = observed_finding(rule, key, Moment(10, 0, 1, earlier), Moment(30, 0, 1, "b"))
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
-    ranking = FunctionRanking(TABLE, [step.blocks for step in STEPS])
-    run = weighted_run(finding, needs, STEPS, events)
+    ranking = FunctionRanking(TABLE, [step.blocks for step in steps])
+    run = weighted_run(finding, needs, steps, events)
     return [it.name for it in SuspectPlaces(build, None).location(1, ranking, run).functions]
 
 
@@ -62,3 +67,19 @@ def test_a_snapshot_counts_only_in_a_shortened_run(needs, first):
 def test_a_log_that_a_restart_has_changed_points_to_the_store():
     restart = StoryEvent(10.5, "fault", "server 1 restarts")
     assert names("LogMatching", "", [restart], earlier="server 1 comes back with")[0] == "truncate"
+
+
+def test_a_function_that_only_measures_is_not_suspicious():
+    found = names("Progress", "behind")
+    assert found[0] == "handleAppend"
+    assert "countAppendStats" not in found[:3]
+
+
+def test_a_server_that_lags_since_its_restart_points_to_its_sync():
+    assert names("Progress", "behind", [RESTART])[0] == "save"
+
+
+def test_a_stall_points_to_the_last_election_only_if_no_other_follows():
+    stalled = {"rule": "Progress", "key": "behind", "earlier": "server 1 is a candidate"}
+    assert names(**stalled)[0] == "campaign"
+    assert names(**stalled, steps=[*STEPS, ProbedStep(30, 2, frozenset({7}))])[0] != "campaign"

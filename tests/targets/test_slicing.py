@@ -120,3 +120,13 @@ ELECTED = (1, "campaign"), (2, "vote"), (1, "poll propose")
 )
 def test_a_lost_entry_is_traced_to_the_first_step_without_support(steps, expected):
     assert named("LeaderCompleteness", CLUSTER, *steps)[0] == expected
+
+
+def test_requests_in_flight_are_no_waiting_clients():
+    code = {"reply": "r.inflight.Done(commit)", "maybeSendAppend": "pr.Inflights.Add(r.commit)"}
+    assert named("ClientAnswers", code, (1, "reply"), (1, "maybeSendAppend")) == ["reply"]
+
+
+def test_the_last_condition_of_a_read_is_its_wait_for_the_state_machine():
+    code = {"step": "if m.Type == ReadIndex { work() }", "readLoop": "if applied < given { f() }"}
+    assert named("LinearizableReads", code, (1, "readLoop step")) == ["readLoop", "step"]

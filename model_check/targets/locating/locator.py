@@ -19,6 +19,7 @@ from tempfile import NamedTemporaryFile
 from msgspec import structs
 
 from model_check.findings.location import CauseLocation
+from model_check.kernel.actions import Deliver
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
 from model_check.raft.age import age_of
@@ -41,7 +42,7 @@ from model_check.targets.locating.recording import (
     run_spectra,
 )
 from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.targets.locating.topics import topic_of
+from model_check.targets.locating.topics import INSTALLS, TAKES, Effect, topic_of
 from model_check.targets.probed import ProbedBuild
 from spec.monitor.run import RuleViolation
 
@@ -131,7 +132,8 @@ class SourceLocator:
         servers = None, *(moment.node for moment in run.moments)
         last = Span(servers[decisive], decisive)  # the number of an action is its time
         spans = windows(last, last, since=decisive - 1, restart=decisive)
-        effects = Slice(topic.effects, [*map(ProbedStep, count(), servers, steps)], spans)
+        likeliest = [*_snapshot_effects(run, last, violated), *topic.effects]
+        effects = Slice(likeliest, [*map(ProbedStep, count(), servers, steps)], spans)
         weights = step_weights(run, decisive)
         weighted = WeightedRun(steps, weights, explanation, [topic.words], slice=effects)
         location = self._places.location(cause, ranking, weighted, crash, diverging=diverging)
@@ -180,3 +182,15 @@ class SourceLocator:
                     if outcome_change(moment.outcome, outcome, is_exact=False):
                         return number
         return None
+
+
+def _snapshot_effects(run: AdapterReplay, last: Span, violated: str) -> Iterator[Effect]:
+    """Yield the taking of a snapshot that changes the term of a committed entry, and the
+    installation of a snapshot at a server whose state machine is then wrong."""
+    for moment in run.moments[: int(last.until)]:
+        if moment.node == last.server and moment.before and moment.outcome:
+            old, new = moment.before.log, moment.outcome.state.log
+            if isinstance(moment.action, Deliver) and "Snapshot" in moment.action.message.kind:
+                yield from [INSTALLS] * (violated == "StateMachineOrder")
+            elif (it := old.entry_at(new.snapshot_index)) and it.term != new.snapshot_term:
+                yield from TAKES

@@ -32,6 +32,8 @@ class Effect(NamedTuple):
     alone: str = ""
     """A pattern for what another server must do first. If it is given, the effect counts only if
     the last server to have done that is the same server."""
+    has_ceased: bool = False
+    """Whether it counts only if the later half of the steps lacks it."""
 
 
 class Topic(NamedTuple):
@@ -86,6 +88,8 @@ _VOTES = [it._replace(window="any server") for it in (_COMPARES, _GRANTS._replac
 _TAKES_OFFICE = r"[._]\w*(?:become|to)_?leader\(", _assigns("state|role", r"(?=[\w.:'\"]*leader)")
 _WINS = [Effect("makes the server leader", it) for it in _TAKES_OFFICE]
 _WINS_ALONE = [it._replace(window="any server", alone=_assigns(_VOTE)) for it in _WINS]
+_CAMPAIGNS = _assigns("state|role", r"(?=[\w.:'\"]*candidate)")
+STAYS_CANDIDATE = Effect("starts the last election", _CAMPAIGNS, "", "any server", has_ceased=True)
 # Replication.
 _SPLICES = _assigns(_LOG, r"(?=.*[\[(+])") + rf"|(?:{_LOG})(?:\[.*\]|\+)=(?!=)"
 _CHANGES_LOG = (
@@ -112,15 +116,20 @@ _GROWS = rf"{_SPLICES}|^.*(?:{_LOG})\.(?:app|ext)end\("
 _CUTS = Effect(
     "cuts the stored log", window="before restart", name="trunc|compact|delete_?(?:entr|range|log)"
 )
+SYNCS = Effect("decides whether to sync", "if.*(?:must|needs?|should)_?sync", "", "before restart")
 INSTALLS = Effect("installs the snapshot", name="^(?!send).*install_?snap|handle_?snap|restore")
 _TAKES = Effect("takes the snapshot", r"\.(?:get_?)?snapshot\(", "index|appl", "any server")
 TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)_?snap|compact")
 # The state machine and its clients.
 _APPLIES = Effect("moves the applied index", _assigns("(?:last_?)?applied_?(?:index|idx)?"))
 _WAITERS = r"\._*\w*(?:pending|waiting|waiter|inflight|callback|future|notif)\w*[.\[]"
-_ANSWERS = Effect("answers the client", _WAITERS, "appl|commit", "earlier")
+_NO_SENDER = "^(?!.*(?:send_?(?:app|entr)|replicat))"  # its requests are in flight, too
+_ANSWERS = Effect("answers the client", _WAITERS, "appl|commit", "earlier", _NO_SENDER)
 _OF_READS = r"read_?(?:index|only)|pending_?read|(?<!re)lease|(?:verify|confirm)_?leader"
-_READS = Effect("decides on the read", f"(?:if|case).*(?:{_OF_READS})", name="^(?!.*config|new)")
+_READS = [
+    Effect("lets the read wait for the applied index", "if.*appl.*[<>]", name="read(?!y)"),
+    Effect("decides on the read", f"(?:if|case).*(?:{_OF_READS})", name="^(?!.*config|new)"),
+]
 
 _STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
 _COMMITTING = "^(?!appl).*commit|match|repl[iy]|resp|result|quorum|major"
@@ -148,7 +157,7 @@ _TOPICS = (
     Topic("SNAPSHOT-.*", "snap|compact|restor", [INSTALLS]),
     Topic("ClientAnswers/repeated-write", "submit|retr|forward|session|dup"),
     Topic("ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", [_ANSWERS]),
-    Topic("LinearizableReads|READ-.*|LEASE-.*", "read|lease|get|query|exec", [_READS]),
+    Topic("LinearizableReads|READ-.*|LEASE-.*", "read|lease|get|query|exec", _READS),
     Topic("StateMachine.*|APPLY-.*", "appl|commit|restor", [_APPLIES]),
     Topic("Progress/.*no-commit", "commit|quorum|major"),
     Topic("Progress/behind", "append|replic|snap"),

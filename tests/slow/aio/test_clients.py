@@ -1,5 +1,6 @@
 """Whole checks of a key-value store: planted bugs are found, and correct styles conform."""
 
+import shutil
 import subprocess
 import sys
 
@@ -8,6 +9,7 @@ import pytest
 from tests.aio.test_clients import STORE, THREADED_STORE
 from tests.slow.aio import test_threads
 from tests.slow.aio.test_checks import check
+from tests.support.answers import flat
 
 BUGS = [
     "bug=ok-at-append",
@@ -98,3 +100,17 @@ def test_a_deposed_leader_may_answer_only_within_its_lease(tmp_path):
     assert stale.stdout.startswith("violates: LinearizableReads"), stale.stderr
     assert "LateRead" in stale.stdout
     assert replay("reads=lease").returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("bug", "does"),
+    [("install-skips-restore", "installs"), ("snapshot-has-current-term", "takes")],
+)
+def test_a_wrong_snapshot_is_the_first_place_to_look(tmp_path, monkeypatch, bug, does):
+    monkeypatch.delenv("RAFT_REF_VERBOSE")
+    shutil.copytree(STORE, tmp_path, dirs_exist_ok=True)  # only a project's code is located
+    flags = "--depth=quick", "--stop-at-first", "--workers=1"
+    adapter = sys.executable, "check.py", f"bug={bug}"
+    command = sys.executable, "-m", "model_check", "conform", *flags, "--", *adapter
+    answer = flat(subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout)  # noqa: S603
+    assert answer.partition("look at ")[2].partition(";")[0].endswith(f"{does} the snapshot")
