@@ -17,7 +17,7 @@ from model_check.recorded.threaded.world.remarks import COMES_BACK
 from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.locating.ranking import WeightedRun
 from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.targets.locating.topics import INSTALLS, STAYS_CANDIDATE, SYNCS, TAKES, topic_of
+from model_check.targets.locating.topics import INSTALLS, SYNCS, TAKES, topic_of
 
 _WORDS_OF_CONDITION = {
     **dict.fromkeys(("clock jump", "clock drift"), "lease|clock|time"),
@@ -75,10 +75,9 @@ def weighted_run(
     ]
     if finding.rule == PROGRESS:
         heavy = [(number, 1) for number in range(len(steps))[-STALLED_STEPS:]]
-        roles = " ".join(it.text for it in finding.moments)
-        effects = [STAYS_CANDIDATE] * ("is a candidate" in roles and "is a leader" not in roles)
+        words += ["elect|campaign"] * any("is a candidate" in it.text for it in finding.moments)
         # A server that lags since its restart may have forgotten entries that it had acknowledged.
-        effects += [SYNCS] * (finding.signature.key == "behind" and restart < inf)
+        effects = [SYNCS] * (finding.signature.key == "behind" and restart < inf)
     elif changes or finding.rule.startswith(("RESTART-", "StateMachine")):
         life = Span(last.server, after=nextafter(restart, 0)).numbers_in(steps)
         heavy += ((number, 1) for number in life[-STARTING_STEPS:])

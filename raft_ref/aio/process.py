@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import count
-from types import FrameType
 from typing import Any
 
 from raft_ref.adapter import Unsupported
@@ -88,8 +87,7 @@ class Process:
         """The number of calls of clients that have not returned."""
         self._proposed: list[str] = []
         """The commands of a sole leader that its log has not shown yet."""
-        self._logged: dict[str, None] = {}
-        """The commands that its log has had since the last observation, in their order."""
+        self._logged: dict[str, None] = {}  # the commands in its log since the last observation
         self._unobserved: list[Message] = []
         self._has_started = self._is_on_timer = False
         self._before = INITIAL
@@ -226,7 +224,7 @@ class Process:
         if len(self._proposed) > 1 and self._has_started:
             sys.setprofile(self._note_logged)
 
-    def _note_logged(self, frame: FrameType, *_: object) -> None:
+    def _note_logged(self, frame: Any, *_: object) -> None:
         if not is_ours(frame.f_code.co_filename):
             with suppress(Exception):  # the Raft may be replacing a part of itself
                 self._logged |= dict.fromkeys(self.outbox.states.logged_commands())

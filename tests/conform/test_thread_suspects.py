@@ -40,11 +40,11 @@ ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
 SNAPSHOT = StoryEvent(9, "fault", "an operator calls snapshot at server 1")
 
 
-def names(rule, key="", events=(), needs=frozenset(), earlier="a", steps=STEPS):
+def names(rule, key="", events=(), needs=frozenset(), earlier="a"):
     finding = observed_finding(rule, key, Moment(10, 0, 1, earlier), Moment(30, 0, 1, "b"))
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
-    ranking = FunctionRanking(TABLE, [step.blocks for step in steps])
-    run = weighted_run(finding, needs, steps, events)
+    ranking = FunctionRanking(TABLE, [step.blocks for step in STEPS])
+    run = weighted_run(finding, needs, STEPS, events)
     return [it.name for it in SuspectPlaces(build, None).location(1, ranking, run).functions]
 
 
@@ -79,7 +79,6 @@ def test_a_server_that_lags_since_its_restart_points_to_its_sync():
     assert names("Progress", "behind", [RESTART])[0] == "save"
 
 
-def test_a_stall_points_to_the_last_election_only_if_no_other_follows():
-    stalled = {"rule": "Progress", "key": "behind", "earlier": "server 1 is a candidate"}
-    assert names(**stalled)[0] == "campaign"
-    assert names(**stalled, steps=[*STEPS, ProbedStep(30, 2, frozenset({7}))])[0] != "campaign"
+def test_a_stalled_candidate_points_to_elections():
+    assert names("Progress", "no-commit")[0] != "campaign"
+    assert names("Progress", "no-commit", earlier="server 1 is a candidate")[0] == "campaign"

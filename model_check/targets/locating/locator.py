@@ -42,7 +42,7 @@ from model_check.targets.locating.recording import (
     run_spectra,
 )
 from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.targets.locating.topics import INSTALLS, TAKES, Effect, topic_of
+from model_check.targets.locating.topics import INSTALLS, TAKES, topic_of
 from model_check.targets.probed import ProbedBuild
 from spec.monitor.run import RuleViolation
 
@@ -132,7 +132,14 @@ class SourceLocator:
         servers = None, *(moment.node for moment in run.moments)
         last = Span(servers[decisive], decisive)  # the number of an action is its time
         spans = windows(last, last, since=decisive - 1, restart=decisive)
-        likeliest = [*_snapshot_effects(run, last, violated), *topic.effects]
+        likeliest = topic.effects  # unless the server has got or made a wrong snapshot
+        for it in run.moments[:decisive]:
+            if it.node == last.server and it.before and it.outcome:
+                old, new = it.before.log, it.outcome.state.log
+                if isinstance(it.action, Deliver) and "Snapshot" in it.action.message.kind:
+                    likeliest = [*[INSTALLS] * (violated == "StateMachineOrder"), *likeliest]
+                elif (end := old.entry_at(new.snapshot_index)) and end.term != new.snapshot_term:
+                    likeliest = [*TAKES, *likeliest]
         effects = Slice(likeliest, [*map(ProbedStep, count(), servers, steps)], spans)
         weights = step_weights(run, decisive)
         weighted = WeightedRun(steps, weights, explanation, [topic.words], slice=effects)
@@ -182,15 +189,3 @@ class SourceLocator:
                     if outcome_change(moment.outcome, outcome, is_exact=False):
                         return number
         return None
-
-
-def _snapshot_effects(run: AdapterReplay, last: Span, violated: str) -> Iterator[Effect]:
-    """Yield the taking of a snapshot that changes the term of a committed entry, and the
-    installation of a snapshot at a server whose state machine is then wrong."""
-    for moment in run.moments[: int(last.until)]:
-        if moment.node == last.server and moment.before and moment.outcome:
-            old, new = moment.before.log, moment.outcome.state.log
-            if isinstance(moment.action, Deliver) and "Snapshot" in moment.action.message.kind:
-                yield from [INSTALLS] * (violated == "StateMachineOrder")
-            elif (it := old.entry_at(new.snapshot_index)) and it.term != new.snapshot_term:
-                yield from TAKES

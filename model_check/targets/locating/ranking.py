@@ -38,7 +38,6 @@ execute it."""
 ON_STACK, ON_TOPIC, OFF_TOPIC = 3, 4, 0.1
 """The factors for a function on the stack of a crash, for one with a telling name, and for a block
 without a word of Raft, as in a transport or a codec, or in a function that only measures."""
-_MEASURES = re.compile(r"(?i)stats|statistic|metric").search
 _OF_RAFT = re.compile("(?i)term(?!i)|vote|commit|leader|entr[yi]|snap|quorum|appl[yi]|index|match")
 _ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
 _IS_IDLE = re.compile(r"[#)\]}]|print\(|[\w.]+\.(trace|debug|info|warn|warning|error|flush)\(")
@@ -123,9 +122,8 @@ class FunctionRanking:
                 name = function.name.rpartition(".")[2].lower()
                 fits = sum(bool(re.search(words, name)) for words in run.words)
                 is_of_raft = fits or any(map(_OF_RAFT.search, self._code[block].values()))
-                score *= (
-                    ON_TOPIC**fits if is_of_raft and not _MEASURES(function.name) else OFF_TOPIC
-                )
+                only_measures = re.search("(?i)stats|statistic|metric", function.name)
+                score *= ON_TOPIC**fits if is_of_raft and not only_measures else OFF_TOPIC
                 by_function[function].append((score, block))
         suspects = (
             SuspectFunction(function, self._line_in(blocks), sum(score for score, _ in blocks))

@@ -93,8 +93,6 @@ class Slice(NamedTuple):
             numbers = self.spans[effect.window].numbers_in(steps)
             if effect.along:
                 numbers = [*islice(having(Effect("", effect.along), numbers), 1)]
-            if effect.has_ceased and any(True for _ in having(effect, numbers[: len(steps) // 2])):
-                continue
             for number in having(effect, numbers):
                 causes = having(Effect("", effect.alone), range(number, -1, -1))
                 server = next((steps[it].server for it in causes), None)

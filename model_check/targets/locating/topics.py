@@ -32,8 +32,6 @@ class Effect(NamedTuple):
     alone: str = ""
     """A pattern for what another server must do first. If it is given, the effect counts only if
     the last server to have done that is the same server."""
-    has_ceased: bool = False
-    """Whether it counts only if the later half of the steps lacks it."""
 
 
 class Topic(NamedTuple):
@@ -88,8 +86,6 @@ _VOTES = [it._replace(window="any server") for it in (_COMPARES, _GRANTS._replac
 _TAKES_OFFICE = r"[._]\w*(?:become|to)_?leader\(", _assigns("state|role", r"(?=[\w.:'\"]*leader)")
 _WINS = [Effect("makes the server leader", it) for it in _TAKES_OFFICE]
 _WINS_ALONE = [it._replace(window="any server", alone=_assigns(_VOTE)) for it in _WINS]
-_CAMPAIGNS = _assigns("state|role", r"(?=[\w.:'\"]*candidate)")
-STAYS_CANDIDATE = Effect("starts the last election", _CAMPAIGNS, "", "any server", has_ceased=True)
 # Replication.
 _SPLICES = _assigns(_LOG, r"(?=.*[\[(+])") + rf"|(?:{_LOG})(?:\[.*\]|\+)=(?!=)"
 _CHANGES_LOG = (
@@ -123,13 +119,10 @@ TAKES = _TAKES, Effect(_TAKES.does, window="any server", name="(?:take|create|^)
 # The state machine and its clients.
 _APPLIES = Effect("moves the applied index", _assigns("(?:last_?)?applied_?(?:index|idx)?"))
 _WAITERS = r"\._*\w*(?:pending|waiting|waiter|inflight|callback|future|notif)\w*[.\[]"
-_NO_SENDER = "^(?!.*(?:send_?(?:app|entr)|replicat))"  # its requests are in flight, too
-_ANSWERS = Effect("answers the client", _WAITERS, "appl|commit", "earlier", _NO_SENDER)
+_ANSWERS = Effect("answers the client", _WAITERS, "appl|commit", "earlier", "^(?!.*send_?app)")
 _OF_READS = r"read_?(?:index|only)|pending_?read|(?<!re)lease|(?:verify|confirm)_?leader"
-_READS = [
-    Effect("lets the read wait for the applied index", "if.*appl.*[<>]", name="read(?!y)"),
-    Effect("decides on the read", f"(?:if|case).*(?:{_OF_READS})", name="^(?!.*config|new)"),
-]
+_WAITS = Effect("lets the read wait for the applied index", "if.*appl.*[<>]", name="read(?!y)")
+_READS = Effect("decides on the read", f"(?:if|case).*(?:{_OF_READS})", name="^(?!.*config|new)")
 
 _STORAGE = "persist|stor|save|sync|flush|load|recover|replay|wal|open"
 _COMMITTING = "^(?!appl).*commit|match|repl[iy]|resp|result|quorum|major"
@@ -157,7 +150,7 @@ _TOPICS = (
     Topic("SNAPSHOT-.*", "snap|compact|restor", [INSTALLS]),
     Topic("ClientAnswers/repeated-write", "submit|retr|forward|session|dup"),
     Topic("ClientAnswers", "pending|wait|notif|signal|resolve|future|appl|propos|exec", [_ANSWERS]),
-    Topic("LinearizableReads|READ-.*|LEASE-.*", "read|lease|get|query|exec", _READS),
+    Topic("LinearizableReads|READ-.*|LEASE-.*", "read|lease|get|query|exec", [_WAITS, _READS]),
     Topic("StateMachine.*|APPLY-.*", "appl|commit|restor", [_APPLIES]),
     Topic("Progress/.*no-commit", "commit|quorum|major"),
     Topic("Progress/behind", "append|replic|snap"),

@@ -3,9 +3,8 @@
 // note has a real time, a process id or a temporary path, so that equal runs have equal notes.
 //
 //	item, faults_end  the schedule; see schedule.go
-//	allocation        the event with this text is about files that have only zeros, so no story tells it
 //	aim, loss         the circumstances of an item; a crash takes unsynced changes of a file
-//	event             a consequence of an item, or a step of the fault-free phase, in words
+//	event             a consequence of an item, or a step of the fault-free phase, in words; allocation hides it
 //	life              a server starts, or ends
 //	disk_error        the first error of a life's storage
 //	state, applied    a server's reports; see reports.go

@@ -33,8 +33,7 @@ type progress struct {
 	// These tell which evidence of a commit the adapter has given so far.
 	showsApplied, showsCommit, showsLogValues bool
 	highestCommit                             int64
-	// If the first commit index is 0, and so is the index of a real entry, the Raft counts its commits.
-	commitsFromZero, hasEntryAtZero bool
+	commitsFromZero, hasEntryAtZero           bool // with both, the commit index is a count of entries
 	// emptyApplications counts the applied commands without a value.
 	emptyApplications int
 	// wasTooSlow is set if the planner has given up on a cluster that did not begin to work.

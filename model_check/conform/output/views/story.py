@@ -200,8 +200,9 @@ def _stack_rows(cause: Cause[FindingGroup]) -> list[AnswerRow]:
         is_noted = isinstance(finding.evidence, NotedFinding)
         if isinstance(finding.evidence, Crash | NotedFinding) and (is_noted or finding.moments):
             stack = finding.evidence.stack[: MOST_FRAMES if is_noted else None]
-            # The world's stall has one place for each goroutine.
-            between = ", " if finding.rule == PROGRESS and not is_noted else " < "
+            between = (
+                ", " if finding.rule == PROGRESS and not is_noted else " < "
+            )  # goroutines or calls
             calls = between.join(f"{frame.function} ({frame.place})" for frame in stack)
             if finding.rule == PROGRESS or is_noted:
                 rows["blocked in"] = calls

@@ -95,6 +95,5 @@ def numbering(notes: Sequence[Note]) -> tuple[int, int]:
         if note.log and note.log.add:
             origin, (term, value) = note.log.first, note.log.add[0]
             is_empty = note.log.start == origin and (term > 0 or bool(value))
-            is_counted = is_empty and origin == 0 and commit == 0
-            return origin if note.life <= 1 else min(origin, 1), int(is_counted)
+            return min(origin, 1) if note.life > 1 else origin, is_empty * (origin == commit == 0)
     return 1, 0
