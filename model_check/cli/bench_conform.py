@@ -29,13 +29,8 @@ from model_check.bench.real_bugs.text import (
     speeds_table,
     totals_table,
 )
-from model_check.bench.report import (
-    BugsBenchReport,
-    ConformBenchReport,
-)
-from model_check.bench.text import (
-    conform_table,
-)
+from model_check.bench.report import BugsBenchReport, ConformBenchReport
+from model_check.bench.text import conform_table
 from model_check.cli.bench_searches import bench_searches
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.bench import against_option, installations, measuring

@@ -18,9 +18,7 @@ from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
 from model_check.plan.plan import SEARCHES
-from model_check.plan.search import (
-    RandomRuns,
-)
+from model_check.plan.search import RandomRuns
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs

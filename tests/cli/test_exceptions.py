@@ -16,9 +16,7 @@ import raft_ref
 import spec
 from model_check.recorded.traces.steps import Place
 from model_check.runs.healing.goals import NO_LEADER
-from model_check.stepped.confirming.determinism import (
-    RunInputs,
-)
+from model_check.stepped.confirming.determinism import RunInputs
 from model_check.stepped.protocol.cluster import Adapter
 
 SAMPLES: dict[str, object] = {

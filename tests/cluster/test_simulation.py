@@ -27,11 +27,7 @@ from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.replies import Count
 from raft_ref.cluster.server.server import Batch, Input, Server
 from raft_ref.cluster.server.settled import SettledMembers
-from raft_ref.cluster.simulation import (
-    SimulationOutcome,
-    SimulationScale,
-    simulate,
-)
+from raft_ref.cluster.simulation import SimulationOutcome, SimulationScale, simulate
 from raft_ref.cluster.simulation.host import Host
 from raft_ref.types import NodeId
 from tests.support.cluster_bugs import BUGS, EVERYTHING, Bug

@@ -2,13 +2,7 @@
 
 from __future__ import annotations
 
-from raft_ref import (
-    AppendEntries,
-    AppendEntriesReply,
-    Entry,
-    Follower,
-    RequestVote,
-)
+from raft_ref import AppendEntries, AppendEntriesReply, Entry, Follower, RequestVote
 from tests.support.cluster import acknowledgement, appends, entries_of, established, sent
 
 # --- lost, delayed and duplicated messages ---------------------------------------------------

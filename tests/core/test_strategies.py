@@ -8,18 +8,8 @@ import sys
 import pytest
 from hypothesis import find, given
 
-from model_check.raft.strategies import (
-    logs,
-    messages,
-    messages_to,
-    node_states,
-)
-from raft_ref import (
-    Candidate,
-    Config,
-    Log,
-    NodeState,
-)
+from model_check.raft.strategies import logs, messages, messages_to, node_states
+from raft_ref import Candidate, Config, Log, NodeState
 
 
 def test_a_cluster_of_one_has_no_candidate_and_no_messages() -> None:

@@ -26,10 +26,7 @@ from model_check.plan.consequences import with_consequences
 from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.plan.execution import run_plan
 from model_check.plan.plan import plan_of
-from model_check.plan.search import (
-    Depth,
-    ExhaustiveSearch,
-)
+from model_check.plan.search import Depth, ExhaustiveSearch
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

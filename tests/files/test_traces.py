@@ -13,15 +13,7 @@ from tests.support.etcd_traces import random_etcd_trace
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import random_trace
-from tests.support.trace_lines import (
-    BEAT,
-    SPARSE,
-    START,
-    TIMEOUT,
-    receives,
-    sends,
-    showing,
-)
+from tests.support.trace_lines import BEAT, SPARSE, START, TIMEOUT, receives, sends, showing
 
 LOST_VOTE = (TRACES / "raftos.ndjson").read_text().splitlines()
 CORRECT = [line.decode().strip() for line in random_trace(3, 40, 3)]

@@ -8,13 +8,7 @@ from model_check.proof.interpreter.evaluation import Valuation
 from model_check.proof.interpreter.terms import INDEXES, TRUE, variable
 from model_check.proof.interpreter.unrolling import Unrolling
 from model_check.proof.interpreter.values import Stretch, SymSequence, set_of
-from tests.interpreter.test_interpreter import (
-    ELEMENT,
-    MEMBER,
-    SIZE,
-    N,
-    interpreted,
-)
+from tests.interpreter.test_interpreter import ELEMENT, MEMBER, SIZE, N, interpreted
 
 INPUTS = [
     (0, (), ()),

@@ -21,14 +21,7 @@ from model_check.kernel.system import System
 from raft_ref import Follower
 from raft_ref import node as core
 from spec.property_forms import AtMost, PairProperty, Property, Step
-from tests.support.engines import (
-    both_agree,
-    both_refuse,
-    by_reference,
-    compiled,
-    named,
-    summary,
-)
+from tests.support.engines import both_agree, both_refuse, by_reference, compiled, named, summary
 from tests.support.random_systems import ImpureNodes, RandomSystem, random_systems
 from tests.support.toys import (
     Counters,

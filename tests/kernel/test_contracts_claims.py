@@ -12,10 +12,7 @@ from model_check.kernel.engine.search import EngineOptions
 from model_check.kernel.explore import UNLIMITED, AsymmetryError, UnsoundReductionError
 from model_check.kernel.node import Outcome, T
 from spec.property_forms import HistoryProperty, Property, Renaming, Step
-from tests.support.engines import (
-    both_agree,
-    compiled,
-)
+from tests.support.engines import both_agree, compiled
 from tests.support.toys import Counters, NeverCountsDown, Nondeterministic, Ping, counters
 
 ToyEvent = str | Ping

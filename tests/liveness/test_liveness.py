@@ -19,11 +19,7 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.dead_ends import find_dead_ends
 from model_check.liveness.known import CHAIN, DEAF_SERVER, KNOWN_CASES
 from model_check.liveness.lasso import LAPS
-from model_check.liveness.mutants import (
-    LIVENESS_BUGS,
-    NEEDED_FOR_LIVENESS,
-    run_liveness_bug,
-)
+from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS, run_liveness_bug
 from model_check.liveness.quotient import TermQuotient
 from model_check.liveness.step_bugs import STEP_BUGS, run_step_bug
 from model_check.liveness.table import FEATURE_SETS, core_column, features_in, table_rows

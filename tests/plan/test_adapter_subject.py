@@ -17,11 +17,7 @@ from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
 from model_check.plan.garbage import MOST_GROWTH
 from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
-from model_check.plan.search import (
-    ExhaustiveSearch,
-    RivalRuns,
-    SimulatedRuns,
-)
+from model_check.plan.search import ExhaustiveSearch, RivalRuns, SimulatedRuns
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.guided.search import GuidedSearch

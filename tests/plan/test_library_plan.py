@@ -10,11 +10,7 @@ from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import likeliest_first, plan_of, with_scenes, with_servers
 from model_check.plan.results import SearchFinding
 from model_check.plan.runs import DISKS
-from model_check.plan.search import (
-    ExhaustiveSearch,
-    GuidedRuns,
-    SimulatedRuns,
-)
+from model_check.plan.search import ExhaustiveSearch, GuidedRuns, SimulatedRuns
 from model_check.plan.shares import trimmed
 from tests.plan.test_plan import Prepared
 

@@ -20,12 +20,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
-from model_check.runs.consequences.causes import (
-    Blame,
-    all_causes,
-    rules_to_blame,
-    single_causes,
-)
+from model_check.runs.consequences.causes import Blame, all_causes, rules_to_blame, single_causes
 from model_check.runs.failures import MOST_FAILURES, TOO_MANY, is_known
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.earlier_violations import EarlierViolations

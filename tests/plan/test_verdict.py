@@ -10,11 +10,7 @@ from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
 from model_check.plan import verdict
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import (
-    ExhaustiveSearch,
-    GuidedRuns,
-    SimulatedRuns,
-)
+from model_check.plan.search import ExhaustiveSearch, GuidedRuns, SimulatedRuns
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.raft.bounds import Bounds
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER

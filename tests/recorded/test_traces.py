@@ -16,9 +16,7 @@ from model_check.recorded.traces.judge import judge_trace
 from model_check.recorded.traces.native import reader
 from model_check.recorded.traces.steps import TraceError
 from model_check.recorded.traces.verdict import NEVER_SENT, TraceVerdict
-from raft_ref import (
-    Receive,
-)
+from raft_ref import Receive
 from spec import formats
 from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import Profile

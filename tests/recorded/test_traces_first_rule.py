@@ -8,19 +8,10 @@ from typing import Any
 
 import pytest
 
-from raft_ref import (
-    Candidate,
-    Entry,
-    Follower,
-    IndexMap,
-    Leader,
-    NodeState,
-)
+from raft_ref import Candidate, Entry, Follower, IndexMap, Leader, NodeState
 from spec.monitor.run import RunMonitor
 from tests.support.recorded_runs import random_run
-from tests.support.trace_lines import (
-    verdict_on,
-)
+from tests.support.trace_lines import verdict_on
 from tests.support.trace_writer import recorded
 
 VARIATIONS: list[Callable[[NodeState], NodeState]] = [

@@ -9,16 +9,7 @@ import pytest
 from tests.recorded.test_traces_reads import COMPLETE
 from tests.support.sizes import each_value_once
 from tests.support.snapshot_traces import LOGGERS, feature_trace, outcome
-from tests.support.trace_lines import (
-    ENTRY,
-    HEAD,
-    LEADS,
-    START,
-    Json,
-    applies,
-    showing,
-    verdict_on,
-)
+from tests.support.trace_lines import ENTRY, HEAD, LEADS, START, Json, applies, showing, verdict_on
 
 
 def passing(kind: str, source: int, destination: int, **fields: object) -> list[Json]:

@@ -16,12 +16,7 @@ from raft_ref import AppendEntries, HeartbeatTimeout, RequestVoteReply
 from tests.plan.test_surveys import with_bugs
 from tests.runs.test_against_runs import COMMITTED, ELECTED, build, gets, sending
 from tests.runs.test_blame import breach
-from tests.runs.test_dependence import (
-    breaches_in,
-    explained,
-    ignored,
-    place,
-)
+from tests.runs.test_dependence import breaches_in, explained, ignored, place
 
 COUNTS_ANY_VOTE = "stale-vote-counted"
 

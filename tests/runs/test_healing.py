@@ -22,9 +22,7 @@ from model_check.kernel.node import Outcome
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import SEARCHES
-from model_check.plan.search import (
-    RandomRuns,
-)
+from model_check.plan.search import RandomRuns
 from model_check.present.json.check import report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import rows_of

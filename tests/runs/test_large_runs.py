@@ -11,10 +11,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
-from model_check.plan.search import (
-    LargeRuns,
-    strata_of,
-)
+from model_check.plan.search import LargeRuns, strata_of
 from model_check.present.folding import shown_moves
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import as_mermaid, rows_of

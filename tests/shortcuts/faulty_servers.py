@@ -5,14 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from random import Random
 
-from raft_ref import (
-    Apply,
-    Entry,
-    HeartbeatTimeout,
-    Log,
-    PersistentState,
-    Restart,
-)
+from raft_ref import Apply, Entry, HeartbeatTimeout, Log, PersistentState, Restart
 from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.long_log import LONG

@@ -12,13 +12,7 @@ from jsonschema import Draft202012Validator
 from model_check.cli import prove as command
 from model_check.cli.main import run
 from model_check.cli.prove import usual_properties
-from model_check.proof.prove import (
-    UNSAT_CORES,
-    ProofQuestion,
-    ProofResult,
-    Strategy,
-    prove,
-)
+from model_check.proof.prove import UNSAT_CORES, ProofQuestion, ProofResult, Strategy, prove
 from model_check.proof.solvers import Attempt, is_proved
 from model_check.proof.text import proof_lines
 from spec import formats

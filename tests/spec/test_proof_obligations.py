@@ -11,13 +11,7 @@ import pytest
 
 from model_check.proof import finite_models
 from model_check.proof.prove import UNSAT_CORES, ProofQuestion, Strategy, discharge
-from model_check.proof.solvers import (
-    SOLVER_NAMES,
-    Attempt,
-    SolverName,
-    is_proved,
-    model,
-)
+from model_check.proof.solvers import SOLVER_NAMES, Attempt, SolverName, is_proved, model
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import SERVER, ProofAction
 from spec.proof.decomposition import step_hypotheses

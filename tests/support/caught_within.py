@@ -13,9 +13,7 @@ from dataclasses import replace
 from typing import cast
 
 from model_check.cli.check import CheckOptions, check_command
-from model_check.cli.options.groups import (
-    read_options,
-)
+from model_check.cli.options.groups import read_options
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Beam, Budget

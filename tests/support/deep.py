@@ -6,9 +6,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from model_check.plan import plan
-from model_check.plan.search import (
-    SimulatedRuns,
-)
+from model_check.plan.search import SimulatedRuns
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import run_on
 from tests.support.sizes import sized

@@ -3,9 +3,7 @@
 from dataclasses import replace
 
 from model_check.cli.main import run
-from model_check.plan.search import (
-    LastingFaultRuns,
-)
+from model_check.plan.search import LastingFaultRuns
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 

@@ -15,14 +15,7 @@ from model_check.stepped.protocol.observed import (
     Arrival,
     ObservedState,
 )
-from raft_ref import (
-    Event,
-    Index,
-    Log,
-    NodeId,
-    NodeState,
-    Output,
-)
+from raft_ref import Event, Index, Log, NodeId, NodeState, Output
 from raft_ref.codec import encode
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import events_of

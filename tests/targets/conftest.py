@@ -1,6 +1,1 @@
-from tests.stepped.conftest import (  # noqa: F401
-    _small,
-    all_recorded_runs,
-    conversations,
-    real_processes,
-)
+from tests.stepped.conftest import _small, all_recorded_runs, conversations, real_processes  # noqa: F401

@@ -22,11 +22,7 @@ from msgspec import structs
 
 from model_check.targets.checkout import Tree, TreeFile, work_tree
 from model_check.targets.errors import TargetError, WriteDenied
-from model_check.targets.projects.adapter_files import (
-    adapter_files,
-    lent_files,
-    project_tree,
-)
+from model_check.targets.projects.adapter_files import adapter_files, lent_files, project_tree
 from model_check.targets.projects.copies import built_copy
 from model_check.targets.projects.dependencies import (
     IgnoredDependencies,

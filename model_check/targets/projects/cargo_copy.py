@@ -23,11 +23,7 @@ from pathlib import Path
 from model_check.adapters.kits import KITS, kit_files
 from model_check.targets.cache import is_overgrown
 from model_check.targets.checkout import Tree, read_files
-from model_check.targets.projects.cargo_units import (
-    LOCK,
-    copy_dependencies,
-    profile_folders,
-)
+from model_check.targets.projects.cargo_units import LOCK, copy_dependencies, profile_folders
 from model_check.targets.projects.relocation import Relocation
 from model_check.targets.protocol_code import is_adapter
 

@@ -18,9 +18,7 @@ from model_check.kernel.engine.resuming import Checkpointer
 from model_check.plan.core import CoreSubject
 from model_check.plan.execution import run_plan
 from model_check.plan.report import core_plan_report
-from model_check.plan.search import (
-    ExhaustiveSearch,
-)
+from model_check.plan.search import ExhaustiveSearch
 from model_check.present.json.report import as_json
 from model_check.raft.bounds import Bounds
 from model_check.stepped.exploring.table import Table

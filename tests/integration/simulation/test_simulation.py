@@ -16,9 +16,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.results import SearchResult
 from model_check.plan.runs import simulations
-from model_check.plan.search import (
-    SimulatedRuns,
-)
+from model_check.plan.search import SimulatedRuns
 from model_check.plan.text import (
     SLOW_SIMULATION,
     describe_last_search,

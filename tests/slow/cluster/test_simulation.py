@@ -10,11 +10,7 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from raft_ref.cluster.simulation import (
-    NetworkConditions,
-    SimulationScale,
-    simulate,
-)
+from raft_ref.cluster.simulation import NetworkConditions, SimulationScale, simulate
 from spec import formats
 from tests.cluster.test_simulation import problems
 from tests.support.cluster_bugs import EVERYTHING, REPETITIVE

@@ -5,9 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.rules.deviations import explore_deviations, scopes_for
-from spec.monitor.profiles import (
-    parse_profile,
-)
+from spec.monitor.profiles import parse_profile
 from tests.spec.test_profile_variants import EVEN, SINGLE, dropping
 
 

@@ -7,9 +7,7 @@ from itertools import product
 
 import pytest
 
-from raft_ref import (
-    Entry,
-)
+from raft_ref import Entry
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE, Expr
 from spec.rule_forms import Rule

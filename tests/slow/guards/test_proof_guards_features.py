@@ -7,10 +7,7 @@ import pytest
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE
 from spec.rule_forms import Rule
-from tests.spec.test_proof_guards import (
-    Bounds,
-    disagreement,
-)
+from tests.spec.test_proof_guards import Bounds, disagreement
 from tests.spec.test_proof_guards_features import steps
 from tests.support.guards import GUARDED, UNDEFINED
 

@@ -5,12 +5,7 @@ from __future__ import annotations
 from hypothesis import assume, given, settings
 
 from model_check.kernel.explore import Budget
-from tests.support.engines import (
-    assert_replays,
-    by_reference,
-    compiled,
-    summary,
-)
+from tests.support.engines import assert_replays, by_reference, compiled, summary
 from tests.support.random_systems import MisrenamedNodes, RandomSystem, random_systems
 
 SMALL_ENOUGH = Budget(max_states=1500)

@@ -7,9 +7,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.plan import plan_of
-from model_check.plan.search import (
-    RandomRuns,
-)
+from model_check.plan.search import RandomRuns
 from tests.support import age_bugs
 
 BUGS = [

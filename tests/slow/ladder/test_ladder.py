@@ -18,11 +18,7 @@ from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import is_worth_trying, measure_cell, measure_matrix
 from model_check.plan.plan import SEARCHES, plan_of
-from model_check.plan.search import (
-    OldClusterRuns,
-    RandomRuns,
-    SubjectKind,
-)
+from model_check.plan.search import OldClusterRuns, RandomRuns, SubjectKind
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.self_test.effects import remedy_for

@@ -10,19 +10,9 @@ from itertools import islice, product
 import pytest
 
 from model_check.cli.main import run
-from model_check.rules.necessity import (
-    NECESSITY,
-    find_need,
-)
+from model_check.rules.necessity import NECESSITY, find_need
 from model_check.rules.runs import run_without
-from raft_ref import (
-    ElectionTimeout,
-    Event,
-    HeartbeatTimeout,
-    NodeState,
-    Receive,
-    RequestVoteReply,
-)
+from raft_ref import ElectionTimeout, Event, HeartbeatTimeout, NodeState, Receive, RequestVoteReply
 from raft_ref.types import Members
 from spec.most_general.server import FIELDS, AllowedStep, MostGeneralServer
 from spec.observation.monitor_state import MonitorState

@@ -16,12 +16,7 @@ from model_check.raft.cover import cover
 from model_check.raft.system import RaftNode, raft_system
 from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.selection import RunSelection
-from raft_ref import (
-    Event,
-    Message,
-    NodeState,
-    Output,
-)
+from raft_ref import Event, Message, NodeState, Output
 from tests.stepped import test_campaign as small
 from tests.stepped.test_vacuity import PREVOTE
 

@@ -6,10 +6,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.proof.core.scope import PROVED_FEATURES
-from model_check.proof.prove import (
-    EXTENDED_UNSAT_CORES,
-    UNSAT_CORES,
-)
+from model_check.proof.prove import EXTENDED_UNSAT_CORES, UNSAT_CORES
 from tests.spec.test_proof import validated
 from tests.support.sizes import sized
 

@@ -5,11 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.spec.test_proof_evidence import disagreement
-from tests.spec.test_proof_guards import (
-    PAIR,
-    THREE,
-    Bounds,
-)
+from tests.spec.test_proof_guards import PAIR, THREE, Bounds
 
 
 @pytest.mark.parametrize("bounds", [PAIR, THREE], ids=["two", "three"])

@@ -8,10 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raft_ref import (
-    Apply,
-    NotLeader,
-)
+from raft_ref import Apply, NotLeader
 from spec.properties import PROPERTIES, RaftStep
 from spec.property_forms import HistoryProperty, PairProperty, Property, Step, StepProperty
 from tests.spec.test_diagnoses import ENTRIES, EVENTS, SERVERS, STATES, assert_reads_well

@@ -5,17 +5,12 @@ from __future__ import annotations
 from dataclasses import fields, replace
 
 from model_check.raft import strategies
-from raft_ref import (
-    Leader,
-)
+from raft_ref import Leader
 from raft_ref.events import ApplyTurn, RequestTimeout
 from raft_ref.types import AskedRead, ForwardedRead, Forwarding, Reads, WaitingRead
 from tests.spec.test_every_field import AS_STATE
 from tests.support.consumers import EXTENDED
-from tests.support.every_kind import (
-    EVENTS,
-    OUTPUTS,
-)
+from tests.support.every_kind import EVENTS, OUTPUTS
 from tests.support.examples import examples
 
 

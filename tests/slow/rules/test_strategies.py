@@ -8,13 +8,7 @@ from typing import get_args
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from model_check.raft.strategies import (
-    MESSAGE_TYPES,
-    ROLE_TYPES,
-    configs,
-    outputs,
-    situations,
-)
+from model_check.raft.strategies import MESSAGE_TYPES, ROLE_TYPES, configs, outputs, situations
 from raft_ref import (
     AppendEntriesReply,
     Apply,

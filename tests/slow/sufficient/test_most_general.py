@@ -5,11 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.kernel.explore import Budget
-from model_check.rules.necessity import (
-    SUFFICIENT,
-    SearchScope,
-    find_sufficiency,
-)
+from model_check.rules.necessity import SUFFICIENT, SearchScope, find_sufficiency
 from tests.support.sizes import sized
 
 LARGEST = [

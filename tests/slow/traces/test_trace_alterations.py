@@ -14,11 +14,7 @@ from tests.recorded.test_trace_alterations import (
     listed_without_claims,
     require_reasons,
 )
-from tests.support.alterations import (
-    ETCD,
-    REASONS_ETCD,
-    reason_for,
-)
+from tests.support.alterations import ETCD, REASONS_ETCD, reason_for
 from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
 
 

@@ -16,11 +16,7 @@ from tests.recorded.test_traces_apart import (
 )
 from tests.support.apart import CHANGES
 from tests.support.recorded_runs import random_trace
-from tests.support.trace_lines import (
-    Json,
-    encoded,
-    verdict_on,
-)
+from tests.support.trace_lines import Json, encoded, verdict_on
 
 
 def test_any_line_may_be_missing() -> None:

@@ -6,9 +6,7 @@ import pytest
 
 from tests.support.recorded_runs import CALM, STORMY, Weather, random_trace
 from tests.support.sparse import sparse
-from tests.support.trace_lines import (
-    verdict_on,
-)
+from tests.support.trace_lines import verdict_on
 
 
 def require_no_violation(servers: int, steps: int, seeds: range) -> None:
