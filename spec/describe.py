@@ -38,7 +38,13 @@ def indexed_entry(index: Index, entry: Entry | None) -> str:
 
 
 def entry_in_log(log: Log, index: Index) -> str:
-    """The entry that a log holds at an index, and the index."""
+    """The entry that a log holds at an index, and the index; or the snapshot that covers it.
+
+    >>> entry_in_log(Log(snapshot_index=1, snapshot_term=2), 1)
+    'a snapshot up to index 1 of term 2'
+    """
+    if 0 < index <= log.snapshot_index:
+        return f"a snapshot {base_text(log)}"
     return indexed_entry(index, log.entry_at(index))
 
 

@@ -7,6 +7,7 @@ bug, and the check cannot pass until the user has settled the question.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -22,6 +23,7 @@ from model_check.recorded.threaded.runs import RefusedSettings, start_run, with_
 from model_check.recorded.threaded.sources import STALE_READ, Crash, RunFinding
 from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
 from model_check.recorded.threaded.world.messages import doubted_rules
+from model_check.recorded.threaded.world.notes import StateNote, notes_of, read_notes
 
 CALM_RUNS = 4
 _ANSWERS = CLIENT_ANSWERS, STALE_READ
@@ -114,6 +116,9 @@ def _calm_run(
         for stall in (harness.worded(it.summary) for it in run.found if it.rule == PROGRESS):
             reason = f"no write succeeds: {stall}. Check the adapter's command and its write"
             raise RefusedSettings(with_last_lines(reason, ended))
+    if harness.is_program and not (control or any(notes_of(StateNote, read_notes(ended.noted)))):
+        for failure in re.findall("the adapter's state raises .*", ended.output())[-1:]:
+            raise RefusedSettings(f"{failure}, and never returns: correct or delete that method")
     return run
 
 

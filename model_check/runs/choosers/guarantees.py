@@ -89,6 +89,8 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         yield from self._replace_by(new)
         yield from self._commit(new, Do.SYNC)
         yield from self._do(Do.READ, old)
+        for _ in order:  # it may ask its peers in turn, and answer once the last call has failed
+            yield from self.run.moves_for(old, RequestTimeout())
 
     def blackout(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """All servers lose power just after a commit. The leader does not come back."""

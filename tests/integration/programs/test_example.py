@@ -8,7 +8,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import RunManner, run_and_check
+from model_check.recorded.threaded.runs import run_and_check
 from model_check.recorded.threaded.scenes import scene_seeds
 from model_check.recorded.threaded.world.effects import LOST_WRITE
 from model_check.targets.projects.build import build_project
@@ -42,10 +42,9 @@ def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path):
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    # The first scene is a blackout. Each disk may keep its unsynced data by chance.
-    seeds = (scene_seeds(1, [timing])[0] for timing in range(30))
-    runs = (run_and_check(harness, seed, work, frozenset()) for seed in seeds)
-    assert any(it.signature.key == LOST_WRITE for made in runs for it in made.findings)
+    (blackout,) = scene_seeds(1, [0])
+    findings = run_and_check(harness, blackout, work, frozenset()).findings
+    assert LOST_WRITE in {it.signature.key for it in findings}
 
 
 def test_a_wrong_port_is_no_finding_and_shows_the_output(capsys):
@@ -57,14 +56,12 @@ def test_a_wrong_port_is_no_finding_and_shows_the_output(capsys):
     assert "serving at 7000" in error
 
 
-def test_the_output_tells_once_why_state_always_raises(tmp_path):
+def test_a_state_that_always_raises_is_named(capsys):
     edit("adapter.py", 'self._ask("state").split()', "{}['term']")
-    build_project(project := find_project(tmp_path), print)
-    harness = Harness(project.command, is_world=True, is_program=True)
-    (work := tmp_path / "runs").mkdir()
-    manner = RunManner(is_calm=True, is_detailed=True)
-    output = run_and_check(harness, 0, work, frozenset(), None, manner).files["harness"].read_text()
-    assert output.count("server 1] the adapter's state raises KeyError: 'term'") == 1
+    assert run(["adapter", "test"]) == 2
+    assert "state raises KeyError: 'term', and never returns" in " ".join(
+        capsys.readouterr().err.split()
+    )
 
 
 def test_a_program_that_is_not_on_the_path_is_named(capsys):

@@ -325,7 +325,8 @@ func getsockopt(t *thread, a args) int64 {
 		streamOf[*pipe](t.process, a.int(0), syscall.ENOTSOCK)
 		s = &socket{Socket: new(network.Socket), family: syscall.AF_UNIX, kind: syscall.SOCK_STREAM}
 	}
-	value := make([]int32, 64) // enough for any struct, whose other fields are 0
+	require([2]int{a.int(1), a.int(2)} != [2]int{syscall.IPPROTO_TCP, syscall.TCP_INFO}, syscall.ENOPROTOOPT)
+	value := make([]int32, 4) // enough for a struct such as timeval, whose other fields are 0
 	value[0] = s.options[[2]int{a.int(1), a.int(2)}]
 	switch when(a.int(1) == syscall.SOL_SOCKET, a.int(2)) {
 	case syscall.SO_ERROR:
