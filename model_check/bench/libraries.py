@@ -60,7 +60,8 @@ def measure_libraries(
         if library == GO_EXAMPLE:
             costs = [_cost_of_example(command, seed, "--lang=go") for command in commands]
         else:
-            costs = [_cost(command, seed, *_naming(library, command)) for command in commands]
+            checks = [(command, _naming(library, command)) for command in commands]
+            costs = [_cost(command, seed, *naming) for command, naming in checks]
         yield _check(library, seed, costs)
 
 

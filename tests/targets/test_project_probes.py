@@ -73,7 +73,7 @@ def test_a_new_block_leaves_the_probes_of_other_files_alone(tmp_path):
     def probed(body):
         sources = {"a.rs": f"fn a() {{ {body} }}", "b.rs": "fn b() { c() }"}
         tree = {name: TreeFile(text.encode()) for name, text in sources.items()}
-        edited, table = _with_probes(tree, sources, "rust", tmp_path)
+        edited, table = _with_probes(tree, sources, "rust", tmp_path, repeats_runs=False)
         (number,) = re.findall(rb"probe\((\d+)", edited["b.rs"].content)
         assert table.probes[int(number)][:2] == ("b.rs", 1)
         return edited["b.rs"]

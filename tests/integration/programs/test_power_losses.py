@@ -19,11 +19,16 @@ if os.path.exists("/tmp/file"):
     sys.exit(print("kept", open("/tmp/file").read()))
 file = os.open("/tmp/file", os.O_RDWR | os.O_CREAT)
 os.write(file, b"old"), os.fsync(file), os.lseek(file, 0, 0)
+data = ctypes.create_string_buffer(b"new")
+address, RWF_DSYNC = ctypes.addressof(data), 2  # which not every Python has
+
+def call(*given):
+    words = (ctypes.c_long(it) if type(it) is int else it for it in given)
+    assert ctypes.CDLL(None).syscall(*words) >= 0
 
 def submit(flags):
-    call, data = ctypes.CDLL(None).syscall, ctypes.create_string_buffer(b"new")
     call(206, 1, ctypes.byref(context := ctypes.c_long()))  # io_setup
-    fields = 0, 0, flags, 1, 0, file, ctypes.addressof(data), 3, 0, 0, 0, 0
+    fields = 0, 0, flags, 1, 0, file, address, 3, 0, 0, 0, 0
     request = ctypes.create_string_buffer(struct.pack("QIIHhIQQqQII", *fields))
     call(209, context, 1, ctypes.byref(ctypes.pointer(request)))  # io_submit
     call(208, context, 1, 1, ctypes.create_string_buffer(32), None)  # io_getevents
@@ -34,18 +39,18 @@ WAYS = {
     "os.write(file, b'new'); os.fdatasync(file)": "new",
     "os.write(file, b'new'); os.system('sync')": "new",
     "os.write(os.open('/tmp/file', os.O_WRONLY | os.O_DSYNC), b'new')": "new",
-    "os.pwritev(file, [b'n', b'ew'], 0, os.RWF_DSYNC)": "new",
+    "call(328, file, struct.pack('QQ', address, 3), 1, 0, 0, RWF_DSYNC)": "new",  # pwritev2
     MAPPED: "old",
     f"{MAPPED}; memory.flush()": "new",
     f"{MAPPED}; os.fsync(file)": "new",
     "submit(0)": "old",
-    "submit(os.RWF_DSYNC)": "new",
+    "submit(RWF_DSYNC)": "new",
 }
 
 
 @pytest.mark.parametrize("way", WAYS)
 def test_a_power_loss_takes_what_is_not_synced(harness, tmp_path, way):
-    options = {"command": json.dumps(python(PROGRAM + way))}
+    options = {"command": json.dumps(python(f"{PROGRAM}{way}; print('kept running')"))}
     manner = RunManner(POWER_LOSS, is_detailed=True)
     run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
-    assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == [WAYS[way]]
+    assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", WAYS[way]]
