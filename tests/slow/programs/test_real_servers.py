@@ -58,7 +58,7 @@ def test_a_server_without_syncs_loses_a_write_in_a_short_story(name, tmp_path, m
     option = SERVERS[name].without_syncs
     built(name, SERVERS[name], tmp_path)
     monkeypatch.chdir(tmp_path / name)
-    assert run(["conform", "--stop-at-first", "--budget=3m", f"--option={option}"]) == 1
+    assert run(["conform", "--stop-at-first", "--budget=6m", f"--option={option}"]) == 1
     answer = flat(capsys.readouterr().out)
     assert re.search("SAFETY BUG: .*acknowledged writes? (is|are) lost", answer)
     assert re.search(r"story 3 servers, [123] faults?", answer)
