@@ -50,6 +50,8 @@ class _Trial:
             self._try_state_machines()
             if defines(self._server, "client_read"):
                 self._try_reads()
+            if defines(self._server, "take_snapshot"):  # to learn what the log keeps of it
+                self._leader.run(client_events.take_snapshot)
         elif self._leader.process.state.log and not self._leader.setup.traits.shows_commit_index:
             self._refuse("state() gives None for the commit index after a write: return that index")
 

@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
-from raft_ref.aio import timers
+from raft_ref.aio import client_events, timers
 from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
@@ -94,7 +94,8 @@ class Machine:
         if process.traits.is_learning:
             process.traits.awaits_replies |= timers.awaits_replies(process)
             process.traits.reads_threshold |= process.server._has_read_threshold
-            process.traits.compacts_unasked |= process.state.snapshot_index > 0
+            is_asked = event is client_events.take_snapshot
+            process.traits.compacts_unasked |= process.state.snapshot_index > 0 and not is_asked
         return cast("_Result", result)
 
     def _waits_for_storage(self, event: object) -> bool:

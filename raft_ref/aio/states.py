@@ -195,7 +195,9 @@ class StateReader:
             return entries[has_sentinel:], (0, 0)
         if isinstance(first_index, int) and entries and entries[0]["term"] > 0:
             first_index += traits.offsets.get("entry_index", self.snapshot_offset())
-            if first_index == 1 and not traits.has_sentinel:
+            traits.begins_at_snapshot |= traits.is_learning and first_index == index > 1
+            is_stand_in = traits.has_sentinel or (traits.begins_at_snapshot and index == 1)
+            if first_index == 1 and not is_stand_in:  # it still has the whole log
                 return entries, (0, 0)
             self.kept_base = first_index if first_index <= index else None
             if first_index < index:  # it keeps entries that the snapshot covers

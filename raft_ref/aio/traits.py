@@ -127,6 +127,8 @@ class Traits:
     """Whether a leader appends a command to its log before it begins to store it."""
     has_sentinel: bool = False
     """Whether its log begins with a placeholder, which later stands for the snapshot."""
+    begins_at_snapshot: bool = False
+    """Whether its log keeps the snapshot's last entry, perhaps without the command."""
     clients: ClientTraits = field(default_factory=ClientTraits)
     storage: StorageTraits = field(default_factory=StorageTraits)
 

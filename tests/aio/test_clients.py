@@ -67,6 +67,21 @@ def test_a_follower_catches_up_by_a_snapshot_in_chunks(tmp_path, view):
         assert driver.deliver(3, 1)["key_value"]["reads"][0]["value"] == "v1"
 
 
+@pytest.mark.parametrize("on_request", [False, True])
+def test_a_stand_in_for_a_snapshot_of_one_entry_is_no_entry(tmp_path, on_request):
+    source = "class Mine(Indexed): pass"
+    if on_request:
+        source = "STYLE.compact = ''\nclass Mine(Manual, Indexed): pass"
+    with driving_store(tmp_path, source) as driver:
+        driver.init(**{"raft.snapshot_threshold": "1"})
+        driver.event("election_timeout", 1)
+        driver.settle()
+        if on_request:
+            driver.event("compact", 1, index=1)
+        state = driver.states[1]
+    assert (state["snapshot_index"], state["log"]) == (1, [])
+
+
 MISREADINGS = {
     "async def client_write(self, key, value): return {'ok': False}": "return True if",
     "async def client_read(self, key): return None": "raise an exception if",

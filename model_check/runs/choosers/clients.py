@@ -53,8 +53,10 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         yield from self.exchange()
         yield from self._write(new, self._chance.randint(1, 3))
         yield from self._do(Do.COMMIT, new)
-        yield from self._read(old)
-        if self._happens(0.7):
+        has_old_replies = self._happens(0.7)
+        # After a late read, the replies are old by the clock too, and must not renew a lease.
+        yield from self._read(old, custom_share=1 if has_old_replies else 0.5)
+        if has_old_replies:
             yield from map(delivery_of, [it for it in self.run.delayed if self._is_old(it, old)])
             yield from self._read(old)
         self._cut = frozenset()
@@ -253,12 +255,12 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
                 number = self._chance.randint(0, kind.max) if at_locks else None
                 yield from self.run.moves_for(node, kind.event(number))
 
-    def _read(self, node: NodeId) -> ChosenMoves[MessageT]:
-        """Yield a read, or an event of the adapter's own that is like one."""
+    def _read(self, node: NodeId, custom_share: float = 0.5) -> ChosenMoves[MessageT]:
+        """Yield a read, or an event of the adapter's own that is like a read."""
         kinds = [it for it in self.run.servers.custom_events.values() if it.like == "read"]
         kinds = [it for it in kinds if not it.argument and not it.listed_only]
         read = ReadRequest(0)
-        is_custom = kinds and node in self._leaders() and self._happens(0.5)
+        is_custom = kinds and node in self._leaders() and self._happens(custom_share)
         yield from self.run.moves_for(
             node, self._chance.choice(kinds).event(None, read) if is_custom else read
         )

@@ -8,7 +8,7 @@ import pytest
 
 from tests.aio.test_clients import STORE, THREADED_STORE
 from tests.slow.aio import test_threads
-from tests.slow.aio.test_checks import check
+from tests.slow.aio.test_checks import check, conform
 from tests.support.answers import flat
 
 BUGS = [
@@ -42,7 +42,6 @@ BUGS = [
     "bug=install-not-stored",
     "bug=install-skips-restore",
     "bug=install-merges",
-    "bug=install-skips-next",
 ]
 STYLES = [
     "Plain",
@@ -59,6 +58,14 @@ def test_a_planted_bug_is_found(tmp_path, monkeypatch, bug):
     result = check(tmp_path, f"../{STORE.name}/check.py {bug}", output="")
     assert result.returncode == 1, result.stdout + result.stderr
     assert "SAFETY BUG" in result.stdout or "SNAPSHOT-" in result.stdout or "CRASH" in result.stdout
+
+
+def test_a_skipped_entry_is_a_safety_bug_although_a_stall_shows_first(tmp_path, monkeypatch):
+    monkeypatch.delenv("RAFT_REF_VERBOSE")
+    adapter = f"../{STORE.name}/check.py bug=install-skips-next"
+    result = conform(tmp_path, adapter, "--depth=quick", "--workers=1")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert "[1] SAFETY BUG" in result.stdout
 
 
 @pytest.mark.parametrize(
