@@ -58,7 +58,7 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         yield from self._read(old, custom_share=1 if has_old_replies else 0.5)
         if has_old_replies:
             yield from map(delivery_of, [it for it in self.run.delayed if self._is_old(it, old)])
-            yield from self._read(old)
+            yield from self._read(old, custom_share=0)
         self._cut = frozenset()
         if self._happens(0.5):
             yield from self._read(old)
