@@ -56,6 +56,7 @@ RELEASES = (
     SuiteRelease("e4ae29f", "0.4.0", "5b52b3d1f179dfc7"),
     SuiteRelease("ed56409", "0.5.0", "c99039d6de92a243"),
     SuiteRelease("babb078", "0.6.0", "c99039d6de92a243"),
+    SuiteRelease("a049b2b", "0.7.0", "bd9ea1ff80a14988"),
 )
 
 

@@ -1,6 +1,6 @@
-"""The projects that users wrote with 0.6.0 work unchanged. All their Rafts are correct.
+"""The projects that users wrote with 0.6.0 and 0.7.0 work unchanged, and so do their saved runs.
 
-``go``, ``rust`` and ``python`` are from its ``adapter new``; ``asyncio`` has a class on its kit.
+All their Rafts are correct. A project without a command below is from ``adapter new``.
 """
 
 import shlex
@@ -8,21 +8,75 @@ import sys
 
 import pytest
 
+from model_check.targets.go import find_go
 from tests.compatibility.surface import RELEASES
-from tests.integration.packaging.shell import succeed
+from tests.integration.packaging.shell import attempt, succeed
+from tests.support.answers import flat
 
-ADAPTERS = {
-    "asyncio": f"-- {shlex.quote(sys.executable)} check.py",
-    **dict.fromkeys(["go", "python", "rust"], ""),  # their project files name them
+PYTHON = f"-- {shlex.quote(sys.executable)}"
+STEPPED = {
+    "babb078/go": "",
+    "babb078/python": "",
+    "babb078/rust": "",
+    "babb078/asyncio": f"{PYTHON} check.py",
+    "a049b2b/go": "",
+    "a049b2b/rust": "",
+    "a049b2b/python": f"{PYTHON} check.py",
+    "a049b2b/threads": f"{PYTHON} adapter.py Lines",
 }
 
 
-@pytest.mark.parametrize("name", ADAPTERS)
-def test_a_project_passes_unchanged(name, tmp_path):
-    succeed(["tar", "-xf", RELEASES / "babb078/stored/projects.tar.xz", name], tmp_path)
-    project, adapter = tmp_path / name, ADAPTERS[name]
-    written = {path: path.read_bytes() for path in project.rglob("*") if path.is_file()}
+def unpacked(name, directory):
+    release, project = name.split("/")
+    succeed(["tar", "-xf", RELEASES / release / "stored/projects.tar.xz", project], directory)
+    return directory / project
+
+
+def contents(project):
+    return {path: path.read_bytes() for path in project.rglob("*") if path.is_file()}
+
+
+@pytest.mark.parametrize(("name", "adapter"), STEPPED.items(), ids=STEPPED)
+def test_a_stepped_project_passes_unchanged(name, adapter, tmp_path):
+    written = contents(project := unpacked(name, tmp_path))
     assert succeed(f"raft-ref adapter test {adapter}", project).startswith("passed")
     play = f"raft-ref conform play --schedules mutants --workers 1 {adapter}"
     assert succeed(play, project).startswith("conforms")
     assert [path for path, content in written.items() if path.read_bytes() != content] == []
+
+
+def test_a_project_with_goroutines_passes_unchanged(tmp_path):
+    written = contents(project := unpacked("a049b2b/goroutines", tmp_path))
+    assert succeed("raft-ref adapter test", project).startswith("passed")
+    assert succeed("raft-ref conform --workers 1", project).startswith("conforms")
+    assert [path for path, content in written.items() if path.read_bytes() != content] == []
+
+
+@pytest.mark.parametrize(
+    ("run", "correct", "faulty", "finding"),
+    [
+        (
+            "commits-alone.json",
+            "if n.isMajority(count) {",
+            "if count >= 1 {",
+            "server 3 commits an entry of term 1 at index 2",
+        ),
+        (
+            "no-sync.json",
+            "err := n.file.Sync()",
+            "err := error(nil)",
+            "server 1 leads term 4 with no entry at index 1",
+        ),
+    ],
+    ids=["commits-alone", "no-sync"],
+)
+def test_a_saved_run_with_goroutines_shows_its_finding(run, correct, faulty, finding, tmp_path):
+    project = unpacked("a049b2b/goroutines", tmp_path)
+    example = project / "raft-check/example.go"
+    example.write_text(example.read_text().replace(correct, faulty))
+    if find_go(project).minor != 26:
+        pytest.skip("the runs were saved with Go 1.26, and each Go schedules in its own way")
+    replay = attempt(["raft-ref", "conform", "replay", RELEASES / "a049b2b/stored" / run], project)
+    assert replay.returncode == 1, replay.stdout + replay.stderr
+    assert finding in flat(replay.stdout)
+    assert "acts differently" not in flat(replay.stdout)

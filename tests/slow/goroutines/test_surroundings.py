@@ -11,7 +11,6 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.recorded.threaded.harness import FIRST_DATE
-from model_check.targets.go import find_go
 from model_check.targets.go_overlay import RELEASES
 from tests.support.projects import git
 
@@ -130,15 +129,6 @@ def test_a_saved_run_keeps_its_date_and_replaces_no_other(capsys, monkeypatch, t
         assert run([*FIRST, "--save-schedule=runs/"]) == 1
     assert first.read_text() == "an earlier run"
     assert len([*Path("runs").glob("*.json")]) == 2
-
-
-def test_a_run_that_an_earlier_release_has_saved_is_repeated_exactly(capsys):
-    if find_go(Path.cwd()).minor != 26:
-        pytest.skip("the run was saved with Go 1.26")
-    edit(EXAMPLE, "err := n.file.Sync()", "err := error(nil)")
-    assert run(["conform", "replay", str(Path(__file__).with_name("run_of_0_7_0.json"))]) == 1
-    assert "server 1 leads term 4 with no entry at index 1" in (text := said(capsys))
-    assert "acts differently" not in text
 
 
 MALFORMED = {
