@@ -20,6 +20,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import chain
 from math import ceil
+from pathlib import Path
 
 from msgspec import structs
 
@@ -55,7 +56,7 @@ from model_check.recorded.threaded.examples.saved import Replay, SavedRun, saved
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.replay import replay_saved
-from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.search import (
     RUNS,
     WORLD_RUNS,
@@ -89,6 +90,8 @@ class ThreadedOutcome(CheckOutcome[FindingGroup]):
     """Whether the user has asked for a single run, which is then shown in full."""
     replay: Replay | None = None
     """The comparison with the saved run, if one was repeated."""
+    output: Path | None = None
+    """The file with what the servers have printed in a single run of the world."""
     wire_doubt: str = ""
     """The evidence that the messages are misread."""
 
@@ -177,6 +180,12 @@ class ThreadedCheck:
         harness, doubt, _ = self._calibrated(None)
         search = replace(self._search(1), harness=harness, shortens=False)
         outcome = self._outcome(self._named_result(search))
+        if harness.is_world:  # a search keeps no output of a run without findings
+            manner, directory = RunManner(is_detailed=True), self.session.scratch()
+            run = run_and_check(
+                harness, search.seed, directory, frozenset(), search.options, manner
+            )
+            outcome = replace(outcome, output=run.files["harness"])
         return replace(outcome, is_one_seed=True, wire_doubt=doubt)
 
     def replay_file(self, saved: SavedRun) -> ThreadedOutcome:
@@ -193,7 +202,7 @@ class ThreadedCheck:
         search = replace(search, harness=harness, options={**saved.options, **search.options})
         with self.observer.status("repeating the run"):
             result, replay = replay_saved(saved, search)
-        outcome = replace(self._outcome(result), replay=replay)
+        outcome = replace(self._outcome(result), replay=replay, output=replay.output)
         if outcome.search_verdict == "conforms":
             outcome = replace(outcome, search_verdict="not reproduced")
         return self._located(outcome, base)

@@ -16,7 +16,7 @@ import sys
 import time
 from _queue import SimpleQueue
 from _thread import start_new_thread
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NoReturn
 
 from raft_ref.program import Program, State
@@ -41,8 +41,10 @@ _METHODS = {
 }
 """The method for each part of an adapter, by the world's name."""
 _ROLES = {"pre": "pre-candidate", "cand": "candidate", "lead": "leader", "follow": "follower"}
-_MISTAKES = AdapterMistake, NameError, AttributeError, TypeError, ImportError, NotImplementedError
+_MISTAKES = AdapterMistake, NameError, ImportError, NotImplementedError
 """The exceptions that a fault of the cluster does not explain."""
+_OWN_MISTAKES = AttributeError, TypeError
+"""The same, unless a client library raises them, as many do for a connection that is gone."""
 
 
 def main(path: str) -> None:
@@ -68,14 +70,25 @@ def _report(**fields: object) -> None:
     os.write(_SUPERVISOR, json.dumps(fields).encode())
 
 
-def _give_up(error: BaseException) -> NoReturn:
-    """End the check with an error in the adapter, and its line."""
+def _places(error: BaseException) -> Iterator[str]:
+    """Yield the adapter's line for each frame of ``error``, from the outermost; "" elsewhere."""
     import traceback
 
-    frames = traceback.extract_tb(error.__traceback__)
-    own = [it for it in frames if it.filename.startswith(os.getcwd())]
-    own = [it for it in own if not re.search("/lib/|/raft_ref/program/", it.filename)]
-    place = f" (line {own[-1].lineno} of {os.path.relpath(own[-1].filename)})" if own else ""
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        file = frame.f_code.co_filename
+        is_own = file.startswith(os.getcwd()) and not re.search("/lib/|/raft_ref/program/", file)
+        yield f" (line {line} of {os.path.relpath(file)})" if is_own else ""
+
+
+def _is_from_a_library(error: BaseException) -> bool:
+    """Return whether ``error`` was raised in other code that the adapter has called."""
+    *outer, innermost = _places(error)
+    return any(outer) and not innermost
+
+
+def _give_up(error: BaseException) -> NoReturn:
+    """End the check with an error in the adapter, and its line."""
+    place = ["", *filter(None, _places(error))][-1]
     kind = "" if isinstance(error, AdapterMistake) else f"{type(error).__name__}: "
     is_missing = isinstance(error, ModuleNotFoundError)
     remedy = ": install it with the Python that runs raft-ref" * is_missing
@@ -139,6 +152,8 @@ def _attempt(call: Callable[[], str]) -> dict[str, object]:
     except _MISTAKES as error:
         _give_up(error)
     except BaseException as error:
+        if isinstance(error, _OWN_MISTAKES) and not _is_from_a_library(error):
+            _give_up(error)
         return {"HasFailed": True, "Error": f"{type(error).__name__}: {error}"}
 
 

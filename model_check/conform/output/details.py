@@ -65,7 +65,7 @@ def _lines(outcome: AnyOutcome, text: VerdictText) -> Iterator[str]:
     yield from availability_lines(outcome.availability_limits)
     if not isinstance(outcome, SteppedOutcome):
         yield from (f"\n[{cause.number}] {view.details(cause)}" for cause in outcome.causes)
-        if outcome.replay and (output := printed_text(outcome.replay.output)):
+        if outcome.output and (output := printed_text(outcome.output)):
             yield from ("", "The servers have printed:", *map(printable, output.splitlines()))
 
 

@@ -18,6 +18,10 @@ pytestmark = pytest.mark.skipif(
     not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"
 )
 
+FAILING_WRITE = """def write(self, key, value):
+        if value.startswith("v0002"):
+            __import__("json").loads(None)"""
+
 
 @pytest.fixture(autouse=True)
 def project(tmp_path, monkeypatch, capsys):
@@ -68,3 +72,25 @@ def test_a_program_that_is_not_on_the_path_is_named(capsys):
     edit("adapter.py", "sys.executable,", '"no-such-server",')
     assert run(["adapter", "test"]) == 2
     assert "no-such-server cannot be started" in " ".join(capsys.readouterr().err.split())
+
+
+def test_a_type_error_is_a_mistake_in_the_adapter_but_a_failed_call_in_a_library(capsys):
+    edit("adapter.py", "def write(self, key: str, value: str) -> None:", FAILING_WRITE)
+    assert run(["adapter", "test"]) == 0
+    edit("adapter.py", '__import__("json").loads(None)', "len(None)")
+    assert run(["adapter", "test"]) == 2
+    assert "the adapter is wrong: TypeError" in " ".join(capsys.readouterr().err.split())
+
+
+def test_the_replay_of_a_seed_shows_the_output_of_a_run_that_passes(capsys):
+    edit("example.py", "journal.seek(0)", "print('serving at', PORT, flush=True); journal.seek(0)")
+    assert run(["conform", "replay", "0"]) == 0
+    assert "server 1] serving at 7000" in capsys.readouterr().out
+
+
+def test_no_part_is_called_missing_if_no_server_has_started(capsys):
+    edit("example.py", "journal.seek(0)", "__import__('ctypes').CDLL(None).inotify_init()")
+    assert run(["adapter", "test"]) == 4
+    answer = " ".join(capsys.readouterr().out.split())
+    assert "inotify_init" in answer
+    assert "define Program." not in answer

@@ -102,6 +102,9 @@ class CheckScope:
     @property
     def checks_left_out(self) -> Iterator[LeftOut]:
         """The checks that have not applied, or only in part."""
+        if not self.checks:  # advice would be a guess, since the servers may not have started
+            yield LeftOut(what="anything", why="no run has shown an answer, a state or a message")
+            return
         if not self.checks["reads"]:
             why = "no read was answered" if "read" in self.has else ""
             yield LeftOut(what="reads", why=why, how="" if why else "give Read")
