@@ -184,9 +184,10 @@ def live_status(starting: object) -> Iterator[Callable[[str], None]]:
         yield lambda status: show(status, None, None)
 
 
-def long_phase(status: object) -> AbstractContextManager[object]:
+def long_phase(status: object) -> AbstractContextManager[Callable[[str], None]]:
     """Return a `live_status` that a pipe gets even from a command with a verbose output."""
-    return described_bar(status) if sys.stderr.isatty() else periodic_lines(status)
+    is_silent = is_verbose() and not sys.stderr.isatty()
+    return periodic_lines(status) if is_silent else live_status(status)
 
 
 @contextmanager

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, contextmanager
 
 import click
 
-from model_check.cli.output import STARTING, WithSpeed, live_progress, live_status
+from model_check.cli.output import STARTING, WithSpeed, live_progress, live_status, long_phase
 from model_check.cli.plan import plan_progress
 from model_check.conform.observer import CheckObserver
 from model_check.conform.output.text import headline, text_of
@@ -27,7 +27,7 @@ class ShownProgress(CheckObserver):
 
     def status(self, starting: str) -> AbstractContextManager[Callable[[str], None]]:
         """Return a status line."""
-        return live_status(WithSpeed(starting))
+        return long_phase(WithSpeed(starting))
 
     def searching(self) -> AbstractContextManager[PlanProgress]:
         """Return a bar over the searches of the plan."""

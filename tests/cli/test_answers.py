@@ -15,6 +15,7 @@ from msgspec import structs
 
 from model_check.cli import maelstrom, output
 from model_check.cli.main import run
+from model_check.cli.progress import ShownProgress
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
 from model_check.plan.plan import SEARCHES
@@ -301,6 +302,15 @@ def test_the_status_names_a_long_phase(monkeypatch):
         output.announce(COMPILING)
     output.announce(COMPILING)
     assert shown == [COMPILING]
+
+
+def test_a_pipe_gets_the_phases_of_a_check_even_without_a_short_answer(monkeypatch):
+    shown = threading.Event()
+    monkeypatch.setattr(output, "STATUS_SECONDS", 0.001)
+    monkeypatch.setattr("click.echo", lambda line, err: "2 of 4 runs" in line and shown.set())
+    with ShownProgress().status("making runs") as update:
+        update("2 of 4 runs")
+        assert shown.wait(60)
 
 
 def test_a_pipe_gets_the_latest_status_at_intervals(monkeypatch):
