@@ -116,7 +116,8 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     except click.ClickException as error:
         complain(f"raft-ref: {error.format_message()}")
     except TargetError as error:
-        complain(f"raft-ref: {error}")
+        for line in f"raft-ref: {error}", *getattr(error, "__notes__", ()):
+            complain(line)
         if isinstance(error, WriteDenied):
             return EXIT_CODES["adapter-failed"]
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results

@@ -198,10 +198,12 @@ class StepRecorder:
             index = fields["match_index"]
             if index > 0 and then.term_at(index) == term:
                 return True  # only that term's leader can have sent the entry (§5.3)
+            # The reply to a snapshot's chunk, unless that is the last, acknowledges no entry.
             return any(
-                each.fields.get("term") == term and index <= each.last_index and _holds(then, each)
+                (each.kind == SNAPSHOT and not index) or _holds(then, each)
                 for each in (message.request, *self._messages.unanswered)
                 if each and each.kind in LEADER_REQUESTS and each.peer == message.peer
+                if each.fields.get("term") == term and index <= each.last_index
             )
         return kind == VOTE_REPLY and message.agrees and then.voted_for == message.peer
 

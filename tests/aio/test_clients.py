@@ -82,6 +82,25 @@ def test_a_stand_in_for_a_snapshot_of_one_entry_is_no_entry(tmp_path, on_request
     assert (state["snapshot_index"], state["log"]) == (1, [])
 
 
+def test_a_slow_reply_to_a_chunk_may_leave_in_a_later_term(tmp_path):
+    with driving(tmp_path, STORE / "check.py", "SlowLines", "chunk=10") as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        driver.settle()
+        driver.event("propose", 1, command="v1")
+        driver.deliver(1, 2)
+        driver.finish(2)
+        driver.deliver(2, 1)
+        driver.in_flight.clear()
+        driver.event("heartbeat_timeout", 1)
+        driver.deliver(1, 3)
+        driver.event("election_timeout", 2)
+        assert driver.deliver(2, 3)["state"]["current_term"] == 2
+        reply = driver.finish(3)[0]["messages"][0]
+    assert reply["fields"] == {"term": 1, "success": True, "match_index": 0}
+    assert reply["late"]
+
+
 MISREADINGS = {
     "async def client_write(self, key, value): return {'ok': False}": "return True if",
     "async def client_read(self, key): return None": "raise an exception if",

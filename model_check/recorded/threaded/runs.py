@@ -177,17 +177,19 @@ def start_run(
         raise BadSchedule(msgspec.json.decode(text))
     for text in ended.notes.get("refused", ()):
         reason = harness.worded(msgspec.json.decode(text) if text.startswith('"') else text)
-        raise RefusedSettings(with_last_lines(reason, ended) if NOT_LISTENED in reason else reason)
+        raise with_last_lines(reason, ended) if NOT_LISTENED in reason else RefusedSettings(reason)
     if harness.is_program:
         noted = [(kind, harness.worded(it) if kind in _WORDED else it) for kind, it in ended.noted]
         return replace(ended, noted=noted)
     return ended
 
 
-def with_last_lines(reason: str, ended: EndedRun) -> str:
-    """Return the ``reason`` for a refusal with the servers' last output."""
-    lines = [abridged(printable(it), 200) for it in ended.output().splitlines()[-_LAST_LINES:]]
-    return f"{reason}. The servers' last output: {' '.join(lines) or 'none'}"
+def with_last_lines(reason: str, ended: EndedRun) -> RefusedSettings:
+    """Return a refusal for this ``reason``, whose notes are the servers' last output."""
+    refusal = RefusedSettings(f"{reason}. The servers' last output:")
+    for line in ended.output().splitlines()[-_LAST_LINES:] or ["none"]:
+        refusal.add_note(f"  {abridged(printable(line), 200)}")
+    return refusal
 
 
 def _worded(finding: RunFinding, harness: Harness) -> RunFinding:

@@ -110,6 +110,10 @@ def test_the_ticks_of_times_follow_the_virtual_clock(supervised):
     assert supervised(*program).lines == ["30"]
 
 
+def test_the_output_has_no_codes_for_colours(supervised):
+    assert supervised("printf", r"\033[1;31mERROR\033[0m full\n").lines == ["ERROR full"]
+
+
 def test_a_program_changes_no_real_file(supervised, tmp_path):
     (folder := tmp_path / "real").mkdir()
     (folder / "old").write_text("kept\n")

@@ -41,12 +41,14 @@ func (o *output) write(data []byte) (int, syscall.Errno) {
 		o.last, o.passed = bytes.Clone(o.last[dropped:]), max(o.passed-dropped, 0)
 	}
 	end := o.passed + bytes.LastIndexByte(o.last[o.passed:], '\n') + 1
-	syscall.Write(syscall.Stdout, o.last[o.passed:end])
+	syscall.Write(syscall.Stdout, colour.ReplaceAll(o.last[o.passed:end], nil))
 	o.passed = end
 	return len(data), 0
 }
 
 var (
+	// colour matches a terminal's code for a colour, which many loggers print even into a file.
+	colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
 	// goPanic matches the start of Go's report of a crash, which the world can read.
 	goPanic = regexp.MustCompile(`(?m)^(panic|fatal error): `)
 	// crashLine matches the line by which a program in C, C++, Rust, Java or Python explains its crash, and lastError a logged error before a farewell.
@@ -57,7 +59,7 @@ var (
 // end ends this life, since the client or the server has ended.
 func (o *output) end(status syscall.WaitStatus, isClient bool) {
 	o.write([]byte("\n"[:min(len(o.last)-o.passed, 1)]))
-	text := strings.TrimSpace(string(o.last))
+	text := strings.TrimSpace(colour.ReplaceAllString(string(o.last), ""))
 	if isClient {
 		link.Fail(cmp.Or(text[strings.LastIndexByte(text, '\n')+1:], "the adapter has ended: let its methods raise instead"))
 	}

@@ -115,8 +115,11 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     for server in {moment.server for each in told for moment in each.moments}:
         story = _with_last_crash(story, server)
     story = _with_last_disk_faults(story)
+    shown = set[tuple[float, str]]()  # a finding and its harm may have the same evidence
     for each in told:
         *earlier, last = each.moments
+        earlier = [it for it in earlier if (it.time, it.text) not in shown]
+        shown.update((it.time, it.text) for it in earlier)
         # A message comes before the notes that count its line.
         early = 0.5 * (each.judge == "wire")
         for it in earlier:
