@@ -116,8 +116,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
     except click.ClickException as error:
         complain(f"raft-ref: {error.format_message()}")
     except TargetError as error:
-        for line in f"raft-ref: {error}", *getattr(error, "__notes__", ()):
-            complain(line)
+        complain(f"raft-ref: {error}", notes=getattr(error, "__notes__", ()))
         if isinstance(error, WriteDenied):
             return EXIT_CODES["adapter-failed"]
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results
@@ -187,8 +186,10 @@ def _silence_stdout() -> None:
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def _complain(arguments: Sequence[str], problem: str, verdict: str = "error") -> None:
-    line = abridged(" ".join(problem.split()), 2000)
+def _complain(
+    arguments: Sequence[str], problem: str, verdict: str = "error", notes: Sequence[str] = ()
+) -> None:
+    line = "\n".join([abridged(" ".join(problem.split()), 2000), *notes])
     click.echo(line, err=True)
     annotate_failure(arguments, verdict, line)
 
