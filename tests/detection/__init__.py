@@ -1,6 +1,6 @@
 """How many mechanical mutants of the core the plain ``check`` and ``conform`` find.
 
-The results are in ``held-out.ndjson``, and the rates in docs/reference/detection.md.
+The results are in ``held-out.ndjson``.
 
 A hash holds out half of the mutants. The record has the 132 of these whose keys begin with 9, a or
 b. All others have been in an earlier sample, so a fresh one needs new operators or new code.

@@ -129,7 +129,7 @@ def read(path: Path = RECORD) -> list[ConsequenceLine]:
 
 
 def table(lines: Iterable[ConsequenceLine]) -> Iterator[tuple[object, ...]]:
-    """The rows of the table in the documentation."""
+    """The rows of the table that the command prints."""
     yield "bugs of the [catalogue](bugs.md)", "number", "reported with a consequence", "rate"
     every = [*lines]
     held_out = [each for each in every if is_held_out(each.bug)]

@@ -25,12 +25,6 @@ _KITS = {
     "asyncio": "Python with asyncio",
     "threads": "Python with threads",
 }
-_BLIND = {
-    "etcd-raft": "etcd raft",
-    "raft-rs": "raft-rs",
-    "openraft": "openraft",
-    "hashicorp-raft": "hashicorp/raft",
-}
 
 
 def _group(name: str) -> record.Record:
@@ -60,15 +54,6 @@ def _blind_total() -> Counter[str]:
     return sum((Counter(each.values) for each in _group("blind").values()), Counter())
 
 
-def blind_rates() -> Iterator[Sequence[object]]:
-    yield "library", "bugs found", "grave bugs found"
-    figures, total = _group("blind"), _blind_total()
-    yield from ((title, *_of(figures[name].values)) for name, title in _BLIND.items())
-    yield tuple(f"**{cell}**" for cell in ("together", *_of(total)))
-    limits = (interval(*rate) for rate in _rates(total))
-    yield "95 % confidence interval", *(f"{100 * a:.0f} to {100 * b:.0f} %" for a, b in limits)
-
-
 def engine_speeds() -> Iterator[Sequence[object]]:
     speed = record.read()["engines/speed"]
     subject = f"the compiled engine in `raft-ref {speed.method}`"
@@ -96,7 +81,6 @@ TABLES: Mapping[str, Callable[[], Iterator[Sequence[object]]]] = {
     "time of the kits": lambda: _costs("kit", "kits", lambda name, _: _KITS[name]),
     "time to a bug": time_to_a_bug,
     "speed of the engines": engine_speeds,
-    "blind rates": blind_rates,
 }
 
 
@@ -115,13 +99,18 @@ def _headlines() -> Mapping[str, Sequence[object]]:
     }
 
 
-def _tuned_rate() -> Mapping[str, Sequence[object]]:
+def _detection_rates() -> Mapping[str, Sequence[object]]:
     each = record.read()["bugs/rate"]
     row = r"\| the 30 bugs above \| (.+?) \| (.+?) \| `(.+?)` \| (.+?) \|"
-    return {row: [*_of(each.values), each.method, each.release]}
+    blind, _ = _rates(_blind_total())
+    return {
+        row: [*_of(each.values), each.method, each.release],
+        r"\| `bench bugs --seed 0` \| (\d+) of (\d+) \|": blind,
+        r"between (\d+) and (\d+) %": [round(100 * limit) for limit in interval(*blind)],
+    }
 
 
-_QUOTED = {README: _headlines, ROOT / "docs/reference/detection.md": _tuned_rate}
+_QUOTED = {README: _headlines, ROOT / "docs/reference/detection.md": _detection_rates}
 """For the figures outside generated tables: patterns, each with the values of its groups."""
 
 

@@ -29,7 +29,6 @@ from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
 from tests.compatibility.surface import API
-from tests.detection import consequences
 from tests.figures import pages as figures
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
@@ -81,7 +80,7 @@ def bug_counts() -> Rows:
     kinds = Counter(each.kind for each in MUTANTS.values())
     harmless = f"{kinds['control']} [controls](#controls) and {kinds['equivalent']} equivalents"
     yield len(MUTANTS), f"mutants: {len(BUGS)} bugs, {harmless}", "`raft-ref mutants`"
-    yield len(BUGS), "bugs", "[detection rates](detection.md#the-catalogue)"
+    yield len(BUGS), "bugs", "`raft-ref mutants detection`"
     yield (
         len(recorded_runs()),
         "bugs that need no asynchronous disk",
@@ -229,7 +228,6 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "rules of timers": timer_rules,
     "counts of bugs": bug_counts,
     "examples of bugs": example_bugs,
-    "consequences found": lambda: consequences.table(consequences.read()),
     **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
     "summary of known bugs": summary_of_library_bugs,
     **{f"gravest bugs of {name}": partial(gravest_bugs, name) for name in _GRAVEST},
