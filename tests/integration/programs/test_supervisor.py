@@ -194,6 +194,7 @@ def test_a_program_that_cannot_start_is_an_error_with_its_last_words(supervised)
     [
         (["[ERROR] bad node id", "[INFO] exiting"], r"\[ERROR\] bad node id"),
         (["[ERROR] no peer", "[INFO] peer found", "bad flag"], "bad flag"),
+        (["started", "java.io.IOException: full", "\tat A.main(A.java:3)"], "java.io.IOException"),
     ],
 )
 def test_an_error_before_a_farewell_explains_an_exit(supervised, printed, reason):

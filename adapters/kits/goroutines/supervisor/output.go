@@ -54,6 +54,8 @@ var (
 	// crashLine matches the line by which a program in C, C++, Rust, Java or Python explains its crash, and lastError a logged error before a farewell.
 	crashLine = regexp.MustCompile(`(?m)^(.*(Assertion .* failed|what\(\): )|Exception in thread|thread '.* panicked at .*\n|\w*Error: ).*`)
 	lastError = regexp.MustCompile(`(?m)^(.*\b(?:ERROR|FATAL)\b.*)\n.*\z|\z`)
+	// lastStack matches the message before a stack that ends the output, as Java and Node print it.
+	lastStack = regexp.MustCompile(`(?m)^(\S.*)(?:\n\s+(?:at |\.\.\. ).*)+\z|\z`)
 )
 
 // end ends this life, since the client or the server has ended.
@@ -71,7 +73,7 @@ func (o *output) end(status syscall.WaitStatus, isClient bool) {
 	if status.Signaled() {
 		link.End("panic: " + strings.TrimSuffix(fmt.Sprintf("signal %q: %s", status.Signal(), reason), ": "))
 	}
-	if reason = cmp.Or(reason, lastError.FindStringSubmatch(text)[1]); reason != "" && !strings.HasSuffix(text, reason) {
+	if reason = cmp.Or(reason, lastStack.FindStringSubmatch(text)[1], lastError.FindStringSubmatch(text)[1]); reason != "" && !strings.HasSuffix(text, reason) {
 		fmt.Println(reason)
 	}
 	os.Exit(status.ExitStatus())

@@ -16,7 +16,8 @@ _LINE = re.compile(r"\[([\d.]+) ms server (\d+)\] (?:[\d/:.TZ+ -]{8,} )?(.*)")
 _ALARM = re.compile(r"(?i)\b(?:w(?:rn|arn|arning)|err|error|ftl|fatal|corrupt\w*)\b")
 _OF_NETWORK = re.compile(r"(?i)connect|\bdial|time(?:d )?out|deadline|broken pipe|unreachable")
 """Matches the complaints that any fault of the network causes."""
-_OF_KIT = re.compile(r"$|panic: signal|exit status|goroutine \d|.*raftref/goroutines/")
+_UNHELPFUL = re.compile(r"$|panic: signal|exit status|goroutine \d|.*raftref/goroutines/|\s+at ")
+"""Matches the lines about a crash that the kit has printed, and the frames of a stack."""
 
 
 class PrintedLine(NamedTuple):
@@ -47,5 +48,6 @@ def chosen_lines(
     kinds = [without_numbers(line.text) for line in alarming]
     times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
     rarest = sorted(last.keys() - usual, key=lambda kind: (times[kind], -last[kind].time, kind))
-    own = [it for it in lines if it.server == crashed and not _OF_KIT.match(it.text)][-MOST_CHOSEN:]
+    own = [it for it in lines if it.server == crashed and not _UNHELPFUL.match(it.text)]
+    own = own[-MOST_CHOSEN:]
     return sorted({last[kind] for kind in rarest[:MOST_CHOSEN]} - {*own}) + own
