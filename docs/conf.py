@@ -34,7 +34,7 @@ include_patterns = [
     "tests/peers/**.md",
 ]
 myst_enable_extensions = ["colon_fence"]
-myst_heading_anchors = 3
+myst_heading_anchors = 4
 myst_url_schemes = ["http", "https", "mailto", "site"]
 highlight_language = "text"
 default_role = "code"

@@ -93,7 +93,7 @@ def test_each_finding_is_recorded() -> None:
 @pytest.mark.parametrize("name", sampled(RECORDED_FINDINGS, 5))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
-    if " the property Progress)\n" in text:  # no single step is at fault
+    if "a violation of the property Progress" in text:  # no single step is at fault
         assert all(f"MinorPromise `{each.explanation.split(':')[0]}`" in text for each in last)
     else:
         assert any(each.name in text or each.explanation in text for each in last)

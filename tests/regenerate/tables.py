@@ -116,11 +116,12 @@ def searches() -> Rows:
             yield row.title, f"`{row.options}`", row.states, row.stored or "", row.release
 
 
-def _known_cells(bug: KnownBug, library: Library, *, is_linked: bool = True) -> tuple[str, ...]:
+def _known_cells(bug: KnownBug, library: Library) -> tuple[str, ...]:
     """A bug's name, defect, harm, and the releases and settings that it needs."""
     name = f"`{bug.name}`"
-    if bug.page and is_linked:
-        name = f"[{name}](../findings/{bug.page}.md)"
+    if bug.page:
+        section = f"#{bug.name}" if bug.page == library.name else ""
+        name = f"[{name}](../findings/{bug.page}.md{section})"
     versions = () if {*bug.versions} == {*library.versions} else bug.versions
     needs = "; ".join(filter(None, (" or ".join(versions), _code(bug.settings))))
     return name, bug.summary, bug.harm, needs
@@ -142,12 +143,10 @@ def summary_of_library_bugs() -> Rows:
 
 def library_bugs(name: str, kind: KnownKind = "bug") -> Rows:
     library = libraries()[name]
-    subject = f"defect in {', '.join(library.versions)}" if kind == "bug" else "duty"
+    subject = f"defect in {', '.join(library.versions)}" if kind == "bug" else "what to do"
     yield "name", subject, "consequence", "only with", "found by", "upstream"
-    bugs = _bugs_of(library, kind)
-    is_linked = len({bug.page for bug in bugs}) > 1  # or the table is on their only page
-    for bug in bugs:
-        yield *_known_cells(bug, library, is_linked=is_linked), bug.found_by, bug.upstream
+    for bug in _bugs_of(library, kind):
+        yield *_known_cells(bug, library), bug.found_by, bug.upstream
 
 
 _GRAVEST = {
