@@ -10,6 +10,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 project = "raft-ref"
 html_title = "raft-ref"
 root_doc = "docs/index"
+# A page in .md is also read in the repository. One in .myst is only for the site, and may use MyST.
+source_suffix = {".md": "markdown", ".myst": "markdown"}
 extensions = [
     "myst_parser",
     "sphinx_design",
@@ -21,6 +23,7 @@ include_patterns = [
     "README.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
+    "docs/index.myst",
     "docs/**.md",
     "adapters/README.md",
     "model_check/README.md",

@@ -2,6 +2,7 @@
 
 `transforms`    changes the Markdown pages: links to sources, rules and mutants; diagrams
 `api`           the docstrings of the public names
+`appendix`      the menu of the findings
 `gallery`       the pages of the mutants, the rules and the proof
 `liveness`      the pages of the known failures of liveness
 `browser`       the explorer, with a Python that runs in the reader's browser
@@ -20,6 +21,7 @@ from sphinx.util.logging import getLogger
 
 from docs.site import transforms
 from docs.site.api import add_public_names
+from docs.site.appendix import add_menu
 from docs.site.browser import write_explorer
 from docs.site.gallery import write_gallery
 from docs.site.links import broken_links
@@ -61,9 +63,9 @@ def setup(app: Sphinx) -> dict[str, bool]:
     app.add_post_transform(transforms.RunLinks)
     app.add_post_transform(transforms.NameLinks)
     app.add_post_transform(transforms.FindingDiagrams)
-    app.add_directive("scenarios", transforms.ScenarioList)
     app.add_directive("run", transforms.RunFigure)
     app.add_lexer("mermaid", TextLexer)
     app.connect("source-read", add_public_names)
+    app.connect("source-read", add_menu)
     app.connect("build-finished", _finish)
     return {"parallel_read_safe": True}

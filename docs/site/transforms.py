@@ -28,6 +28,13 @@ _PAGES = {name: f"liveness/{name}.html" for name in LIVENESS_BUGS}
 _PAGES |= {name: rule_page(name) for name in RULES_BY_ID} | {
     name: f"gallery/{name}.html" for name in MUTANTS
 }
+_GALLERY = {
+    "docs/reference/bugs": "gallery/index.html",
+    "docs/reference/rules": "gallery/rules.html",
+    "docs/explanation/liveness": "liveness/index.html",
+    "docs/explanation/proof": "gallery/proof.html",
+}
+"""The generated pages, by the page of the manual that stands for them in ``docs/gallery.md``."""
 _INVARIANTS = {each.name for each in (*INVARIANTS, *CONSEQUENCES)}
 _OPENS = re.compile(r"raft-ref explore --open ([\w-]+)")
 _NAME = re.compile(r"(\w+(?:-\w+)+)")
@@ -45,7 +52,8 @@ def _link(docname: str, page: str, *children: nodes.Node) -> nodes.reference:
 class SiteLinks(SphinxPostTransform):
     """Links to files and directories lead to their pages, and ``site:PATH`` to a generated page.
 
-    A link whose text is the name of an invariant leads to its statement in the gallery.
+    A link whose text is the name of an invariant leads to its statement in the gallery. Only the
+    front page uses ``site:``, because such a link is dead in a repository view.
     """
 
     default_priority = 5  # before references are resolved
@@ -56,6 +64,8 @@ class SiteLinks(SphinxPostTransform):
         for link in [*self.document.findall(nodes.Element)]:
             if link.get("refuri", "").startswith("site:"):
                 link["refuri"] = _to_root(name) + link["refuri"].removeprefix("site:")
+            elif name == "docs/gallery" and link.get("reftarget") in _GALLERY:
+                link.replace_self(_link(name, _GALLERY[link["reftarget"]], *link.children))
             elif isinstance(link, download_reference | pending_xref) and link["reftype"] == "myst":
                 target = link["reftarget"].partition("#")[0]
                 path = ((root / name).parent / target).resolve()
@@ -138,12 +148,27 @@ class FindingDiagrams(SphinxPostTransform):
         name = self.env.docname.removeprefix("docs/findings/")
         if name not in finding_files():
             return
-        for block in [*self.document.findall(nodes.literal_block)]:
-            if block.get("language") == "mermaid":
-                tags = "<details><summary>As Mermaid text</summary>", "</details>"
-                start, end = (nodes.raw("", tag, format="html") for tag in tags)
-                block.parent.replace(block, [start, block.deepcopy(), end])
-        self.document.append(_figure(name, self.env.docname))
+        section = self.document.ids["the-run"]
+        section.insert(_end_of_first_run(section), _figure(name, self.env.docname))
+        for block in filter(_is_mermaid, [*section.children]):
+            tags = "<details><summary>As Mermaid text</summary>", "</details>"
+            start, end = (nodes.raw("", tag, format="html") for tag in tags)
+            section.replace(block, [start, block.deepcopy(), end])
+
+
+def _is_mermaid(node: nodes.Node) -> bool:
+    return isinstance(node, nodes.literal_block) and node.get("language") == "mermaid"
+
+
+def _end_of_first_run(section: nodes.Element) -> int:
+    """The place for the diagram, since a section may go on to runs that are not recorded.
+
+    That is at the first Mermaid text, or else after the steps and the paragraph on their result.
+    """
+    parts = [*enumerate(section.children)]
+    places = [at for at, part in parts if _is_mermaid(part)]
+    places += [at + 2 for at, part in parts if isinstance(part, nodes.enumerated_list)]
+    return places[0] if places else len(parts)
 
 
 class RunFigure(SphinxDirective):
@@ -154,12 +179,3 @@ class RunFigure(SphinxDirective):
     def run(self) -> list[nodes.Node]:
         """The figure."""
         return [_figure(self.arguments[0], self.env.docname)]
-
-
-class ScenarioList(SphinxDirective):
-    """``{scenarios}``: a link to each scenario of the explorer."""
-
-    def run(self) -> list[nodes.Node]:
-        """The list."""
-        link = "- [{0.title}](site:explorer/index.html?open={0.id})"
-        return self.parse_text_to_nodes("\n".join(map(link.format, SCENARIOS.values())))

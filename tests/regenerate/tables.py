@@ -25,6 +25,7 @@ from model_check.rules.necessity import NECESSITY
 from model_check.stepped.vectors.bugs import bugs_within
 from model_check.targets.catalogue import Library, libraries
 from model_check.targets.known_bugs import KnownBug, known_bugs_of
+from model_check.web.explorer.scenarios import SCENARIOS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
@@ -107,6 +108,12 @@ def example_bugs() -> Rows:
     yield "mutant", "mistake"
     for bug in (MUTANTS[name] for name in _EXAMPLES):
         yield f"`{bug.id}`", bug.title
+
+
+def scenarios() -> Rows:
+    yield "scenario", "command"
+    for scenario in SCENARIOS.values():
+        yield scenario.title, f"`raft-ref explore --open {scenario.id}`"
 
 
 def searches() -> Rows:
@@ -234,6 +241,7 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
         f"duties with {name}": partial(library_bugs, name, "duty of the application")
         for name in ("etcd-raft", "raft-rs")
     },
+    "scenarios": scenarios,
     "searches": searches,
     **figures.TABLES,
 }

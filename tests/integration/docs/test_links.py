@@ -1,4 +1,4 @@
-"""Links between pages, and paths that pages name, lead to something."""
+"""Links between pages, and paths that pages name, lead to something, also in a repository view."""
 
 from __future__ import annotations
 
@@ -13,6 +13,17 @@ from tests.support.paths import ROOT
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 """A relative link: its path and heading, one of which may be missing."""
 PATH = re.compile(r"`((?:\.ci|docs|model_check|raft_ref|spec|tests)/[\w./*-]+)`")
+ONLY_ON_THE_SITE = re.compile(
+    r"""
+      \]\((?!https?:|mailto:)\w+:[^)]*\)   # a link with a scheme that browsers do not know
+    | <(?:doc|inv|path|project|site):[^>]*>  # the same, as an automatic link
+    | ^\ *(?:`{3,}|~{3,})\{.*              # a directive of MyST
+    | ^\ *:::.*                            # the same, between colons
+    | (?<!\S)\{[a-z][\w:-]*\}`[^`]*`       # a role
+    | ^\([\w-]+\)=$                        # a label
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
 
 
 def anchors(page: Path) -> set[str]:
@@ -45,6 +56,20 @@ def test_every_link_leads_to_a_file_and_a_heading(page: Path) -> None:
 @pytest.mark.parametrize("page", CURRENT, ids=name_of)
 def test_every_path_exists(page: Path) -> None:
     assert [path for path in PATH.findall(prose(page)) if not list(ROOT.glob(path))] == []
+
+
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
+def test_a_page_needs_nothing_that_only_the_site_understands(page: Path) -> None:
+    assert ONLY_ON_THE_SITE.findall(page.read_text("utf-8")) == []
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["](site:a.html)", "<project:a.md>", "```{toctree}", ":::{grid} 1", "{ref}`a`", "(label)="],
+)
+def test_what_only_the_site_understands_is_found(text: str) -> None:
+    plain = "[a](a.md#b) [c](https://example.org) `{name}` and `d`\n```json\n{}\n```\n"
+    assert ONLY_ON_THE_SITE.findall(f"{plain}{text}\n") == [text]
 
 
 def test_a_broken_link_is_found(tmp_path: Path) -> None:

@@ -69,5 +69,5 @@ def test_each_tutorial_leads_to_the_next_and_the_site_lists_them_in_that_order()
     for page, following in pairwise(docs / each for each in order):
         last_link = re.findall(r"\]\((.+?)\)", prose(page))[-1]
         assert (page.parent / last_link).resolve() == following
-    menu = (docs / "index.md").read_text("utf-8").partition(":caption: Tutorials")[2].split()
+    menu = (docs / "index.myst").read_text("utf-8").partition(":caption: Tutorials")[2].split()
     assert [f"{each}.md" for each in menu[: len(order) - 1]] == order[:-1]

@@ -88,6 +88,12 @@ def test_a_diagram_leads_to_its_rule_and_that_to_the_source(page: Page, site: st
     page.wait_for_load_state()
 
 
+def test_the_gallery_leads_to_the_generated_pages(page: Page, site: str) -> None:
+    page.goto(site + KINDS["gallery"])
+    page.get_by_role("cell").get_by_role("link", name="The bug catalogue").click()
+    expect(page).to_have_url(site + KINDS["mutants"])
+
+
 def test_the_old_address_of_a_finding_leads_to_its_page(page: Page, site: str) -> None:
     page.goto(f"{site}tests/peers/findings/raftos-forgets-its-vote.html")
     expect(page).to_have_url(site + KINDS["finding"])
