@@ -14,9 +14,23 @@ from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.causes import all_causes, rules_to_blame
 from raft_ref import AppendEntries, HeartbeatTimeout, RequestVoteReply
 from tests.plan.test_surveys import with_bugs
-from tests.runs.test_against_runs import COMMITTED, ELECTED, build, gets, sending
+from tests.runs.test_against_runs import build, gets, sending
 from tests.runs.test_blame import breach
-from tests.runs.test_dependence import breaches_in, explained, ignored, place
+from tests.support.explained_runs import Place, breaches_in, ending_in, explained, ignored, place
+from tests.support.run_scripts import (
+    DELIVER_ALL,
+    S1,
+    S1_COMMITS,
+    S1_IS_ELECTED,
+    S2,
+    S3,
+    S4,
+    deliver,
+    heartbeat,
+    request,
+    round_trip,
+    timeout,
+)
 
 COUNTS_ANY_VOTE = "stale-vote-counted"
 
@@ -34,7 +48,7 @@ def no_heartbeats(stepped, step):
 
 def explained_rule(servers, script, rule):
     """Return the run of ``script`` as a finding of ``rule``, even after other breaches."""
-    run = explained(servers, script, rule).run
+    run = explained(servers, script, violates=rule).run
     return SearchFinding((rule,), len(run.moments), run)
 
 
@@ -50,33 +64,46 @@ def causes_of(servers, **scripts):
 # --- induced breaches ----------------------------------------------------------------------------
 
 
+S1_STANDS_TWICE = [timeout(S1), timeout(S1)]
+S3_VOTES_IN_TERM_2 = [*S1_STANDS_TWICE, deliver(S1, S3)]
+S1_GOES_ON_TO_TERM_3 = [*S3_VOTES_IN_TERM_2, timeout(S1)]
+
+
 @pytest.mark.parametrize(
     ("size", "script", "is_one_cause"),
     [
-        (3, "1t 1t 13 31", True),
-        (5, "1t 1t 13 14 31 41", True),
-        (3, "1t 1t 13 1t 31", False),  # S3 has voted in term 2, and S1 counts that in term 3
-        (5, "1t 1t 13 1t 14 31 41", False),
+        (3, [*S3_VOTES_IN_TERM_2, deliver(S3, S1)], True),
+        (5, [*S3_VOTES_IN_TERM_2, deliver(S1, S4), deliver(S3, S1), deliver(S4, S1)], True),
+        (3, [*S1_GOES_ON_TO_TERM_3, deliver(S3, S1)], False),
+        (5, [*S1_GOES_ON_TO_TERM_3, deliver(S1, S4), deliver(S3, S1), deliver(S4, S1)], False),
     ],
 )
 def test_a_vote_with_an_old_term_is_one_cause_unless_it_is_an_old_vote(size, script, is_one_cause):
     servers = build(old_term_in_votes, mutant=COUNTS_ANY_VOTE, servers=size)
-    causes = causes_of(servers, VOTE_GRANT_TERM="1t 1t 12", ELECT_QUORUM=script)
+    s2_votes = [*S1_STANDS_TWICE, deliver(S1, S2)]
+    causes = causes_of(servers, VOTE_GRANT_TERM=s2_votes, ELECT_QUORUM=script)
     rules = ["VOTE-GRANT-TERM", "ELECT-QUORUM"]
     assert causes == ([rules] if is_one_cause else [[rule] for rule in rules])
 
 
 def test_two_leaders_are_blamed_on_the_old_vote_that_is_counted():
     servers = build(old_term_in_votes, mutant=COUNTS_ANY_VOTE)
-    run = explained(servers, "1t 13 1t 2t 2t 23 32 31", "ElectionSafety")
-    assert (place(run.breach), run.blamed.candidates) == (("ELECT-QUORUM", 8), [])
+    vote_in_term_1 = [timeout(S1), deliver(S1, S3)]
+    s2_wins_term_2 = [timeout(S1), timeout(S2), timeout(S2), *round_trip(S2, S3)]
+    script = [*vote_in_term_1, *s2_wins_term_2, deliver(S3, S1)]
+    run = explained(servers, script, violates="ElectionSafety")
+    assert place(run.breach) == Place("ELECT-QUORUM", step=8)
+    assert not run.blamed.candidates
 
 
 def test_a_lost_commit_is_not_blamed_on_a_true_vote_with_an_old_term(monkeypatch):
     both = with_bugs(monkeypatch, COUNTS_ANY_VOTE, "commit-on-append")
     servers = build(old_term_in_votes, mutant=both.mutant)
-    run = explained(servers, f"1t {ELECTED} 1c 3t 3t 3t 32 23", "LeaderCompleteness")
-    assert (place(run.breach), run.blamed.candidates) == (("COMMIT-QUORUM", 5), [])
+    s3_wins_term_3 = [timeout(S3), timeout(S3), timeout(S3), *round_trip(S3, S2)]
+    script = [timeout(S1), *S1_IS_ELECTED, request(S1), *s3_wins_term_3]
+    run = explained(servers, script, violates="LeaderCompleteness")
+    assert place(run.breach) == Place("COMMIT-QUORUM", step=5)
+    assert not run.blamed.candidates
 
 
 @pytest.mark.parametrize(
@@ -84,21 +111,24 @@ def test_a_lost_commit_is_not_blamed_on_a_true_vote_with_an_old_term(monkeypatch
     [([], "APPEND-LEADER"), (["FOLLOWER-SPLICE-CONFLICT"], "FOLLOWER-SPLICE-CONFLICT")],
 )
 def test_a_legal_step_that_changes_a_committed_entry_follows_from_an_earlier_one(same_step, blamed):
-    sender, own = breach("APPEND-LEADER"), breach("COMMIT-STABLE", 2, node=2)
-    breaches = [sender, *(breach(rule, 2, node=2) for rule in same_step), own]
+    sender, own = breach("APPEND-LEADER"), breach("COMMIT-STABLE", action=2, node=S2)
+    breaches = [sender, *(breach(rule, action=2, node=S2) for rule in same_step), own]
     assert rules_to_blame("COMMIT-STABLE", [sender, own], breaches, ()) == (blamed, "COMMIT-STABLE")
 
 
 # --- stalls --------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("script", [f"1t {ELECTED}", f"{COMMITTED} 2t 21 12"])
+@pytest.mark.parametrize(
+    "script", [[timeout(S1), *S1_IS_ELECTED], [*S1_COMMITS, timeout(S2), *round_trip(S2, S1)]]
+)
 @pytest.mark.expensive
 def test_a_leader_without_heartbeats_is_named_and_not_the_votes_that_elect_it(script):
     servers = build(old_term_in_votes, no_heartbeats, mutant=COUNTS_ANY_VOTE)
     run = explained(servers, script)
     assert {"VOTE-GRANT-TERM", "ELECT-QUORUM"} <= {it.rule.id for it in breaches_in(run, servers)}
-    assert (run.breach, run.blamed.candidates) == (None, [])
+    assert run.breach is None
+    assert not run.blamed.candidates
     assert run.headline("violates").endswith("; the leader sends no periodic heartbeats")
     assert "more and" not in dict(run.cause().rows)["repeats"]
     stall = run.run.violation
@@ -108,27 +138,28 @@ def test_a_leader_without_heartbeats_is_named_and_not_the_votes_that_elect_it(sc
 
 
 def test_votes_with_an_old_term_are_suspected_if_the_candidate_ignores_them():
-    run = explained(build(old_term_in_votes), "1t 1t 12")
+    run = explained(build(old_term_in_votes), [*S1_STANDS_TWICE, deliver(S1, S2)])
     assert (run.run.violation.key, run.breach.rule.id) == ("no-leader", "VOTE-GRANT-TERM")
 
 
-@pytest.mark.parametrize(("since", "is_suspected"), [("", True), ("** 1c ** 1h **", False)])
+@pytest.mark.parametrize(
+    ("since", "is_suspected"),
+    [([], True), ([DELIVER_ALL, request(S1), DELIVER_ALL, heartbeat(S1), DELIVER_ALL], False)],
+)
 @pytest.mark.expensive
 def test_a_breach_is_no_suspect_once_all_have_committed_a_later_entry(since, is_suspected):
     def commits_first_alone(stepped, step):
-        is_first = (step.node, step.before.log.last_index, step.after.log.last_index) == (1, 0, 1)
-        return is_first and stepped._replace(
-            step=replace(step, after=replace(step.after, commit_index=1))
-        )
+        appends_first = step.before.log.last_index == 0 and step.after.log.last_index == 1
+        return step.node == S1 and appends_first and ending_in(stepped, commit_index=1)
 
     def deaf(stepped, step):
         """S3 ignores the command v2."""
         entries = step.event.message.entries if gets(AppendEntries)(step) else ()
-        return step.node == 3 and "v2" in [it.payload for it in entries] and ignored(stepped)
+        return step.node == S3 and "v2" in [it.payload for it in entries] and ignored(stepped)
 
     servers = build(commits_first_alone, deaf)
-    run = explained(servers, f"{ELECTED} 1c {since} 1d")
-    assert ("COMMIT-QUORUM", 4) in map(place, breaches_in(run, servers))
+    run = explained(servers, [*S1_IS_ELECTED, request(S1), *since, request(S1, "v2")])
+    assert Place("COMMIT-QUORUM", step=4) in map(place, breaches_in(run, servers))
     assert (run.breach is not None) == is_suspected
     assert run.run.violation.symptom != "no-heartbeats"
 
