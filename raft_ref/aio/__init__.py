@@ -8,7 +8,8 @@ Importing this package patches nothing. From the top down:
 - `machine` is one server across its restarts, and `timers` lets its time pass.
 - `process` is one start of a server. `steps` and `races` observe it between callbacks.
 - `threads` runs its threads, one at a time, with their locks and blocking sockets.
-- `network` carries its messages. `messages`, `states` and `values` translate them and its state.
+- `network` carries its messages. `messages`, `states` and `values` translate them and its state,
+  which becomes a `snapshot`.
 - `sandbox` replaces clocks, randomness and files, and walls off the real ones.
 - `disk_faults` lets their calls fail, and `unsynced` and `damage` say what a crash leaves.
 - `loop` is the event loop, and `server` the class that the user writes.

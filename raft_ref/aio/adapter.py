@@ -38,7 +38,7 @@ from raft_ref.aio.machine import Machine, Setup, complete_write, deliver, finish
 from raft_ref.aio.messages import APPEND_REPLY, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.server import Damage
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.steps import Step
 from raft_ref.aio.values import LARGE_SIZES
 
@@ -397,6 +397,6 @@ def _promises(message: Message, stored: Snapshot, state: Snapshot) -> bool:
         return False
     if message.kind != APPEND_REPLY:
         return state.log == stored.log
-    has_no_new_vote = state.voted_for is None or state[:2] == stored[:2]
+    has_no_new_vote = state.voted_for is None or state.term_and_vote == stored.term_and_vote
     is_whole = state.log != stored.log and message.fields["match_index"] == state.last_index
     return has_no_new_vote and is_whole

@@ -20,7 +20,7 @@ from raft_ref.aio.old_data import hide_old_data
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.sleeps import Site
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.stopping import NotStarted
 from raft_ref.aio.threads import busy_loops
 from raft_ref.aio.traits import Traits

@@ -152,7 +152,7 @@ class _Trial:
         if not is_elected(self._cluster, new):  # its voters are loyal instead
             return
         vote = process.state.current_term, new.node
-        voters = [each.node for each in self._followers[1:] if each.process.state[:2] == vote]
+        voters = [it.node for it in self._followers[1:] if it.process.state.term_and_vote == vote]
         for number in range(_MOST_HEARTBEATS):
             self._event(new, Process.propose, f"v{10 + number}")
             if any(each["outcome"] == "committed" for each in process.clients.answers):

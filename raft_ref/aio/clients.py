@@ -15,7 +15,8 @@ from typing import Any, NoReturn, Protocol
 from raft_ref.adapter import Json
 from raft_ref.aio.errors import WriteRefused, is_mistake, raising_place, refuse
 from raft_ref.aio.server import Server, defines
-from raft_ref.aio.states import Snapshot, StateReader
+from raft_ref.aio.snapshot import Snapshot
+from raft_ref.aio.states import StateReader
 from raft_ref.aio.traits import ClientTraits, Traits
 from raft_ref.aio.values import COMMAND, commands_in
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from raft_ref.aio.server import Damage
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.unsynced import regular_files
 
 _LOG = re.compile(r"(?<!\.)log|wal|journal|entr|seg", re.IGNORECASE)
@@ -19,6 +19,7 @@ _SNAPSHOT = re.compile(r"snap|checkpoint|dump", re.IGNORECASE)
 _TEMPORARY = re.compile(r"te?mp|\.new|\.bak", re.IGNORECASE)
 _LONGEST_FRAGMENT = 11
 """No record is as short, so a fragment of a batch has no whole record."""
+_LONGEST_SEPARATOR, _SPOILED_BYTES = 2, 2
 
 
 def torn_record(state: Snapshot) -> Damage:
@@ -31,8 +32,8 @@ def bad_record(state: Snapshot, distance: int) -> Damage | None:
     if len(state.log) > distance:
         return Damage(state.last_index - distance)
     if state.snapshot_index:
-        return Damage(1, is_snapshot=True)
-    return Damage(1) if state.log else None
+        return Damage(index=1, is_snapshot=True)
+    return Damage(index=1) if state.log else None
 
 
 def tear(root: str, records: Mapping[str, bytes]) -> str | None:
@@ -41,7 +42,8 @@ def tear(root: str, records: Mapping[str, bytes]) -> str | None:
     paths = [*filter(os.path.isfile, records)]
     path = max(reversed(paths), key=lambda each: _rank(each, root, _LOG), default=None)
     if path:
-        length = min(len(records[path].partition(b"\n")[0]) // 2, _LONGEST_FRAGMENT)
+        first_record, _, _ = records[path].partition(b"\n")
+        length = min(len(first_record) // 2, _LONGEST_FRAGMENT)
         with open(path, "ab") as file:
             file.write(records[path][: max(length, 1)])
     return path
@@ -54,29 +56,44 @@ def spoil(root: str, state: Snapshot, damage: Damage, stores: Collection[str]) -
     kind = _SNAPSHOT if damage.is_snapshot else _LOG
 
     def preference(path: str) -> tuple[object, ...]:
-        shown = sum(bool(_find(each, files[path])) for each in commands) * (kind is _LOG)
+        shown = 0 if damage.is_snapshot else sum(bool(_find(it, files[path])) for it in commands)
         return bool(shown), _rank(path, root, kind), shown, len(files[path]), path
 
     if (path := max(filter(files.get, files), key=preference, default=None)) is None:
         return None
-    data, position = files[path], damage.index - state.snapshot_index
-    found = None if damage.is_snapshot else _find(commands[position - 1], data)
-    if not (found or damage.is_snapshot):  # a no-op
-        nearest = *commands[:position][::-1], *commands[position:]
-        found = next(filter(None, (_find(each, data) for each in nearest)), None)
-    if not found:  # a record's payload is at its end, before any separator
-        end = len(data) * 2 // 3 if damage.is_snapshot else len(data) * position // len(commands)
-        found = range(max(end - 4, 0), max(end - 2, 1))
+    data = files[path]
+    if damage.is_snapshot:
+        offsets = _end_of_payload(record_end=len(data) * 2 // 3)
+    else:
+        offsets = _within_entry(data, commands, number=damage.index - state.snapshot_index)
     with open(path, "r+b") as file:
-        file.seek(found.start)
-        file.write(bytes(len(found)))
+        file.seek(offsets.start)
+        file.write(bytes(len(offsets)))
     return path
 
 
-def _rank(path: str, root: str, kind: re.Pattern[str]) -> tuple[bool, bool, bool]:
+def _within_entry(data: bytes, commands: Sequence[str | None], number: int) -> range:
+    """Return offsets in the record of the log's entry ``number``, counted from 1. A no-op cannot be
+    found, so the nearest command stands in. If none shows, the records count as equally long."""
+    own, earlier, later = commands[number - 1], commands[:number], commands[number:]
+    for command in own, *reversed(earlier), *later:
+        if found := _find(command, data):
+            return found
+    return _end_of_payload(record_end=len(data) * number // len(commands))
+
+
+def _end_of_payload(record_end: int) -> range:
+    """A record's payload is at its end, before any separator."""
+    end = record_end - _LONGEST_SEPARATOR
+    return range(max(end - _SPOILED_BYTES, 0), max(end, 1))
+
+
+def _rank(path: str, root: str, kind: re.Pattern[str]) -> tuple[bool, ...]:
+    """Return a key that is highest for the name that best fits the log or the snapshot."""
     name = path.removeprefix(root).removeprefix(os.getcwd())
-    is_other = kind is _LOG and _SNAPSHOT.search(name)
-    return not _TEMPORARY.search(os.path.basename(name)), not is_other, bool(kind.search(name))
+    is_temporary = _TEMPORARY.search(os.path.basename(name))
+    is_of_other_kind = kind is _LOG and _SNAPSHOT.search(name)
+    return not is_temporary, not is_of_other_kind, bool(kind.search(name))
 
 
 def _find(command: str | None, data: bytes) -> range | None:

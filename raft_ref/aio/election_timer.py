@@ -12,7 +12,7 @@ from raft_ref.aio.loop import INSTANT
 from raft_ref.aio.machine import Setup, deliver, spare_machine
 from raft_ref.aio.messages import OTHER, REQUESTS
 from raft_ref.aio.process import Process
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 
 History: TypeAlias = tuple[tuple[Any, ...], ...]
 """The arguments of each `Machine.run` since a server's first start."""
@@ -71,7 +71,8 @@ def is_reset(setup: Setup, node: int, history: History, source: int, payload: st
         process.loop.now = max(process.loop.now, time - 2 * INSTANT)
         if receive(process) != reaction:  # as a server's vote may depend on the time
             return None
-        delay = _next_campaign(process)[1] - time
+        _, campaign_time = _next_campaign(process)
+        delay = campaign_time - time
         if delay > setup.traits.election_timeout / 3:
             return True
         return False if delay < 10 * INSTANT else None
@@ -102,6 +103,8 @@ def _next_campaign(process: Process) -> tuple[int, float]:
     before, process.sent = process.state, []
     for number, _ in enumerate(timers.ticks(process, _PATIENCE * process.traits.election_timeout)):
         process.finish_jobs()
-        if process.state[:3] != before[:3] or any(each.kind in REQUESTS for each in process.sent):
+        state = process.state
+        has_changed = state.term_and_vote != before.term_and_vote or state.role != before.role
+        if has_changed or any(each.kind in REQUESTS for each in process.sent):
             return number, process.loop.now
     raise TimeoutError

@@ -111,10 +111,12 @@ def trace_denials(frame: FrameType, event: str, argument: Any) -> Any:
     if event == "call":
         frame.f_trace_lines = False
         return None if is_ours(frame.f_code.co_filename) else trace_denials
-    if event == "exception" and argument[2] and not argument[2].tb_next:
-        if isinstance(argument[1], AttributeError) and is_installed(frame.f_code.co_filename):
-            return trace_denials  # libraries test for features in this way
-        note_denial(argument[1].with_traceback(argument[2]))
+    if event == "exception":
+        _, error, trace = argument
+        if trace and not trace.tb_next:
+            if isinstance(error, AttributeError) and is_installed(frame.f_code.co_filename):
+                return trace_denials  # libraries test for features in this way
+            note_denial(error.with_traceback(trace))
     return trace_denials
 
 

@@ -168,7 +168,7 @@ def _votes_after(setup: Setup, seconds: float) -> bool:
         candidate.run(timers.election_timeout)
         is_elected(cluster, candidate)
         vote = candidate.process.state.current_term, candidate.node
-        return any(each.process.state[:2] == vote for each in voters)
+        return any(each.process.state.term_and_vote == vote for each in voters)
 
 
 def _let_pass(process: Process, seconds: float) -> None:

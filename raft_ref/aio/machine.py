@@ -18,7 +18,7 @@ from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.randomness import reseed
 from raft_ref.aio.server import Damage, Server
-from raft_ref.aio.states import INITIAL, Snapshot
+from raft_ref.aio.snapshot import INITIAL, Snapshot
 from raft_ref.aio.stopping import copy_of_disk
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.unsynced import lose

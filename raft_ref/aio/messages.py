@@ -96,7 +96,8 @@ class MessageReader:
                 fields = self._reply(request.kind, content, request, is_direct)
                 return Message(to, f"{request.kind}Reply", fields, request=request)
             if family and content.has("term") and has_verdict:
-                return Message(to, f"{family}Reply", self._reply(family, content, None, False))
+                fields = self._reply(family, content, request=None, is_direct=False)
+                return Message(to, f"{family}Reply", fields)
         elif family != APPEND:
             return Message(to, family, self._vote_request(content), tag)
         elif content.has("term", "prev_log_index"):
@@ -331,10 +332,8 @@ class MessageReader:
         if request.kind != VOTE or not self._traits.shows_vote:
             is_current = (term or state.current_term) == asked["term"]
             return None if content.unknown or request.kind != VOTE else bool(is_current)
-        return term == asked["term"] < state.current_term or state[:2] == (
-            asked["term"],
-            request.peer,
-        )
+        has_vote = state.term_and_vote == (asked["term"], request.peer)
+        return term == asked["term"] < state.current_term or has_vote
 
 
 def _is_of(request: Message, family: str, label: str) -> bool:

@@ -33,7 +33,7 @@ from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.races import race_note
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.server import Server
-from raft_ref.aio.states import INITIAL, Snapshot
+from raft_ref.aio.snapshot import INITIAL, Snapshot
 from raft_ref.aio.steps import StepRecorder, is_whole
 from raft_ref.aio.stopping import NotStarted, Stopping
 from raft_ref.aio.swallowed import Swallowed
@@ -177,12 +177,13 @@ class Process:
         """An election that begins at once, as a sole voter's may, is a step after the start. So is
         a vote for itself, by which a server abstains in the term of its crash."""
         first = state = self.state
-        has_campaigned = state[:2] == (before.current_term + 1, self.member.id)
+        has_campaigned = state.term_and_vote == (before.current_term + 1, self.member.id)
+        abstains = state.term_and_vote == (before.current_term, self.member.id)
         if has_campaigned and state.role != "follower":
             kept = before if state.snapshot_index > before.last_index else state
-            log, base = kept.between(0, before.last_index), kept[5:]
-            first = Snapshot(*before[:2], "follower", log, base[0], *base)
-        elif state[:2] == (before.current_term, self.member.id) and before.voted_for is None:
+            first = before.with_log(kept.between(0, before.last_index), kept.base)
+            first = first._replace(role="follower", commit_index=kept.snapshot_index)
+        elif abstains and before.voted_for is None:
             first = state._replace(voted_for=None)
         elif state.role == "candidate" and state.voted_for is None:  # its election is yet to begin
             first = state._replace(role="pre_candidate")
@@ -464,7 +465,7 @@ class Process:
             commands = ([None] * hidden + (seen or self._proposed))[-hidden:]
             entries = [{"term": state.snapshot_term, "command": each} for each in commands]
             log = [*old.log, *entries, *state.log]
-            self.steps.observe(Snapshot(*state[:3], log, state.commit_index, *old[5:]), [])
+            self.steps.observe(state.with_log(log, old.base), [])
             self._proposed = [each for each in self._proposed if each not in commands]
         self._logged.clear()
         for entry in state.between(old.last_index, state.last_index):

@@ -10,7 +10,7 @@ from types import CodeType, FrameType
 
 from raft_ref.aio.errors import place, source_line
 from raft_ref.aio.loop import Activity
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 
 _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|(next|match|commit)_?index", re.IGNORECASE)
 _MESSAGE = re.compile(r"req|msg|message|args|rpc|res|reply|data|payload")
@@ -19,7 +19,7 @@ _MESSAGE = re.compile(r"req|msg|message|args|rpc|res|reply|data|payload")
 def race_note(task: Activity, now: Snapshot) -> str | None:
     """A sentence on a task or thread that resumes, if other code has changed the state since."""
     then: Snapshot | None = task.last_seen
-    if then is None or then is now or then[:4] == now[:4]:
+    if then is None or then is now or (then.persistent, then.role) == (now.persistent, now.role):
         return None
     # The stale values are in the code of the Raft, not in that of its transport or storage.
     frames = [each for each in task.frames() if _uses_state(each.f_code)]

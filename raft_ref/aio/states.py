@@ -7,13 +7,14 @@ import re
 from collections import Counter
 from collections.abc import Hashable, Mapping
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from raft_ref.adapter import Json
 from raft_ref.aio.entry_terms import EntryTerms
 from raft_ref.aio.errors import refuse
 from raft_ref.aio.loop import stop_if_faulty
 from raft_ref.aio.server import Server, defines
+from raft_ref.aio.snapshot import INITIAL, NO_BASE, Base, Log, Snapshot
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.values import (
     COMMAND,
@@ -26,60 +27,21 @@ from raft_ref.aio.values import (
 )
 from raft_ref.field_names import ENTRY_COMMAND, ENTRY_INDEX, ENTRY_TERM
 
-Log: TypeAlias = list[Json]
-
 _OWN_KEY = re.compile(r"(?<![a-zA-Z0-9])k([1-9]\d*)(?![a-zA-Z0-9])")
 _ADDRESS = re.compile(r"(?:\w+:/+)?(.*):(\d+)(?:/.*)?")
 _ROLES = {"follow": "follower", "pre": "pre_candidate", "candid": "candidate", "lead": "leader"}
 _MOST_KNOWN_ENTRIES = 4096
 
 
-class Snapshot(NamedTuple):
-    """A server's state at one moment, with the fields of the protocol's ``state``."""
+class _Reading(NamedTuple):
+    """A state in the Raft's own terms."""
 
-    current_term: int
-    voted_for: int | None
-    role: str
-    log: Log
-    """The entries after `snapshot_index`."""
-    commit_index: int
-    snapshot_index: int = 0
-    snapshot_term: int = 0
-
-    @property
-    def last_index(self) -> int:
-        """The index of the last entry, which the snapshot may hold."""
-        return self.snapshot_index + len(self.log)
-
-    @property
-    def persistent(self) -> tuple[int, int | None, Log]:
-        """The fields that must survive a crash."""
-        return self.current_term, self.voted_for, self.log
-
-    def term_at(self, index: int) -> int | None:
-        """The term of an entry: 0 before the log, and None after it or within the snapshot."""
-        if index <= 0 or index == self.snapshot_index:
-            return self.snapshot_term if index > 0 else 0
-        return next((each["term"] for each in self.between(index - 1, index)), None)
-
-    def between(self, after: int, last: int) -> Log:
-        """The entries that the log has after the index ``after``, up to ``last``."""
-        base = self.snapshot_index
-        return self.log[max(after - base, 0) : max(last - base, 0)]
-
-    def holds(self, index: int, term: int) -> bool:
-        """Whether it has this entry, or has committed and discarded one at that index."""
-        return index < self.snapshot_index or self.term_at(index) == term
-
-    def has_other_entries(self, earlier: Snapshot) -> bool:
-        """Whether the log or the commit index has changed, other than by a compaction."""
-        base = self.snapshot_index
-        if base <= earlier.snapshot_index or earlier.term_at(base) != self.snapshot_term:
-            return self[3:] != earlier[3:]
-        return self[3:5] != (earlier.between(base, earlier.last_index), earlier.commit_index)
-
-
-INITIAL = Snapshot(0, None, "follower", [], 0)
+    term: Any
+    vote: Any
+    role: Any
+    log: list[Any]
+    commit_index: Any
+    last_included: Any = None
 
 
 class StateReader:
@@ -93,7 +55,7 @@ class StateReader:
         self.has_snapshots = defines(server, "last_included")
         self._deletes = defines(server, "client_delete")
         self._compares = defines(server, "client_compare_and_set")
-        self._raw: tuple[Any, ...] = ()
+        self._raw: _Reading | None = None
         self._last = INITIAL
         self.kept_base: int | None = None
         """The index of the log's first entry, if it serves as the base: the term before it is
@@ -130,24 +92,24 @@ class StateReader:
             self._traits.offsets["term"] = 1
         if self._traits.lacks_vote and vote is None:
             vote = self._inferred_vote(int(term) + self.term_offset, role)
-        raw = term, vote, role, [*log], commit, included
+        raw = _Reading(term, vote, role, [*log], commit, included)
         if raw == self._raw and not thoroughly:
             return self._last
-        is_known = self._raw and raw[3] == self._raw[3] and not thoroughly
-        is_like_ours = (
-            raw[3] and not self.term_offset and type(raw[3][0]) is dict and raw[3] == self._last.log
-        )
-        if (is_known or is_like_ours) and self._raw and included == self._raw[5]:
-            entries, base = self._last.log, self._last[5:]
+        is_known = self._raw and raw.log == self._raw.log and not thoroughly
+        has_our_form = raw.log and not self.term_offset and type(raw.log[0]) is dict
+        is_like_ours = has_our_form and raw.log == self._last.log
+        if (is_known or is_like_ours) and self._raw and included == self._raw.last_included:
+            entries, base = self._last.log, self._last.base
         elif self.has_snapshots:
-            entries, base = self._after_snapshot(raw[3], included, first_key)
+            entries, base = self._after_snapshot(raw.log, included, first_key)
         else:
-            entries, base = self._log(raw[3], int(term) + self.term_offset, role), (0, 0)
+            entries, base = self._log(raw.log, int(term) + self.term_offset, role), NO_BASE
+        snapshot_index, snapshot_term = base
         if commit is not None:
             # A commit index that begins as None shows its offset with the first commit. Any other
             # begins before the log, or at an entry with which every server starts.
-            is_first_commit = bool(self._raw) and self._raw[4] is None
-            last = base[0] + len(entries)
+            is_first_commit = self._raw is not None and self._raw.commit_index is None
+            last = snapshot_index + len(entries)
             meant = last if is_first_commit else min(max(commit, 0), last)
             self._traits.learn_offset("commit_index", meant - commit)
         commit = 0 if commit is None else commit + self._traits.offsets.get("commit_index", 0)
@@ -157,28 +119,32 @@ class StateReader:
             _role(role),
             entries,
             max(commit, 0),
-            *base,
+            snapshot_index,
+            snapshot_term,
         )
         self._raw, self._last = raw, self._last if state == self._last else state
         return self._last
 
     def logged_commands(self) -> list[str]:
         """The commands in the log. Unlike `read`, this learns nothing from a halfway update."""
-        log = self._state()[3]
+        log = _Reading(*self._state()).log
         entries = log.values() if isinstance(log, Mapping) else log
         return [self._entry(each)["command"] for each in entries]
 
     def _inferred_vote(self, term: int, role: Any) -> Any:
-        if self.cast_vote and self.cast_vote[0] > term:  # a crash has lost the term
+        vote_term, candidate = self.cast_vote or (None, 0)
+        if vote_term == term:
+            return self._member.node_id(candidate)
+        if vote_term is not None and vote_term > term:  # a crash has lost the term
             self.cast_vote = None
-        if (self.cast_vote or [None])[0] != term and _role(role) == "leader":
-            self.cast_vote = term, self._member.id
-        vote = self.cast_vote
-        return self._member.node_id(vote[1]) if vote and vote[0] == term else None
+        if _role(role) != "leader":
+            return None
+        self.cast_vote = term, self._member.id
+        return self._member.node_id(self._member.id)
 
     def _after_snapshot(
         self, raw: list[Any], included: Any, first_index: int | None
-    ) -> tuple[Log, tuple[int, int]]:
+    ) -> tuple[Log, Base]:
         """The entries of a log that may be compacted, and the index and term before them."""
         entries, traits = [self._entry(each) for each in raw], self._traits
         index, term = (included[0], included[1] + self.term_offset) if included else (None, 0)
@@ -192,13 +158,13 @@ class StateReader:
             traits.has_sentinel |= has_sentinel and traits.is_learning
             if isinstance(first_index, int):
                 traits.learn_offset("entry_index", (not has_sentinel) - first_index)
-            return entries[has_sentinel:], (0, 0)
+            return entries[has_sentinel:], NO_BASE
         if isinstance(first_index, int) and entries and entries[0]["term"] > 0:
             first_index += traits.offsets.get("entry_index", self.snapshot_offset())
             traits.begins_at_snapshot |= traits.is_learning and first_index == index > 1
             is_stand_in = traits.has_sentinel or (traits.begins_at_snapshot and index == 1)
             if first_index == 1 and not is_stand_in:  # it still has the whole log
-                return entries, (0, 0)
+                return entries, NO_BASE
             self.kept_base = first_index if first_index <= index else None
             if first_index < index:  # it keeps entries that the snapshot covers
                 return entries[1:], (first_index, entries[0]["term"])

@@ -23,7 +23,7 @@ from raft_ref.aio.messages import (
     Message,
     MessageReader,
 )
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 
 
 @dataclass
@@ -45,7 +45,8 @@ class Step:
     @property
     def new_vote(self) -> int | None:
         """The server that gets a vote in this step."""
-        return self.after.voted_for if self.after[:2] != self.before[:2] else None
+        is_new = self.after.term_and_vote != self.before.term_and_vote
+        return self.after.voted_for if is_new else None
 
     def is_halfway(self) -> bool:
         """Whether the term is new, while the vote or the role may still be that of the old one."""
@@ -81,7 +82,7 @@ class Step:
             or (leads and before.role != "leader")
         )
         moves_on = state.role != "leader" if leads else state.has_other_entries(after)
-        return bool(has_acted) and (moves_on or state[:2] != after[:2])
+        return bool(has_acted) and (moves_on or state.term_and_vote != after.term_and_vote)
 
 
 class StepRecorder:
@@ -101,7 +102,8 @@ class StepRecorder:
         if state.role == "candidate" and not any(each.kind == VOTE for each in messages):
             # Many Rafts take the role before the election: for pre-votes, or until a task wakes.
             goes_on = last.role == "candidate" and last.current_term == state.current_term
-            if not goes_on and (state.voted_for != self._node or state[:2] == last[:2]):
+            stands = state.voted_for == self._node and state.term_and_vote != last.term_and_vote
+            if not goes_on and not stands:
                 state = state._replace(role="pre_candidate")
         if self.has_threads:
             messages = self._split_before_campaign(state, messages)
@@ -124,7 +126,7 @@ class StepRecorder:
         earlier = [each for each in messages if each.fields.get("term") != state.current_term]
         grants = (each.peer for each in earlier if each.kind == VOTE_REPLY and each.agrees)
         vote = next(grants, last.voted_for if last.current_term == term else None)
-        self.observe(Snapshot(term, vote, "follower", *state[3:]), earlier)
+        self.observe(state._replace(current_term=term, voted_for=vote, role="follower"), earlier)
         self._finish()
         return [each for each in messages if each not in earlier]
 
@@ -211,16 +213,17 @@ class StepRecorder:
 def is_whole(node: int, before: Snapshot, after: Snapshot, terms: set[int | None]) -> bool:
     """Whether the change is surely a step of Raft by itself, and no part of a larger update.
     ``terms`` are those of the messages that have arrived."""
+    keeps_vote = after.term_and_vote == before.term_and_vote
     if after.role == before.role == "leader":
-        return after[:2] == before[:2] and after.log[: len(before.log)] == before.log
-    if after[3:] != before[3:]:
+        return keeps_vote and after.log[: len(before.log)] == before.log
+    if not after.has_entries_of(before):
         return False
     if after.current_term > before.current_term:
         if after.role == "follower":
             return after.voted_for is None and after.current_term in terms
         return after.role == "candidate" and after.voted_for == node != before.voted_for
     wins = (before.role, after.role) == ("candidate", "leader")
-    return after[:2] == before[:2] and (after.role == before.role or wins)
+    return keeps_vote and (after.role == before.role or wins)
 
 
 def _with_discarded(state: Snapshot, earlier: Snapshot) -> Snapshot:
@@ -229,9 +232,7 @@ def _with_discarded(state: Snapshot, earlier: Snapshot) -> Snapshot:
     base = state.snapshot_index
     if state.role != "leader" or not earlier.snapshot_index < base <= earlier.last_index:
         return state
-    return Snapshot(
-        *state[:3], earlier.between(0, base) + state.log, state.commit_index, *earlier[5:]
-    )
+    return state.with_log(earlier.between(0, base) + state.log, earlier.base)
 
 
 def _holds(state: Snapshot, append: Message) -> bool:

@@ -14,7 +14,7 @@ from raft_ref.aio.loop import VirtualLoop
 from raft_ref.aio.messages import VOTE_REPLY
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.server import Server
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.steps import StepRecorder
 from raft_ref.aio.traits import Traits
 
@@ -114,12 +114,13 @@ class Stopping:
         forgets_vote = new.current_term < old.current_term or (
             new.current_term == old.current_term and old.voted_for not in (None, new.voted_for)
         )
-        is_undone = forgets_vote and old[:2] != stored[:2] and new[0] >= stored[0]
-        logs = [(each.log, each.snapshot_index) for each in (*states, old, new)]
-        is_undone |= logs[0] != logs[-2] != logs[-1] and logs[-1] in logs[:-2]
+        was_unstored = old.term_and_vote != stored.term_and_vote
+        is_undone = forgets_vote and was_unstored and new.current_term >= stored.current_term
+        *earlier, old_log, new_log = ((it.log, it.snapshot_index) for it in (*states, old, new))
+        is_undone |= earlier[0] != old_log != new_log and new_log in earlier
         # It may also load its state again, which is like a restart.
         is_undone |= new.commit_index < old.commit_index and new.last_index >= stored.last_index
-        if new.persistent != old.persistent or new[5:] != old[5:]:
+        if new.persistent != old.persistent or new.base != old.base:
             states.append(new)
         return is_undone and self._faults.has_error
 
@@ -128,8 +129,8 @@ class Stopping:
         at an error. These are two steps."""
         arriving = self._process.outbox.messages.arriving
         wins = old.role == "candidate" and arriving is not None and arriving.kind == VOTE_REPLY
-        has_led = old[:2] == new[:2] and (old.role == "leader" or wins)
-        has_acted = new[3:] != old[3:]
+        has_led = old.term_and_vote == new.term_and_vote and (old.role == "leader" or wins)
+        has_acted = not new.has_entries_of(old)
         return self._faults.has_error and has_led and has_acted and new.role != "leader"
 
     # --- reports ---------------------------------------------------------------------------------

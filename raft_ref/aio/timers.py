@@ -13,7 +13,7 @@ from raft_ref.aio.errors import CallFailed
 from raft_ref.aio.loop import Timer
 from raft_ref.aio.messages import APPEND, LEADER_REQUESTS, PRE_VOTE, VOTE
 from raft_ref.aio.process import Process
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 
 _PUNCTUAL_TICKS = 4
 _PATIENCE, _HORIZON = 8, 200

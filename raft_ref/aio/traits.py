@@ -5,12 +5,17 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 from math import inf
-from typing import TypeAlias
+from typing import NamedTuple
 
 from raft_ref.aio.sleeps import Site, Sleeps
 
-Link: TypeAlias = tuple[int, int, int]
-"""The server that connects, the one that accepts, and its port."""
+
+class Link(NamedTuple):
+    """The two servers of a connection, and the port at which it is accepted."""
+
+    dialer: int
+    acceptor: int
+    port: int
 
 
 @dataclass

@@ -11,7 +11,7 @@ from raft_ref.aio import timers
 from raft_ref.aio.machine import DEFAULT_THRESHOLD, Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
-from raft_ref.aio.states import Snapshot
+from raft_ref.aio.snapshot import Snapshot
 
 ROUNDS = 3
 _MOST_DELIVERIES = 200
@@ -79,7 +79,7 @@ def is_elected(cluster: dict[int, Machine], candidate: Machine) -> bool:
 
 
 def _has_majority(cluster: dict[int, Machine], candidate: Machine) -> bool:
-    votes = [each.process.state[:2] for each in cluster.values()]
+    votes = [each.process.state.term_and_vote for each in cluster.values()]
     return 2 * votes.count((candidate.process.state.current_term, candidate.node)) > len(cluster)
 
 

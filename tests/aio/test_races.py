@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from raft_ref.aio.races import race_note
-from raft_ref.aio.states import INITIAL
+from raft_ref.aio.snapshot import INITIAL
 
 
 def reads_its_request(self, request):

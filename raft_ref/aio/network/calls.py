@@ -61,13 +61,15 @@ class Calls:
                     return
             self._outbox.messages.receive(message, message)
             self._outbox.loop.create_task(self._answer(message))
-        elif (call := self._open.pop(packet["call"], None)) and not call[1].done():
-            self._outbox.messages.receive(message)
-            call[1].set_result(_unpickled(packet["result"]))
+        elif packet["call"] in self._open:
+            _, future = self._open.pop(packet["call"])
+            if not future.done():
+                self._outbox.messages.receive(message)
+                future.set_result(_unpickled(packet["result"]))
 
     def open_calls(self) -> Iterator[tuple[int, Callable[[], None]]]:
         """For each call that waits, the oldest first: its peer, and a function that fails it."""
-        self._open = {token: call for token, call in self._open.items() if not call[1].done()}
+        self._open = {token: (to, it) for token, (to, it) in self._open.items() if not it.done()}
         for peer, future in self._open.values():
             yield peer, partial(future.set_exception, CallFailed)
 

@@ -56,6 +56,7 @@ class Connection(StreamTransport):
         other = other[0], port or 32768 + next(self._outbox.loop.numbers) % 32768
         super().__init__(protocol, own, other)
         self.peer, self._port = peer, port
+        self._link = Link(self._outbox.member.id, peer, port or 0)
         self.token: str | None = None
         self.listener: Listener | None = None
         self.unanswered = 0
@@ -75,7 +76,7 @@ class Connection(StreamTransport):
         self._count = ""
         """Names the number of its frames in `Outbox.tokens`, if it is accepted early."""
         if port:
-            streams.note_opened(self, (self._outbox.member.id, peer, port))
+            streams.note_opened(self, self._link)
         elif early:
             self.resume(early)
         protocol.connection_made(self)
@@ -86,7 +87,7 @@ class Connection(StreamTransport):
         self._streams.connections[token, self._port is not None] = self
         self._count, tokens = f"sent {token}", self._outbox.tokens
         self._sent = tokens[self._count]
-        self._received = tokens[f"received {token} {None if self._port else link[2]}"]
+        self._received = tokens[f"received {token} {None if self._port else link.port}"]
 
     def write(self, data: Any) -> None:
         if data and not self._has_ended:
@@ -120,7 +121,7 @@ class Connection(StreamTransport):
         is_first = self._port and self._sent == 1 and message.kind == OTHER
         if is_first and not _NO_GREETING.search(data):
             self._greeting.append(data)
-            self._outbox.traits.silent.discard((self._outbox.member.id, self.peer, self._port or 0))
+            self._outbox.traits.silent.discard(self._link)
         elif message.kind not in REPLIES:
             self.unanswered, self.asked = self.unanswered + 1, message.kind
         if message.request and message.request.channel is self and self._outbox.traits.is_learning:
@@ -136,7 +137,7 @@ class Connection(StreamTransport):
         """End a step: send the bytes that are no frame, unless more of them may follow."""
         is_silent = not (self._sent or self.unsent or self._has_ended)
         if self._port and is_silent and self._outbox.traits.is_learning:
-            self._outbox.traits.silent.add((self._outbox.member.id, self.peer, self._port))
+            self._outbox.traits.silent.add(self._link)
         if self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
         elif self.unsent and (self._has_ended or self.is_awaited):
@@ -256,9 +257,10 @@ class Streams:
     def accept_early(self) -> bool:
         """Accept the next peer that connects and sends nothing. Return whether there was one."""
         for link in self._awaited:
-            if link[1] == self.outbox.member.id and (listener := self.listeners.get(link[2])):
+            is_for_us = link.acceptor == self.outbox.member.id
+            if is_for_us and (listener := self.listeners.get(link.port)):
                 self._awaited.remove(link)
-                connection = Connection(self, link[0], listener.factory(), None, link)
+                connection = Connection(self, link.dialer, listener.factory(), None, early=link)
                 connection.listener, listener.clients[connection] = listener, None
                 return True
         return False

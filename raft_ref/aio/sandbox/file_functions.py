@@ -38,14 +38,14 @@ def limit_to(frame: FrameType | None) -> None:
 def install() -> None:
     """Replace the functions."""
     for name in "access", "listxattr", "getxattr", "statvfs", "pathconf":
-        _redirect(os, name, partial(_on_path, False, True))
+        _redirect(os, name, partial(_on_path, writes=False, follows=True))
     for name in "chmod", "chown", "setxattr", "removexattr", "chflags":
-        _redirect(os, name, partial(_on_path, True, True))
+        _redirect(os, name, partial(_on_path, writes=True, follows=True))
     for name in "mkdir", "mkfifo", "mknod", "lchown":
-        _redirect(os, name, partial(_on_path, True, False))
+        _redirect(os, name, partial(_on_path, writes=True, follows=False))
     for names, function in (
-        (("stat",), partial(_status, True)),
-        (("lstat",), partial(_status, False)),
+        (("stat",), partial(_status, follows=True)),
+        (("lstat",), partial(_status, follows=False)),
         (("fstat",), lambda files, real, fd: with_virtual_times(files, real(fd))),
         (("utime",), _set_times),
         (("remove", "unlink"), _remove),
@@ -99,7 +99,7 @@ def _is_running(frame: FrameType) -> bool:
 
 
 def _locate(
-    files: Files, path: Any, writes: bool, directory: int | None = None, follows: bool = True
+    files: Files, path: Any, directory: int | None = None, *, writes: bool, follows: bool = True
 ) -> Any:
     if isinstance(path, int):
         return path
@@ -109,24 +109,26 @@ def _locate(
 
 
 def _on_path(
-    writes: bool, follows: bool, files: Files, real: Any, path: Any, *args: Any, **named: Any
+    files: Files, real: Any, path: Any, *args: Any, writes: bool, follows: bool, **named: Any
 ) -> Any:
     follows = named.get("follow_symlinks", follows)
-    return real(_locate(files, path, writes, named.get("dir_fd"), follows), *args, **named)
+    located = _locate(files, path, named.get("dir_fd"), writes=writes, follows=follows)
+    return real(located, *args, **named)
 
 
 def _truncate(files: Files, real: Any, path: Any, length: int) -> None:
-    private = _locate(files, path, True)
+    private = _locate(files, path, writes=True)
     file_faults.truncate(files, private, partial(real, private, length))
 
 
-def _status(follows: bool, files: Files, real: Any, path: Any, **named: Any) -> os.stat_result:
-    return with_virtual_times(files, _on_path(False, follows, files, real, path, **named))
+def _status(files: Files, real: Any, path: Any, **named: Any) -> os.stat_result:
+    return with_virtual_times(files, _on_path(files, real, path, writes=False, **named))
 
 
 def _set_times(files: Files, real: Any, path: Any, times: Any = None, **named: Any) -> None:
     follows = named.get("follow_symlinks", True)
-    real(private := _locate(files, path, True, named.get("dir_fd"), follows), times, **named)
+    private = _locate(files, path, named.get("dir_fd"), writes=True, follows=follows)
+    real(private, times, **named)
     status = os.stat(private, follow_symlinks=follows)
     if times is None and "ns" not in named:
         note_change(files, status.st_ino)
@@ -135,14 +137,14 @@ def _set_times(files: Files, real: Any, path: Any, times: Any = None, **named: A
 
 
 def _remove(files: Files, real: Any, path: Any, *, dir_fd: int | None = None) -> None:
-    was_visible = os.path.lexists(_locate(files, path, False, dir_fd, follows=False))
-    private = _locate(files, path, True, dir_fd, follows=False)
+    was_visible = os.path.lexists(_locate(files, path, dir_fd, writes=False, follows=False))
+    private = _locate(files, path, dir_fd, writes=True, follows=False)
     if os.path.lexists(private) or not was_visible:  # otherwise the real file is now hidden
         file_faults.move(files, private, None, partial(real, private, dir_fd=dir_fd))
 
 
 def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: Any) -> None:
-    private = _locate(files, path, True, named.get("dir_fd"), follows=False)
+    private = _locate(files, path, named.get("dir_fd"), writes=True, follows=False)
     below = {name: os.lstat(name) for name, _ in regular_files(private)}
     try:
         real(private, *args, **named)
@@ -154,8 +156,8 @@ def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: A
 
 
 def _both_paths(files: Files, src: Any, dst: Any, named: Mapping[str, Any]) -> tuple[str, str]:
-    source = _locate(files, src, True, named.get("src_dir_fd"), follows=False)
-    return source, _locate(files, dst, True, named.get("dst_dir_fd"), follows=False)
+    source = _locate(files, src, named.get("src_dir_fd"), writes=True, follows=False)
+    return source, _locate(files, dst, named.get("dst_dir_fd"), writes=True, follows=False)
 
 
 def _rename(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
@@ -174,12 +176,14 @@ def _symlink(files: Files, real: Any, src: Any, dst: Any, *args: Any, **named: A
     _given.append(os.fspath(src))
     text = os.fsdecode(src)
     text = files.root + text if os.path.isabs(text) else text
-    real(text, _locate(files, dst, True, named.get("dir_fd"), follows=False), *args, **named)
+    private = _locate(files, dst, named.get("dir_fd"), writes=True, follows=False)
+    real(text, private, *args, **named)
     files.has_links = True
 
 
 def _read_link(files: Files, real: Any, path: Any, **named: Any) -> str | bytes:
-    text: str = _on_path(False, False, files, real, path, **named).removeprefix(files.root)
+    text: str = _on_path(files, real, path, writes=False, follows=False, **named)
+    text = text.removeprefix(files.root)
     return os.fsencode(text) if isinstance(os.fspath(path), bytes) else text
 
 
@@ -188,7 +192,7 @@ def _listed_directory(files: Files, path: Any) -> Any:
     is_code = files is Files.initial or is_installed(str(path)) or is_ours(str(path))
     if isinstance(path, int) or (is_code and os.path.isdir(path)):
         return path
-    private = _locate(files, path, True)
+    private = _locate(files, path, writes=True)
     return os.fsencode(private) if isinstance(os.fspath(path), bytes) else private
 
 
@@ -204,7 +208,7 @@ def _scan(files: Files, real: Any, path: Any = None) -> Any:
 
 def _change_directory(files: Files, real: Any, path: Any) -> None:
     """Give the server a working directory of its own, since all servers share the process."""
-    located = absolute(path) if isinstance(path, int) else _locate(files, path, False)
+    located = absolute(path) if isinstance(path, int) else _locate(files, path, writes=False)
     os.stat(os.path.join(located, "."))
     files.cwd = files.own_path(located)
     if files is Files.initial and os.path.isdir(files.cwd):  # for imports, which are not redirected
@@ -246,7 +250,7 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
         files.descriptors.discard(handle.fileno())
     else:
         writes = not set(mode).isdisjoint("wax+")
-        path = _locate(files, file, writes, follows="x" not in mode)
+        path = _locate(files, file, writes=writes, follows="x" not in mode)
         stores = writes and callers.isdisjoint(NOT_STORAGE) and path.startswith(files.root)
         opening = partial(real, path, mode, *args, **named)
         handle = file_faults.open_path(files, path, opening, writes=writes)
@@ -277,9 +281,9 @@ def _open_descriptor(
     files: Files, real: Any, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None
 ) -> int:
     follows = not flags & (os.O_NOFOLLOW | os.O_EXCL)
-    private = _locate(files, path, bool(flags & WRITING), dir_fd, follows)
+    private = _locate(files, path, dir_fd, writes=bool(flags & WRITING), follows=follows)
     if os.path.isdir(private) and not os.path.islink(private):  # to list it, or to sync it
-        private = _locate(files, private, True)
+        private = _locate(files, private, writes=True)
     stores = flags & WRITING and private.startswith(files.root)
     opening, syncs = partial(real, private, flags, mode, dir_fd=dir_fd), os.O_SYNC | os.O_DSYNC
     descriptor: int = file_faults.open_path(

@@ -119,7 +119,7 @@ class _Epoll(_Poll):
 
         def ready() -> list[tuple[int, int]]:
             events = ((fd, _events(threads, fd, each)) for fd, each in self._wanted.items())
-            return [each for each in events if each[1] not in (0, _INVALID)]
+            return [(fd, mask) for fd, mask in events if mask not in (0, _INVALID)]
 
         threads.wait_until(ready, threads.readers, None if (timeout or 0) < 0 else timeout)
         return ready()[: maxevents if maxevents > 0 else None]
