@@ -42,13 +42,13 @@ from spec.proof.vocabulary import (
 AnyTheory: TypeAlias = Theory | ExtendedTheory
 
 DOMAINS = (
-    FiniteDomains(1, 1, 1),
-    FiniteDomains(2, 1, 1),
-    FiniteDomains(2, 2, 1),
-    FiniteDomains(2, 2, 2),
-    FiniteDomains(2, 1, 1, min_number=-1),
-    FiniteDomains(3, 2, 2),
-    FiniteDomains(3, 3, 4),
+    FiniteDomains(max_number=1, entries=1, messages=1),
+    FiniteDomains(max_number=2, entries=1, messages=1),
+    FiniteDomains(max_number=2, entries=2, messages=1),
+    FiniteDomains(max_number=2, entries=2, messages=2),
+    FiniteDomains(max_number=2, entries=1, messages=1, min_number=-1),
+    FiniteDomains(max_number=3, entries=2, messages=2),
+    FiniteDomains(max_number=3, entries=3, messages=4),
 )
 """Searched in this order. (The first has no leaders: their role is the number 2.)"""
 _KINDS = ("initiation", "consecution", "property", "lemma", "decomposition")

@@ -52,19 +52,19 @@ def test_a_follower_catches_up_by_a_snapshot_in_chunks(tmp_path, view):
         driver.settle()
         assert driver.event("propose", 2, command="v9")["answers"][0]["outcome"] == "refused"
         driver.event("propose", 1, command="v1")
-        driver.deliver(1, 2)
-        reply = driver.deliver(2, 1)
+        driver.deliver(1, to=2)
+        reply = driver.deliver(2, to=1)
         assert reply["answers"] == [{"command": "v1", "outcome": "committed"}]
         assert (reply["state"]["snapshot_index"], reply["state"]["log"]) == (2, [])
         driver.in_flight.clear()
         assert driver.event("read", 1, read=1)["state"]["reads"]["pending"] == [1]
-        chunk = driver.deliver(1, 3)
+        chunk = driver.deliver(1, to=3)
         assert chunk["messages"][0]["fields"] == {"term": 1, "success": True, "match_index": 0}
-        driver.deliver(3, 1)
-        last = driver.deliver(1, 3)
+        driver.deliver(3, to=1)
+        last = driver.deliver(1, to=3)
         assert last["messages"][0]["fields"]["match_index"] == 2
         assert last["key_value"]["contents"] == {"x": "v1"}
-        assert driver.deliver(3, 1)["key_value"]["reads"][0]["value"] == "v1"
+        assert driver.deliver(3, to=1)["key_value"]["reads"][0]["value"] == "v1"
 
 
 @pytest.mark.parametrize("on_request", [False, True])
@@ -140,8 +140,8 @@ def test_a_read_overtakes_the_thread_that_applies(threaded, bug, steps, value):
 
     def round_trip(event, **fields):
         threaded.event(event, 1, **fields)
-        threaded.deliver(1, 2)
-        return threaded.deliver(2, 1)
+        threaded.deliver(1, to=2)
+        return threaded.deliver(2, to=1)
 
     assert round_trip("propose", command="v3")["answers"][0]["outcome"] == "committed"
     for _ in range(steps):
@@ -160,8 +160,8 @@ def test_a_read_that_polls_overtakes_a_thread_that_polls(threaded, bug, value):
     for event, fields in ("propose", {"command": "v3"}), ("read", {"read": 1}):
         threaded.in_flight.clear()
         threaded.event(event, 1, **fields)
-        threaded.deliver(1, 2)
-        replies += [threaded.deliver(2, 1), threaded.custom(1, "ShortWait")]
+        threaded.deliver(1, to=2)
+        replies += [threaded.deliver(2, to=1), threaded.custom(1, "ShortWait")]
     replies += [*threaded.finish(1), threaded.event("heartbeat_timeout", 1)]
     reads = [read for each in replies for read in each.get("key_value", {}).get("reads", ())]
     assert [each["value"] for each in reads] == [value]
@@ -172,7 +172,7 @@ def test_a_forwarded_write_is_handled_once(tmp_path):
         driver.init()
         driver.commit()
         driver.event("propose", 2, command="v3")
-        forwarded = driver.take(2, 1)
+        forwarded = driver.take(2, to=1)
         first, again = (driver.hand_over(forwarded)["state"]["log"] for _ in range(2))
     assert first == again == [{"term": 1, "command": "v3"}]
 
@@ -194,7 +194,7 @@ def test_an_entry_may_be_applied_just_before_the_commit_index_moves(tmp_path):
         driver.event("propose", 1, command="v3")
         driver.settle()
         driver.event("heartbeat_timeout", 1)
-        replies = driver.deliver(1, 2), *driver.finish(2)
+        replies = driver.deliver(1, to=2), *driver.finish(2)
     shown = [
         (it["state"]["commit_index"], it.get("key_value", {}).get("applied")) for it in replies
     ]

@@ -74,10 +74,10 @@ def test_a_request_may_leave_after_its_entries_are_compacted(tmp_path):
         for source, to in (1, 2), (2, 1), (1, 2), (2, 1):
             driver.deliver(source, to)
         driver.event("propose", 1, command="v1")
-        driver.deliver(1, 2)
-        assert driver.deliver(2, 1)["state"]["snapshot_index"] == 2
-        driver.deliver(1, 3)
-        (queued,) = driver.deliver(3, 1)["messages"]
+        driver.deliver(1, to=2)
+        assert driver.deliver(2, to=1)["state"]["snapshot_index"] == 2
+        driver.deliver(1, to=3)
+        (queued,) = driver.deliver(3, to=1)["messages"]
     assert (queued["fields"]["prev_log_index"], queued["late"]) == (0, True)
 
 
@@ -95,11 +95,11 @@ def test_a_duplicate_of_the_network_is_no_retry(tmp_path):
         promised = []
         for command, copies in ("v3", 1), ("v4", 2):
             driver.event("propose", 2, command=command)
-            forwarded = driver.take(2, 1)
+            forwarded = driver.take(2, to=1)
             for _ in range(copies):
                 driver.hand_over(forwarded)
             driver.settle()
             driver.event("heartbeat_timeout", 1)
-            promised.append(driver.deliver(1, 3)["key_value"].get("exactly_once"))
+            promised.append(driver.deliver(1, to=3)["key_value"].get("exactly_once"))
             driver.settle()
     assert promised == [["contents"], None]

@@ -31,9 +31,9 @@ TABLE = ProbeTable(
     {"raft.go": SOURCE}, [SourceProbe("raft.go", 3 * at + 3, 3 * at + 3) for at in range(len(CODE))]
 )
 STEPS = [
-    ProbedStep(1, 2, frozenset({0, 2, 7})),
-    ProbedStep(10, 1, frozenset({1, 3, 4, 8})),
-    ProbedStep(30, 1, frozenset({5, 6, 9, 10})),
+    ProbedStep(t=1, server=2, blocks=frozenset({0, 2, 7})),
+    ProbedStep(t=10, server=1, blocks=frozenset({1, 3, 4, 8})),
+    ProbedStep(t=30, server=1, blocks=frozenset({5, 6, 9, 10})),
 ]
 RESTART = StoryEvent(20, "fault", "server 1 restarts")
 ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
@@ -41,7 +41,12 @@ SNAPSHOT = StoryEvent(9, "fault", "an operator calls snapshot at server 1")
 
 
 def names(rule, key="", events=(), needs=frozenset(), earlier="a"):
-    finding = observed_finding(rule, key, Moment(10, 0, 1, earlier), Moment(30, 0, 1, "b"))
+    finding = observed_finding(
+        rule,
+        key,
+        Moment(time=10, line=0, server=1, text=earlier),
+        Moment(time=30, line=0, server=1, text="b"),
+    )
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
     ranking = FunctionRanking(TABLE, [step.blocks for step in STEPS])
     run = weighted_run(finding, needs, STEPS, events)

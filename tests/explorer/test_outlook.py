@@ -148,8 +148,8 @@ def test_a_leader_without_an_entry_endangers_it_before_it_could_win_again() -> N
     story = Story(parse_address("servers=5").cluster)
     story.moves = next(iter(SCENARIOS["figure-8"].captions))
     story.do("restart", 1)
-    story.elect(5, 3, "34")
-    story.elect(1, 4, "23")
+    story.elect(5, term=3, voters="34")
+    story.elect(1, term=4, voters="23")
     story.repair(1, "3")
     position = story.position
     assert [terms_of(each) for each in position.servers] == [(1, 2)] * 3 + [(1,)] * 2
@@ -162,7 +162,7 @@ def test_a_leader_without_an_entry_endangers_it_before_it_could_win_again() -> N
 def test_no_claim_is_made_where_a_leader_with_the_entry_can_make_a_voter_accept_a_rival() -> None:
     """S1 may replace the entry of term 5 at S4 by that of term 3. Then S3 and S4 elect S5."""
     story = Story(parse_address("servers=5&max_entries=1").cluster)
-    story.elect(2, 1, "13")
+    story.elect(2, term=1, voters="13")
     story.request(2)
     story.send(2, "1345")
     for leader, term, receivers in ((1, 2, "4"), (1, 3, ""), (5, 4, ""), (4, 5, "")):
@@ -172,7 +172,7 @@ def test_no_claim_is_made_where_a_leader_with_the_entry_can_make_a_voter_accept_
         story.request(leader)
         story.send(leader, receivers)
         story.do("restart", leader)
-    story.elect(1, 6, "23")
+    story.elect(1, term=6, voters="23")
     story.request(1)
     story.repair(1, "2")
     logs = [(1, 2, 3, 6), (1, 2, 3, 6), (1, 2), (1, 2, 5), (1, 4)]

@@ -44,7 +44,7 @@ def compare(seed, patience):
     errors = {chance.randrange(8): chance.randint(-2, 2) for _ in range(2)}
     lines = history(chance, calls, amounts, errors, chance.choice((0, 0.4)))
     with patch.multiple(counters, PATIENCE=patience, LOOK_BACK=(1, 2, 3)):
-        assert_like_brute_force(lines, 0, 0, apply)
+        assert_like_brute_force(lines, initial=0, state=0, apply=apply)
     for number, _ in counters.counter_harms(lines, 0):
         assert not has_order(lines, 0, apply, lines[number].responded)
 
@@ -62,7 +62,9 @@ def test_the_verdict_is_that_of_brute_force(seed, patience):
 @pytest.mark.parametrize("error", [0, -1000, 1000])
 def test_a_long_history_with_unknown_outcomes_takes_few_steps(amounts, error):
     chance = random.Random(1)  # noqa: S311
-    lines = history(chance, timed(chance, 3000, 5, 0.1), amounts, {2500: error})
+    lines = history(
+        chance, timed(chance, count=3000, clients=5, unknown=0.1), amounts, {2500: error}
+    )
     found = check_lines(lines, 0, SearchBudget(max_states=100_000))
     assert isinstance(found, RefutedLines if error else OrderedLines)
 
@@ -70,7 +72,7 @@ def test_a_long_history_with_unknown_outcomes_takes_few_steps(amounts, error):
 @pytest.mark.expensive
 def test_an_answer_within_the_bounds_is_refuted_without_trying_all_earlier_orders():
     chance = random.Random(1)  # noqa: S311
-    lines = history(chance, timed(chance, 3000, 5, 0.1), (2, 4, 6), {2500: 1})
+    lines = history(chance, timed(chance, count=3000, clients=5, unknown=0.1), (2, 4, 6), {2500: 1})
     found = check_lines(lines, 0, SearchBudget(max_states=50_000))
     assert isinstance(found, RefutedLines)
     assert not found.found.harm

@@ -54,7 +54,9 @@ def test_the_verdict_is_that_of_brute_force(seed):
 @pytest.mark.parametrize("faults", [0, 0.0001])
 def test_a_long_history_needs_no_search(faults):
     chance = random.Random(1)  # noqa: S311
-    lines = history(chance, timed(chance, 5000, 50, 0.3), reads=0.02, faults=faults)
+    lines = history(
+        chance, timed(chance, count=5000, clients=50, unknown=0.3), reads=0.02, faults=faults
+    )
     found = check_lines(lines)
     assert isinstance(found, RefutedLines if faults else OrderedLines)
     assert found.work.configurations == 0

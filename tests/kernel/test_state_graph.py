@@ -35,7 +35,7 @@ from tests.support.toys import (
 SYSTEMS = {
     "replayable": counters(Counters(resets=True), network=Replayable()),
     "once": counters(Counters(), network=Once()),
-    "fifo": counters(Counters(), network=Fifo(2, True)),
+    "fifo": counters(Counters(), network=Fifo(capacity=2, loss=True)),
     "nondeterministic": counters(Nondeterministic()),
     "raft": Setup(bounds=Bounds(servers=2, values=1)).system(),
 }
@@ -79,7 +79,11 @@ def test_the_reduced_graph_is_that_of_the_reference_engine(mutant) -> None:
 def test_the_data_are_the_values_of_the_system() -> None:
     graph = state_graph(counters(Counters()))
     assert graph.nodes[0] == {"states": (0, 0), "in_flight": (), "depth": 0}
-    assert graph.nodes[1] == {"states": (1, 0), "in_flight": (Ping(1, 2, 1),), "depth": 1}
+    assert graph.nodes[1] == {
+        "states": (1, 0),
+        "in_flight": (Ping(source=1, destination=2, number=1),),
+        "depth": 1,
+    }
     assert graph.edges[0, 1, 0] == {
         "action": Occur(1, "tick"),
         "node": 1,

@@ -412,7 +412,7 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
     runs = (given(finding(each), after=[RACE]) for each in ("MonotonicTerm", "Progress"))
     checked(0, *runs, options="--baseline known.toml --update-baseline")
     assert [each.max_rate for each in read_baseline(Path("known.toml"), [RACE]).entries] == [
-        max_rate(2, 20)
+        max_rate(seen=2, runs=20)
     ]
 
 

@@ -130,7 +130,9 @@ def test_an_unknown_kind_is_judged_early_and_once(shows, why, runs):
 
 
 def test_one_run_of_the_base_does_not_excuse_what_the_pairs_show_far_more_often():
-    comparison, _ = scripted(lambda build, seed: build == "changed" or seed == varied(0, 9), hits=1)
+    comparison, _ = scripted(
+        lambda build, seed: build == "changed" or seed == varied(seed=0, variation=9), hits=1
+    )
     comparison.judge_all()
     assert "over 3 times as often" in comparison.why_new(PLAIN)
 
@@ -243,7 +245,7 @@ def test_a_rare_kind_gets_few_pairs_once_the_verdict_is_plain(tolerates_some, ru
 )
 def test_an_interrupt_leaves_no_kind_unnamed(known, base_from, words, old):
     def shows(build, seed):
-        if seed == varied(2, 3):
+        if seed == varied(seed=2, variation=3):
             raise KeyboardInterrupt
         return build == "base" and seed == base_from
 

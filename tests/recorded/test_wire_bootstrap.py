@@ -22,11 +22,11 @@ def bootstrapped(count, start):
     """Server 0 leads term 1, and gives server 1 its ``count`` entries of term 0, and one more."""
     script = Script(**({"bootstrap": count} if start == "declared" else {}))
     if start == "elected after an empty candidate":
-        script.vote(2, 0, 1, granted=False)
+        script.vote(2, 0, term=1, granted=False)
     if start != "late":
-        script.vote(0, 1, 1, (count, 0))
-    script.append(0, 1, 1, (0, 0), numbered(1, *[0] * count, 1))
-    script.append(0, 2, 1, (count, 0), numbered(count + 1, 1), count + 1)
+        script.vote(0, 1, term=1, last=(count, 0))
+    script.append(0, 1, term=1, prev=(0, 0), entries=numbered(1, *[0] * count, 1))
+    script.append(0, 2, term=1, prev=(count, 0), entries=numbered(count + 1, 1), commit=count + 1)
     return script
 
 
@@ -41,8 +41,10 @@ STARTS = "declared", "elected", "elected after an empty candidate", "late"
 )
 def test_bootstrap_entries_are_entries(count, start, terms, commits, expected):
     script, end = bootstrapped(count, start), count + 1
-    script.append(0, 1, 1, (end, 1), numbered(end + 1, 1), end)
-    script.offer(0, 1, 1, (end + 1, 1), numbered(end + 2, *terms), end + 1 + commits)
+    script.append(0, 1, term=1, prev=(end, 1), entries=numbered(end + 1, 1), commit=end)
+    script.offer(
+        0, 1, term=1, prev=(end + 1, 1), entries=numbered(end + 2, *terms), commit=end + 1 + commits
+    )
     may_be_older = start == "late" and commits  # as in any wire that begins with a leader
     assert outcome(script) == ("inconclusive" if may_be_older else expected)
 
@@ -50,9 +52,11 @@ def test_bootstrap_entries_are_entries(count, start, terms, commits, expected):
 @pytest.mark.parametrize("count", [0, 3])
 def test_a_leader_that_gives_its_entries_term_0_gets_no_pass(count):
     script = Script()
-    script.vote(0, 1, 1, (count, 0))
-    script.append(0, 1, 1, (count, 0), numbered(count + 1, 0, 0))
-    script.append(0, 1, 1, (count + 2, 0), numbered(count + 3, 0), count + 2)
+    script.vote(0, 1, term=1, last=(count, 0))
+    script.append(0, 1, term=1, prev=(count, 0), entries=numbered(count + 1, 0, 0))
+    script.append(
+        0, 1, term=1, prev=(count + 2, 0), entries=numbered(count + 3, 0), commit=count + 2
+    )
     assert outcome(script) != "conforms"
 
 

@@ -76,7 +76,7 @@ def forgetting(kind="power", leader_log=""):
 
 def two_votes():
     script = led()
-    script.vote(2, 1, 1)
+    script.vote(2, 1, term=1)
     return script
 
 

@@ -14,7 +14,7 @@ from model_check.recorded.threaded.world.file_calls import DISK_CONDITIONS, file
 from model_check.recorded.threaded.world.notes import StallNote
 from model_check.targets.assertions import failing_functions
 
-FINDING = observed_finding("RESTART-LOG", "", Moment(100, 0, 1, ""))
+FINDING = observed_finding("RESTART-LOG", "", Moment(time=100, line=0, server=1, text=""))
 LOST = "loses 9 unsynced bytes of log"
 WROTE = "wrote the 9 bytes of log that were lost"
 
@@ -130,7 +130,7 @@ NAMED = "known bug conflicting-snapshot of github.com/hashicorp/raft v1.7."
 def test_a_stall_has_a_name_only_with_the_signs_of_a_bug(tmp_path, version, server, lines, names):
     (program := tmp_path / "adapter").write_text(f"\ndep\tgithub.com/hashicorp/raft\t{version}\t\n")
     (output := tmp_path / "out").write_text("".join(f"[1 ms server {server}] {x}\n" for x in lines))
-    stall = observed_finding("Progress", "behind", Moment(1, 0, 3, ""))
+    stall = observed_finding("Progress", "behind", Moment(time=1, line=0, server=3, text=""))
     found = with_dependency_bug(stall, output, program).signature
     assert [*map(str, dependency_bug_of(found, program))] == names
     assert stall.signature.covers(found)

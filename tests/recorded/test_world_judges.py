@@ -35,7 +35,7 @@ def leading(log="1:v0001", commit=1):
 def installing():
     """Server 1 takes a commit index at which its log has a stale entry."""
     return (
-        leading("1 1 1", 1)
+        leading("1 1 1", commit=1)
         .state(2, term=2, role="leader", log="1 2 2", commit=3)
         .state(2, log="2", first=3)
         .state(1, term=2, role="follower", commit=3)
@@ -90,7 +90,7 @@ BROKEN_STATES = {
         leading().state(2, term=2, role="leader", log=""),
         leading().restart(1).state(1, term=2, role="leader", log="2"),
         leading(commit=0).state(2, term=2, role="leader", log="").state(1, commit=1),
-        leading("1 1 1 1", 4).state(2, term=2, role="leader", log="1 1", first=2),
+        leading("1 1 1 1", commit=4).state(2, term=2, role="leader", log="1 1", first=2),
     ],
     "StateMachineSafety/committed-entry": [
         leading().state(2, term=2, commit=1, log="2:v0002"),
@@ -125,10 +125,10 @@ LEGAL_STATES = {
     .state(1, term=1, vote=1, role="candidate")
     .state(1, term=2, vote=None, role="leader")
     .state(2, term=2, vote=2, role="leader"),
-    "commands that are dropped from memory": leading("1:v0001 1:v0002 1:v0003", 2)
+    "commands that are dropped from memory": leading("1:v0001 1:v0002 1:v0003", commit=2)
     .state(1, log="1 1 1:v0003")
     .state(2, commit=3, log="1:v0001 1 1:v0003"),
-    "a result that is stored in its entry": leading("1:v0001 1", 2)
+    "a result that is stored in its entry": leading("1:v0001 1", commit=2)
     .state(2, log="1:v0001 1")
     .state(1, log="1:v0001 1:v0001"),
     "a leader that resumes its term": leading().restart(1).state(1, term=1, role="leader"),
@@ -138,17 +138,17 @@ LEGAL_STATES = {
     "a whole further term between two samples": leading("1:v0001 1").state(
         1, term=3, log="1:v0001 2 3"
     ),
-    "a placeholder after a snapshot": leading("1:v0001 1:v0002 1:v0003", 3)
+    "a placeholder after a snapshot": leading("1:v0001 1:v0002 1:v0003", commit=3)
     .state(1, log="0 1:v0003", first=2)
     .state(2, term=2, role="leader", commit=3, log="1", first=3),
-    "an empty log after a snapshot": leading("1 1", 2)
+    "an empty log after a snapshot": leading("1 1", commit=2)
     .state(1, log="1", first=2)
     .state(2, term=2, role="leader", log=""),
     "an entry that a crash has lost": leading("1:v0001 1:v0002")
     .restart(1)
     .state(1, term=0, role="follower", commit=0, log="")
     .state(1, term=1, role="leader", log="1:v0001 1:v0003"),
-    "a commit before the leader's own write": leading("1:v0001 1:v0002", 2)
+    "a commit before the leader's own write": leading("1:v0001 1:v0002", commit=2)
     .restart(1)
     .state(1, term=1, role="follower", commit=0, log="1:v0001"),
     "a stale leader that lacks later commits": leading()
@@ -162,7 +162,7 @@ LEGAL_STATES = {
     .state(2, term=2, role="leader", log="1:v0001")
     .state(3, term=3, role="candidate")
     .state(1, role="follower", log="1:v0001 3", commit=2),
-    "a commit index beyond a stale log": leading("1 1 1", 1)
+    "a commit index beyond a stale log": leading("1 1 1", commit=1)
     .state(2, term=2, role="leader", log="1 2 2 2", commit=4)
     .state(1, term=2, role="follower", commit=4),
     "a snapshot's commit index before the snapshot replaces the log": installing().state(
@@ -267,7 +267,7 @@ def test_a_gap_needs_proof_that_no_snapshot_explains_it(words, found, tmp_path):
 @pytest.mark.parametrize(("fields", "keys"), [({}, [SKIPS]), ({"Snapshot": "YQ=="}, [])])
 def test_a_snapshot_may_come_with_entries(fields, keys, found):
     script = led()
-    script.offer(0, 1, 1, (2, 1), **fields)
+    script.offer(0, 1, term=1, prev=(2, 1), **fields)
     assert found(WorldNotes(script).apply(1, "a b c").apply(2, "a c")) == keys
 
 
@@ -390,10 +390,10 @@ def test_a_log_that_a_restart_has_changed_is_pointed_out(tmp_path):
 
 def test_a_story_has_a_reply_before_the_crash_that_is_aimed_at_it(tmp_path):
     script = Script()
-    script.vote(0, 1, 1)
+    script.vote(0, 1, term=1)
     voted = len(script.records)
     script.restart(1)
-    script.vote(2, 1, 1)
+    script.vote(2, 1, term=1)
     script.records = [record | {"t": 1} for record in script.records]
     run = WorldNotes(script).item("kill", "server 1 is killed", line=voted)
     judged = run.judged(tmp_path)
@@ -429,9 +429,9 @@ def test_a_stale_read_is_not_blamed_on_a_concurrent_write(tmp_path):
 
 def test_a_deposed_leader_that_sends_entries_is_no_second_leader(found):
     script = led()
-    script.vote(2, 1, 2, (2, 1))
-    script.offer(2, 1, 2, (2, 1))
-    script.offer(0, 1, 2, (2, 1))
+    script.vote(2, 1, term=2, last=(2, 1))
+    script.offer(2, 1, term=2, prev=(2, 1))
+    script.offer(0, 1, term=2, prev=(2, 1))
     assert "ElectionSafety" in " ".join(found(WorldNotes(script)))
     assert found(WorldNotes(script).state(2, term=2, role="leader")) == [
         "APPEND-LEADER/no-election"
@@ -495,18 +495,18 @@ def test_a_loop_that_may_only_wait_is_no_finding(tmp_path):
 def test_a_candidate_may_ask_for_votes_while_it_stores_its_term(has_led, rules, found):
     script = led()
     script.restart(2, async_disk=True)
-    script.append(0, 2, 1, (0, 0), [1, 1])
+    script.append(0, 2, term=1, prev=(0, 0), entries=[1, 1])
     if has_led:
-        script.vote(2, 1, 2, (2, 1))
-        script.offer(2, 1, 2, (2, 1))
+        script.vote(2, 1, term=2, last=(2, 1))
+        script.offer(2, 1, term=2, prev=(2, 1))
     else:
-        script.stand(2, 1, 2, (2, 1))
+        script.stand(2, 1, term=2, last=(2, 1))
     script.restart(2, async_disk=True)
     if not has_led:  # it goes on in term 1, and then wins term 2 with a longer log
-        script.append(0, 2, 1, (2, 1), [1])
-        script.offer(0, 2, 1, (3, 1), [], 3)
-    script.vote(2, 1, 2, (2 if has_led else 3, 1))
-    script.offer(2, 1, 2, (2 if has_led else 3, 1))
+        script.append(0, 2, term=1, prev=(2, 1), entries=[1])
+        script.offer(0, 2, term=1, prev=(3, 1), entries=[], commit=3)
+    script.vote(2, 1, term=2, last=(2 if has_led else 3, 1))
+    script.offer(2, 1, term=2, prev=(2 if has_led else 3, 1))
     assert {key.partition("/")[0] for key in found(WorldNotes(script))} == rules
 
 
@@ -515,20 +515,20 @@ def test_a_candidate_may_ask_for_votes_while_it_stores_its_term(has_led, rules, 
 def test_a_crash_loses_no_term_for_which_there_was_time(shows, later, rules, found):
     script = led()
     script.restart(2, async_disk=True)
-    script.append(0, 2, 1, (0, 0), [1, 1])
+    script.append(0, 2, term=1, prev=(0, 0), entries=[1, 1])
     before = len(script.records)
     if shows == "request":
-        script.stand(2, 1, 3, (2, 1))
+        script.stand(2, 1, term=3, last=(2, 1))
     else:
-        script.vote(1, 2, 3, (2, 1), granted=False)
+        script.vote(1, 2, term=3, last=(2, 1), granted=False)
     script.restart(2, async_disk=True, stored_until=len(script.records) if later else before)
-    script.stand(2, 1, 2, (2, 1))
+    script.stand(2, 1, term=2, last=(2, 1))
     assert [key.partition("/")[0] for key in found(WorldNotes(script))] == rules
 
 
 def test_a_story_calls_no_sender_a_leader_unless_its_states_do(tmp_path):
     script = led()
-    script.offer(2, 1, 2)
+    script.offer(2, 1, term=2)
     run = WorldNotes(script).state(0, term=1, role="leader").state(2, term=2, role="follower")
     judged = run.judged(tmp_path)
     texts = [event.text for event in judged.world.events]
@@ -538,7 +538,7 @@ def test_a_story_calls_no_sender_a_leader_unless_its_states_do(tmp_path):
 
 def test_a_story_of_a_deposed_leader_has_its_election_and_no_old_vote(tmp_path):
     script = led()
-    script.offer(0, 1, 4, (2, 1))
+    script.offer(0, 1, term=4, prev=(2, 1))
     run = WorldNotes(script).state(0, t=0, term=1, role="leader")
     for term in (2, 3):
         run.state(2, t=0, term=term, role="follower").state(2, t=0, vote=2, role="leader")
@@ -571,9 +571,9 @@ def test_a_story_does_not_list_every_failed_start(tmp_path):
 
 def early_commit():
     script = Script()
-    script.vote(0, 1, 1)
-    script.offer(0, 1, 1)
-    script.offer(0, 1, 1, (0, 0), [1], 1)
+    script.vote(0, 1, term=1)
+    script.offer(0, 1, term=1)
+    script.offer(0, 1, term=1, prev=(0, 0), entries=[1], commit=1)
     return script
 
 
@@ -589,7 +589,7 @@ def test_messages_are_judged_only_as_far_as_they_are_understood(found, tmp_path)
         == []
     )
     odd = early_commit()
-    odd.offer(2, 1, 1)
+    odd.offer(2, 1, term=1)
     odd.send(0, 1, "AppendEntries", Term=1, PrevLogIndex=0, Entries=[])
     judged = WorldNotes(odd).judged(tmp_path)
     assert not judged.found
@@ -600,11 +600,11 @@ def test_messages_are_judged_only_as_far_as_they_are_understood(found, tmp_path)
 def second_vote(*, first_for):
     """Server 2 votes in term 1, hears from its leader, and then grants a late request."""
     script = Script(5)
-    late = script.stand(3, 2, 1)
-    script.stand(2, 1, 1) if first_for == 2 else script.vote(first_for, 2, 1)
-    script.vote(0, 1, 1)
-    script.vote(0, 4, 1)
-    script.append(0, 2, 1)
+    late = script.stand(3, 2, term=1)
+    script.stand(2, 1, term=1) if first_for == 2 else script.vote(first_for, 2, 1)
+    script.vote(0, 1, term=1)
+    script.vote(0, 4, term=1)
+    script.append(0, 2, term=1)
     script.reply(script.deliver(late), Term=1, VoteGranted=True)
     return WorldNotes(script)
 
@@ -620,10 +620,10 @@ def test_a_built_in_deviation_is_allowed_unless_the_profile_is_strict(found, tmp
 @pytest.mark.parametrize(("holders", "rules"), [([0, 2], []), ([0], ["COMMIT-CURRENT-TERM"])])
 def test_an_old_entry_may_be_committed_only_if_all_hold_it(holders, rules, found):
     script = led()
-    script.vote(1, 2, 2, (2, 1))
+    script.vote(1, 2, term=2, last=(2, 1))
     for follower in holders:
-        script.append(1, follower, 2, (0, 0), [1, 1])
-    script.offer(1, 0, 2, (2, 1), [], 2)
+        script.append(1, follower, term=2, prev=(0, 0), entries=[1, 1])
+    script.offer(1, 0, term=2, prev=(2, 1), entries=[], commit=2)
     keys = found(WorldNotes(script), WORLD.with_profile(None))
     assert [key.partition("/")[0] for key in keys] == rules
 

@@ -241,7 +241,9 @@ def test_each_version_of_a_shared_map_keeps_its_values():
 def test_a_change_may_be_compacted_and_left_in_the_step_that_accepts_it():
     new = Members.all_voting({2, 3})
     joint = replace(new, outgoing=frozenset({1}))
-    after = NodeState().with_log(Log((Entry(1, None, new),), 1, 1, joint))
-    outputs = Appended(1, 1), Apply(1, Entry(1, None, joint))
+    after = NodeState().with_log(
+        Log((Entry(1, None, new),), snapshot_index=1, snapshot_term=1, snapshot_members=joint)
+    )
+    outputs = Appended(index=1, term=1), Apply(1, Entry(1, None, joint))
     step = Step(1, NodeState(), ChangeRequest(joint), after, outputs)
     assert ClientAnswers().initial().after(step).broken is None

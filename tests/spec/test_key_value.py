@@ -47,7 +47,7 @@ class Cluster:
         self.commands = commands.split()
         for command in dict.fromkeys(self.commands):
             self.step(1, KEYS.get(command, KeyWrite("x")), event=ClientRequest(command))
-        self.holds(1, len(self.commands) if commit is None else commit, role="leader")
+        self.holds(1, commit=len(self.commands) if commit is None else commit, role="leader")
 
     def step(self, node, *outputs, event=None, after=None):
         before = self.states[node]
@@ -73,14 +73,14 @@ def test_an_acknowledged_write_must_be_committed():
 
 def test_a_write_on_a_majority_is_committed_before_the_commit_index_moves():
     cluster = Cluster("v1", commit=0)
-    cluster.holds(2, 0)
+    cluster.holds(2, commit=0)
     assert not cluster.acknowledge("v1")
     assert ANSWERS in cluster.step(3, after=state(["v9"], 1))
 
 
 def test_an_entry_that_a_later_leader_has_spread_is_not_committed():
     cluster = Cluster("v1", commit=0)
-    cluster.holds(2, 0, term=2)
+    cluster.holds(2, commit=0, term=2)
     assert ANSWERS in cluster.acknowledge("v1")
 
 
@@ -123,7 +123,7 @@ def test_a_read_may_miss_a_write_that_is_acknowledged_while_it_waits():
 def test_a_lease_exempts_a_read_only_after_a_later_election(lease, broken):
     cluster = Cluster("v1")
     cluster.acknowledge("v1")
-    cluster.holds(2, 0, role="leader", term=2)
+    cluster.holds(2, commit=0, role="leader", term=2)
     assert [*cluster.read(1, None, lease)] == broken
 
 
@@ -157,7 +157,7 @@ def test_a_state_machine_follows_a_prefix_of_the_commands(log, contents, is_righ
 @pytest.mark.parametrize("shown", [values(x="v1"), AppliedCommands(("v1",))])
 def test_a_server_applies_only_what_it_knows_to_be_committed(shown):
     cluster = Cluster("v1")
-    cluster.holds(2, 0)
+    cluster.holds(2, commit=0)
     assert "committed" in cluster.step(2, shown)[ORDER]
 
 
@@ -166,7 +166,7 @@ def test_a_state_machine_goes_back_only_at_a_restart(restarts):
     cluster = Cluster("v1 v3")
     cluster.step(1, values(x="v3"))
     if restarts:
-        cluster.holds(1, 0, Restart())
+        cluster.holds(1, commit=0, event=Restart())
     assert [*cluster.step(1, values(x="v1"))] == ([] if restarts else [ORDER])
 
 
@@ -174,7 +174,7 @@ def test_a_state_machine_goes_back_only_at_a_restart(restarts):
 def test_only_a_volatile_state_machine_applies_a_command_again(is_durable):
     cluster = Cluster("v1")
     cluster.step(1, AppliedCommands(("v1",)), values(x="v1"))
-    cluster.holds(1, 0, Restart())
+    cluster.holds(1, commit=0, event=Restart())
     cluster.step(1, values(x="v1") if is_durable else values())
     assert bool(cluster.step(1, AppliedCommands(("v1",)))) == is_durable
 
@@ -182,7 +182,7 @@ def test_only_a_volatile_state_machine_applies_a_command_again(is_durable):
 @pytest.mark.parametrize("is_loaded", [True, False])
 def test_a_loaded_snapshot_has_all_of_its_entries(is_loaded):
     cluster = Cluster("v1 v3")
-    cluster.holds(2, 2, base=2)
+    cluster.holds(2, commit=2, base=2)
     assert bool(cluster.step(2, Contents((("x", "v1"),), (), is_loaded))) == is_loaded
 
 
@@ -192,7 +192,7 @@ def test_only_a_snapshot_lets_a_server_skip_commands(installs, base):
     snapshot = InstallSnapshot(
         source=1, destination=2, term=1, last_included_index=2, last_included_term=1
     )
-    cluster.holds(2, 3, Receive(snapshot) if installs else None, base=base)
+    cluster.holds(2, commit=3, event=Receive(snapshot) if installs else None, base=base)
     assert bool(cluster.step(2, AppliedCommands(("v4",)))) == (base == 1)
 
 
@@ -228,7 +228,7 @@ def test_a_command_that_the_checker_sends_twice_may_take_effect_twice():
 def test_an_entry_has_no_known_effect_if_its_command_names_two_writes():
     cluster = Cluster("v1", commit=0)
     cluster.step(2, KeyWrite("k"), event=ClientRequest("v1"))
-    cluster.holds(1, 1, role="leader")
+    cluster.holds(1, commit=1, role="leader")
     assert not cluster.step(1, values(x="v1"))
 
 
@@ -275,7 +275,7 @@ def test_a_comparison_without_an_entry_fails_only_on_another_value(log, commit, 
 def test_a_comparison_that_has_failed_does_not_succeed_later():
     cluster = Cluster("v1 swap", commit=1)
     assert not cluster.step(1, FailedComparison("swap", exactly_once=True))
-    assert ANSWERS in cluster.holds(1, 2, role="leader")
+    assert ANSWERS in cluster.holds(1, commit=2, role="leader")
 
 
 def test_entries_that_are_compacted_at_once_need_no_held_request():

@@ -76,7 +76,9 @@ def test_a_run_that_breaks_another_property_is_not_shown():
 def test_a_finite_model_does_not_end_a_proof_that_a_solver_finds(monkeypatch):
     proved = ProofQuestion("a", "lemma", "", "a", "", "").result("z3", "proved", attempts=1)
     monkeypatch.setattr(failure, "discharge", lambda *_: proved)
-    monkeypatch.setattr(failure, "prove", lambda *_, **__: ProofResult((proved,), 1, 0))
+    monkeypatch.setattr(
+        failure, "prove", lambda *_, **__: ProofResult((proved,), obligations=1, seconds=0)
+    )
     assert answer_for(replace(VOTING, without=frozenset({"VOTE-ONCE"}))).is_pass
 
 
@@ -91,7 +93,9 @@ def test_a_budget_is_advised_only_if_no_run_shows_that_time_cannot_help(properti
 def test_without_z3_the_claim_is_stated_and_no_budget_is_advised(monkeypatch):
     monkeypatch.setattr(explanation, "missing", list)
     own = next(each for each in VOTING.obligations() if each.kind == "consecution")
-    proof = ProofResult((ProofQuestion.of(own).result("cvc5", "unknown", attempts=1),), 1, 0)
+    proof = ProofResult(
+        (ProofQuestion.of(own).result("cvc5", "unknown", attempts=1),), obligations=1, seconds=0
+    )
     found = failure.ProofFailure(VOTING, own, None, None)
     answer = proof_answer(proof, SAFETY, VOTING, None, found, None)
     assert dict(answer.explanation)["not proved"].endswith("z3 is not installed")

@@ -216,7 +216,7 @@ def test_a_narrowed_proof_claims_no_changes_of_members(tmp_path):
 def test_the_law_of_regions_holds_of_the_true_sizes_only(seed):
     chance = random.Random(seed)  # noqa: S311
     key, named = variable(SERVERS), SymFunction("named")()
-    one, other = (SymFunction(name, True, (SERVERS,)) for name in "ab")
+    one, other = (SymFunction(name, is_bool=True, domains=(SERVERS,)) for name in "ab")
     sums = [
         total(key, one(key) | key.equals(named)),
         total(key, other(key) & ~one(key), ite(key.equals(1), term_of(3), term_of(1))),
@@ -238,6 +238,6 @@ def test_the_law_of_regions_holds_of_the_true_sizes_only(seed):
 
 
 def test_a_rule_is_applied_once_to_a_part_that_remains():
-    flag, old, new = SymFunction("flag", True)(), SymFunction("old")(), SymFunction("new")()
+    flag, old, new = SymFunction("flag", is_bool=True)(), SymFunction("old")(), SymFunction("new")()
     changes = {flag: TRUE, old: new, new: old}
     assert rewritten(ite(flag, old, term_of(0)), lambda it: changes.get(it, it)) is new

@@ -35,7 +35,7 @@ def test_a_result_names_its_obligation_and_action(action: str, reported: str | N
 def test_only_the_results_without_a_proof_are_listed_as_unknown() -> None:
     question = ProofQuestion("a", "lemma", "", "a", "", "")
     proved, unknown = question.result("z3", "proved"), question.result("cvc5", "unknown")
-    assert ProofResult((proved, unknown), 1, 0.1).unknown == (unknown,)
+    assert ProofResult((proved, unknown), obligations=1, seconds=0.1).unknown == (unknown,)
 
 
 def test_after_the_deadline_no_solver_is_waited_for() -> None:
@@ -47,12 +47,12 @@ def test_after_the_deadline_no_solver_is_waited_for() -> None:
 
 # --- finite models -------------------------------------------------------------------------------
 
-DOMAINS = FiniteDomains(2, 2, 1)
+DOMAINS = FiniteDomains(max_number=2, entries=2, messages=1)
 S1, S2, S3 = DOMAINS.values("Node")
 
 
 def test_a_finite_model_has_all_values_of_its_domains_and_no_others() -> None:
-    domains = FiniteDomains(2, 1, 2, min_number=-1)
+    domains = FiniteDomains(max_number=2, entries=1, messages=2, min_number=-1)
     low, high = constant("low", "Int"), constant("high", "Int")
     first, last = (kind(constant(name, "Message")) for name in ("first", "last"))
     ends = And(Equal(low + 1, 0), Equal(high, 2), Equal(first, 0), Equal(last, len(KINDS) - 1))

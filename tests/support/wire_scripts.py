@@ -70,8 +70,20 @@ class Script:
             **more,
         )
 
-    def append(self, source, target, term, *rest, success=True, returns=True, **more):
-        call = self.deliver(self.offer(source, target, term, *rest))
+    def append(
+        self,
+        source,
+        target,
+        term,
+        prev=(0, 0),
+        entries=(),
+        commit=0,
+        *,
+        success=True,
+        returns=True,
+        **more,
+    ):
+        call = self.deliver(self.offer(source, target, term, prev, entries, commit))
         self.reply(call, returns=returns, Term=term, Success=success, **more)
 
     def snapshot(self, source, target, term, last, reply=None, **more):

@@ -24,7 +24,7 @@ MIN_ELECTION_WAIT = 8.0
 """The minimum time limit for an election, in seconds. Maelstrom's own demos take up to four."""
 REACTION_SECONDS = 0.3
 """The time that a node is given to react to a message."""
-SCENES = "a silent minority", "a read at a new leader"
+SCENES = _SILENT_MINORITY, _FIRST_READ = "a silent minority", "a read at a new leader"
 """The situations that `FaultSteering.scenes` brings about."""
 _SPARE_SCENES = 3
 
@@ -157,9 +157,10 @@ class FaultSteering:
         left = [order[first : first + size] for first in range(0, len(names), size)] if size else []
         for _ in range(len(left) + _SPARE_SCENES if left else 0):
             minority = left.pop(0) if left else [network.leader or names[0]]
-            self.played[SCENES[0]] += yield from self._silent_minority(minority)
+            self.played[_SILENT_MINORITY] += yield from self._silent_minority(minority)
             self._heal()
-            if self.broken_promise or (not left and (self.played[SCENES[1]] or not network.leader)):
+            is_done = not left and (self.played[_FIRST_READ] or not network.leader)
+            if self.broken_promise or is_done:
                 break
         return (yield from self._wait_for_writes(3, 2 * self._election_wait))
 
@@ -177,8 +178,8 @@ class FaultSteering:
         since = self._now()
         self.favourite = asked = max(minority, key=lambda node: node == network.leader)
         yield from self._wait(lambda: clients.writes_at(asked, since))
-        if asked == network.leader and not self.played[SCENES[1]]:
-            self.played[SCENES[1]] += yield from self._read_at_new_leader(minority)
+        if asked == network.leader and not self.played[_FIRST_READ]:
+            self.played[_FIRST_READ] += yield from self._read_at_new_leader(minority)
         start, invoked = self._now(), clients.last_invoked
         has_served = yield from self._wait(
             lambda: min(invoked.get("write", 0), invoked.get("read", 0)) > start, limit

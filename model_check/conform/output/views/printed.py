@@ -11,7 +11,7 @@ from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import without_numbers
 
 MOST_CHOSEN = 3
-_LINE = re.compile(r"\[([\d.]+) ms server (\d+)\] (?:[\d/:.TZ+ -]{8,} )?(.*)")
+_LINE = re.compile(r"\[(?P<ms>[\d.]+) ms server (?P<id>\d+)\] (?:[\d/:.TZ+ -]{8,} )?(?P<text>.*)")
 """Matches a line of the world's output. The groups leave out the time that a logger adds."""
 _ALARM = re.compile(r"(?i)\b(?:w(?:rn|arn|arning)|err|error|ftl|fatal|corrupt\w*)\b")
 _OF_NETWORK = re.compile(r"(?i)connect|\bdial|time(?:d )?out|deadline|broken pipe|unreachable")
@@ -33,8 +33,8 @@ def printed_lines(run: HarnessRun, until: float) -> list[PrintedLine]:
     if not ((path := run.files.get("harness")) and path.exists()):
         return []
     with path.open(encoding="utf-8", errors="replace") as file:
-        found = (it for it in map(_LINE.match, file) if it and float(it[1]) <= until)
-        return [PrintedLine(float(it[1]), int(it[2]), it[3]) for it in found]
+        found = (it for it in map(_LINE.match, file) if it and float(it["ms"]) <= until)
+        return [PrintedLine(float(it["ms"]), int(it["id"]), it["text"]) for it in found]
 
 
 def chosen_lines(
@@ -43,7 +43,7 @@ def chosen_lines(
     """Return the last line of each of the rarest kinds of warnings and errors, in their order,
     but no kind that the ``usual_output`` has. Among equally rare kinds, the later ones are closer
     to the finding. The last lines of a server that has ``crashed`` without a stack follow."""
-    usual = {without_numbers(it[3]) for it in _LINE.finditer(usual_output)}
+    usual = {without_numbers(it["text"]) for it in _LINE.finditer(usual_output)}
     alarming = [it for it in lines if _ALARM.search(it.text) and not _OF_NETWORK.search(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
     times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))

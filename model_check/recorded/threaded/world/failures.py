@@ -22,8 +22,8 @@ from model_check.recorded.threaded.sources import (
 from model_check.recorded.threaded.world.notes import FailureNote, FindingNote, Note, StallNote
 from raft_ref.files.text import abridged
 
-_FRAME = re.compile(r"^(\S+)\(.*\)\n\t(\S+\.go):(\d+)", re.MULTILINE)
-"""Matches a frame of a Go traceback. The groups are its function, its file and its line."""
+_FRAME = re.compile(r"^(?P<function>\S+)\(.*\)\n\t(?P<file>\S+\.go):(?P<line>\d+)", re.MULTILINE)
+"""Matches a frame of a Go traceback."""
 _FOREIGN = re.compile(
     r"(?:raftref/|bufio/|bytes/|compress/|container/|context/|crypto/|encoding/|errors/|fmt/|hash/"
     r"|internal/|io/|iter/|log/|maps/|math/|net/|os/|path/|reflect/|regexp/|runtime/|slices/|sort/"
@@ -37,6 +37,7 @@ _BLOCKED = re.compile(r"goroutine \d+ [^\[\n]*\[(?:sync\.(?:RW)?Mutex|semacquire
 _AT_LOCK = re.compile(r"goroutine \d+ [^\[\n]*\[sync\.(?:RW)?Mutex")
 _LOCKING = re.compile(r"lock (\w+) by (\d+):")
 """Matches the head of a paragraph in which the kit names a lock, and its holder or a waiter."""
+_LOCK_METHOD = re.compile(r"(?i)\.r?lock$")
 _PAUSED = re.compile(r"\[sleep[^\n]*\n(?:.*\n){0,8}raftref/goroutines/(?:disk|scheduler)\.")
 _SPINNING = re.compile(r"goroutine \d+ [^\[\n]*\[preempted")
 """Matches the head of a goroutine in a loop that changes nothing."""
@@ -153,12 +154,12 @@ def _lock_holders(paragraphs: Sequence[str]) -> Iterator[Clue]:
         stack, number = stacks.get(owner, ""), waiters[lock]
         who = "a goroutine waits" if number == 1 else f"{number} goroutines wait"
         # A function such as Node.lock takes the lock for its caller.
-        callers = (it for it in _FRAME.finditer(taken) if not _FOREIGN.match(it[2]))
-        taker = next((it for it in callers if not re.search(r"(?i)\.r?lock$", it[1])), None)
+        callers = (it for it in _FRAME.finditer(taken) if not _FOREIGN.match(it["file"]))
+        taker = next((it for it in callers if not _LOCK_METHOD.search(it["function"])), None)
         if not taker or _PAUSED.search(stack):
             continue
         taken = taken[taker.start() :]
-        if (at := stack.find(f"\n{taker[1]}(")) < 0:
+        if (at := stack.find(f"\n{taker['function']}(")) < 0:
             yield Clue(taken, f"returned without releasing the lock that {who} for")
         else:
             # If it waits for a further lock, the fault is the call under the first lock.

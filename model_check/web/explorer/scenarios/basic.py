@@ -9,7 +9,7 @@ from model_check.web.explorer.stories import Story
 @scenario("An entry is committed")
 def _first_commit(story: Story) -> None:
     story.say("start", "Three followers. Go forward, or choose for yourself what happens.")
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.say("elected", "S1 has two of three votes, its own among them.")
     story.request(1)
     story.send(1, "2")
@@ -37,13 +37,13 @@ def _split_vote(story: Story) -> None:
         "No. Every server has voted in term 1, and votes once. Only a new term helps.",
     )
     story.exchange(1, "3")
-    story.elect(4, 2, "23")
+    story.elect(4, term=2, voters="23")
     story.say("next term", "S4 timed out alone, and won. Random timeouts make that likely.")
 
 
 @scenario("An acknowledgement is lost")
 def _lost_acknowledgement(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.request(1)
     story.send(1, "2")
     story.send(2, "1", "lose")
@@ -60,8 +60,8 @@ def _lost_acknowledgement(story: Story) -> None:
 
 @scenario("A stale leader")
 def _stale_leader(story: Story) -> None:
-    story.elect(1, 1, "2")
-    story.elect(2, 2, "3")
+    story.elect(1, term=1, voters="2")
+    story.elect(2, term=2, voters="3")
     story.request(1)
     story.say(
         "two leaders",
@@ -122,24 +122,24 @@ def _figure_7(story: Story) -> None:
 
 def _until_term_2(story: Story) -> None:
     """All five servers store an entry of term 1, and S1 leads term 2."""
-    story.elect(2, 1, "13")
+    story.elect(2, term=1, voters="13")
     story.request(2)
     story.send(2, "1345")
-    story.elect(1, 2, "23")
+    story.elect(1, term=2, voters="23")
 
 
 @scenario("Why Raft is safe: a commit after the next election", "servers=5")
 def _late_commit(story: Story) -> None:
     _until_term_2(story)
-    story.elect(5, 2, "43")
+    story.elect(5, term=2, voters="43")
     story.say("one leader", "S1 and S5 both needed S3 in term 2, and S3 votes once.")
     story.request(1)
     story.exchange(1, "3")
     story.say("choosable", "S1 and S3 store entry 2. S2 is still in term 2, and may yet accept it.")
     other = story.fork()
-    story.elect(5, 3, "43")
+    story.elect(5, term=3, voters="43")
     story.say("refused", "S5 lacks entry 2, so S3 refuses it the third vote.")
-    story.elect(3, 4, "45")
+    story.elect(3, term=4, voters="45")
     story.say(
         "elected",
         "S3 leads term 4, and entry 2 is not committed. Can S1, of term 2, still commit it?",
@@ -147,7 +147,7 @@ def _late_commit(story: Story) -> None:
     )
     story.exchange(1, "2")
     story.say("committed", "S1 has committed entry 2. S3 was elected before that, and has it.")
-    other.elect(5, 3, "24")
+    other.elect(5, term=3, voters="24")
     other.say(
         "too late",
         "Instead, S2 and S4 elect S5, which lacks entry 2. Now they and S5 reject term 2, so S1 "
@@ -161,11 +161,11 @@ def _figure_8_until_c(story: Story) -> None:
     story.send(1, "2")
     story.say("(a)", "S1 leads term 2, and has replicated entry 2 to S2 alone.")
     story.do("restart", 1)
-    story.elect(5, 3, "34")
+    story.elect(5, term=3, voters="34")
     story.request(5)
     story.say("(b)", "S1 has crashed. S5 is elected by S3 and S4, and takes another entry 2.")
     story.do("restart", 5)
-    story.elect(1, 4, "23")
+    story.elect(1, term=4, voters="23")
     story.exchange(1, "233")
     story.request(1)
 
@@ -180,11 +180,11 @@ def _figure_8(story: Story) -> None:
     )
     other = story.fork()
     story.do("restart", 1)
-    story.elect(5, 5, "23")
+    story.elect(5, term=5, voters="23")
     story.repair(5, "1234")
     story.say("(d)", "S5 has overwritten entry 2 everywhere. S1 was right not to commit it.")
     other.exchange(1, "23")
-    other.elect(5, 5, "234")
+    other.elect(5, term=5, voters="234")
     other.say(
         "(e)",
         "Instead, an entry of term 4 has reached a majority. That commits entry 2, too: S2 and S3 "
@@ -197,5 +197,5 @@ def _figure_8_bug(story: Story) -> None:
     _figure_8_until_c(story)
     story.say("(c)", "The mutant has counted three copies of entry 2, and has committed it.")
     story.do("restart", 1)
-    story.elect(5, 5, "23")
+    story.elect(5, term=5, voters="23")
     story.say("(d)", "S5 is elected, and lacks an entry that was committed.")

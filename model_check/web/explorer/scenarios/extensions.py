@@ -8,10 +8,10 @@ from model_check.web.explorer.stories import Story
 
 @scenario("Conflict hints: back in one step", "conflict_hints=on&max_entries=4")
 def _conflict_hints(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.request(1, 4)
     story.send(1, "2")
-    story.elect(2, 2, "3")
+    story.elect(2, term=2, voters="3")
     story.say(
         "behind",
         "S2 assumes that S3 has its four entries. How many rejections until it knows better?",
@@ -23,7 +23,7 @@ def _conflict_hints(story: Story) -> None:
 
 @scenario("Pipelining: a request overtakes another", "window=3")
 def _pipelining(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.request(1)
     story.exchange(1, "2")
     story.request(1, 2)
@@ -58,11 +58,11 @@ def _lost_vote(story: Story) -> None:
 
 @scenario("A no-op commits the entries of earlier terms", "noop=on&max_entries=4")
 def _no_op(story: Story) -> None:
-    story.elect(1, 1, "22")
+    story.elect(1, term=1, voters="22")
     story.request(1)
     story.send(1, "2")
     story.do("restart", 1)
-    story.elect(2, 2, "1")
+    story.elect(2, term=2, voters="1")
     story.say(
         "elected",
         "A majority holds v1, an entry of term 1. No client asks again. Will S2 commit it?",
@@ -74,7 +74,7 @@ def _no_op(story: Story) -> None:
 
 @scenario("Livelock: one dead link")
 def _livelock(story: Story) -> None:
-    story.elect(1, 1, "22")
+    story.elect(1, term=1, voters="22")
     story.say(
         "dead link",
         "S1 leads, and the link between S1 and S3 is dead. S1 and S2 are a majority. Does S1 stay?",
@@ -108,7 +108,7 @@ def _pre_vote(story: Story) -> None:
 
 @scenario("Stickiness and check-quorum: a deaf leader", "sticky=on&check_quorum=on")
 def _deaf_leader(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.send(1, "23")
     story.send(2, "1", "lose")
     story.send(3, "1", "lose")
@@ -122,7 +122,7 @@ def _deaf_leader(story: Story) -> None:
     story.do("quorum-check", 1)
     story.say("stepped down", "No quorum has answered S1, so it is a follower in its own term.")
     story.do("contact-lost", 2)
-    story.elect(3, 3, "2")
+    story.elect(3, term=3, voters="2")
     story.say("replaced", "Without heartbeats, S2 has lost contact, and has voted.")
 
 
@@ -150,9 +150,9 @@ def _transfer(story: Story) -> None:
 
 @scenario("A snapshot replaces a log", "snapshots=on")
 def _snapshot(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.request(1, 3)
-    story.elect(2, 2, "3")
+    story.elect(2, term=2, voters="3")
     story.request(2, 2)
     story.repair(2, "3")
     story.do("compact", 2, 2)
@@ -167,7 +167,7 @@ def _snapshot(story: Story) -> None:
 
 
 def _committed_entry(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.request(1)
     story.exchange(1, "2")
 
@@ -175,7 +175,7 @@ def _committed_entry(story: Story) -> None:
 @scenario("A read at a deposed leader", "reads=index")
 def _read(story: Story) -> None:
     _committed_entry(story)
-    story.elect(2, 2, "3")
+    story.elect(2, term=2, voters="3")
     story.request(2)
     story.repair(2, "3")
     story.do("read", 1, 1)

@@ -8,7 +8,7 @@ from model_check.web.explorer.stories import Story
 
 @scenario("A server joins as a learner", "membership=single&voters=2&max_entries=4")
 def _learner(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.request(1)
     story.exchange(1, "2")
     story.change(1, "12plus3")
@@ -26,7 +26,7 @@ def _learner(story: Story) -> None:
 
 @scenario("Joint consensus: the leader is replaced", "servers=4&membership=joint&voters=2")
 def _joint(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.change(1, "12to34")
     story.exchange(1, "23")
     story.say(
@@ -39,13 +39,13 @@ def _joint(story: Story) -> None:
     story.exchange(1, "3")
     story.say("leaving", "S1 leads a cluster of which it is no member, and does not count itself.")
     story.exchange(1, "4")
-    story.elect(3, 2, "4")
+    story.elect(3, term=2, voters="4")
     story.say("replaced", "S1 stepped down once its removal was committed.")
 
 
 @scenario("On apply: the old members commit a change", "membership=single&effective=apply")
 def _on_apply(story: Story) -> None:
-    story.elect(1, 1, "2")
+    story.elect(1, term=1, voters="2")
     story.change(1, "12")
     story.say(
         "appended",
