@@ -69,7 +69,7 @@ func (p *planner) promote(s *server) {
 		return
 	}
 	// If the cut is mutual, the leader does not even hear of the election, and may rely on its lease.
-	p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: p.Chance(0.5), Lasts: p.units(1, 1.5)})
+	p.inject(atOnce, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: p.Chance(0.5), Lasts: p.timeoutsBetween(1, 1.5)})
 	p.quietUntil = now() + p.w.unit // it could not win without the leader's next entries
 }
 
@@ -83,14 +83,10 @@ func (p *planner) afterCandidacy(s *server) {
 	if len(others) < 2 || !p.Chance(p.atCandidacy) {
 		return
 	}
-	var rivals []*server
-	for range len(others) / 2 {
-		index := p.Intn(len(others))
-		rivals, others = append(rivals, others[index]), slices.Delete(others, index, index+1)
-	}
-	lasts, delay := p.units(1.5, 2.5), p.electionTime()
-	p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: lasts})
-	if p.Chance(0.7) && p.crash(others[0], delay, 0) {
+	rivals, voters := p.drawFrom(others, len(others)/2)
+	lasts, delay := p.timeoutsBetween(1.5, 2.5), p.electionTime()
+	p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: lasts})
+	if p.Chance(0.7) && p.crash(voters[0], delay, noDowntime) {
 		p.inject(delay, item{Kind: partition, Servers: ids(s), Lasts: lasts - delay})
 		p.write(s, delay)
 		p.quietUntil = now() + delay
@@ -109,29 +105,29 @@ func (p *planner) afterElection(s *server) {
 		return
 	}
 	if len(p.acknowledged) > 0 && !p.isStormy && p.Chance(0.5) {
-		p.read(s, 0)
+		p.read(s, atOnce)
 	}
 	if !p.Chance(p.atElection) {
 		// See afterAcknowledgement for the read at the old leader.
 		if old := p.deposed; old != nil && old.isUp() && old.life.seemsLeader && !p.hasComeback && p.Chance(0.6) {
-			p.write(s, 0)
+			p.write(s, atOnce)
 		}
 		return
 	}
 	switch choice := p.Intn(5); {
 	case hadOwnEntry && p.Chance(0.7): // it may pass that entry on, but gets none of its new term
-		p.isolate(s, p.units(0.2, 0.5), p.units(1.5, 2.5))
+		p.isolate(s, p.timeoutsBetween(0.2, 0.5), p.timeoutsBetween(1.5, 2.5))
 	case choice < 3: // it gets an entry that no majority has
-		delay := time.Duration(p.Pick(0, 1)) * p.units(0, 0.03)
-		p.isolate(s, delay, p.units(0.8, 2))
+		delay := time.Duration(p.Pick(0, 1)) * p.timeoutsBetween(0, 0.03)
+		p.isolate(s, delay, p.timeoutsBetween(0.8, 2))
 		p.write(s, delay)
 		p.hasOwnEntry[s] = true
 	case choice == 3:
-		p.write(s, 0)
+		p.write(s, atOnce)
 	default:
-		p.write(s, 0)
-		if !p.crash(s, p.units(0, 0.02), p.units(0, 2)) {
-			p.isolate(s, p.units(0, 0.02), p.units(1, 2.5))
+		p.write(s, atOnce)
+		if !p.crash(s, p.timeoutsBetween(0, 0.02), p.timeoutsBetween(0, 2)) {
+			p.isolate(s, p.timeoutsBetween(0, 0.02), p.timeoutsBetween(1, 2.5))
 		}
 	}
 }
@@ -156,17 +152,17 @@ func (p *planner) afterCommit(s *server) {
 			break
 		}
 		p.crashes -= len(p.w.servers) - 2
-		p.crash(s, 0, p.units(0, p.Pick(0.5, 4, 4)))
+		p.crash(s, atOnce, p.timeoutsBetween(0, p.Pick(0.5, 4, 4)))
 		for _, other := range p.w.those(func(other *server) bool { return other != s }) {
-			p.crash(other, 0, p.units(0, 0.5))
+			p.crash(other, atOnce, p.timeoutsBetween(0, 0.5))
 		}
 	case 1:
-		if p.crash(s, 0, p.units(0, 3)) {
+		if p.crash(s, atOnce, p.timeoutsBetween(0, 3)) {
 			break
 		}
 		fallthrough
 	default:
-		p.isolate(s, 0, p.units(1.5, 4))
+		p.isolate(s, atOnce, p.timeoutsBetween(1.5, 4))
 	}
 }
 
@@ -186,14 +182,14 @@ func (p *planner) afterAcknowledgement(s *server, op *operation) {
 	if s != p.audited && s == p.leader {
 		p.audited = s
 		for _, key := range p.acknowledged[max(0, len(p.acknowledged)-auditedWrites):] {
-			p.call(s, p.units(0.01, 0.02), item{Kind: protocol.Read, Key: key})
+			p.call(s, p.timeoutsBetween(0.01, 0.02), item{Kind: protocol.Read, Key: key})
 		}
 	}
 	p.acknowledged = append(p.acknowledged, op.Key)
 	for _, other := range p.w.those(func(other *server) bool { return other != s && other.isReady() }) {
 		mayLead := other.life.seemsLeader || other == p.deposed && other.life.role == ""
 		if mayLead && p.w.isBlocked(s.id, other.id) && p.Chance(0.8) || p.Chance(0.03) {
-			p.call(other, 0, item{Kind: protocol.Read, Key: op.Key})
+			p.call(other, atOnce, item{Kind: protocol.Read, Key: op.Key})
 		}
 	}
 }
@@ -213,11 +209,11 @@ func (p *planner) afterStart(s *server) {
 	}
 	// A bad repair of its files may show only at the next start, after further writes.
 	delete(p.wasTorn, s)
-	delay := p.units(0.7, 2)
+	delay := p.timeoutsBetween(0.7, 2)
 	p.w.after(delay/2, func() { p.Propose(1) })
 	p.crashes--
-	if p.crash(s, delay, 0); p.Chance(0.5) {
-		p.isolate(s, delay, p.units(1, 2))
+	if p.crash(s, delay, noDowntime); p.Chance(0.5) {
+		p.isolate(s, delay, p.timeoutsBetween(1, 2))
 	}
 }
 
@@ -230,15 +226,15 @@ func (p *planner) afterReturn(returned []int) {
 	if p.atDisk > 0 && p.Chance(p.atDisk/2) {
 		p.failCatchingUp(s)
 	} else if p.Chance(p.handover) {
-		p.w.after(p.units(0.3, 1), func() { p.promote(s) })
+		p.w.after(p.timeoutsBetween(0.3, 1), func() { p.promote(s) })
 	} else if p.Chance(p.atFile) {
 		p.crashAmidWrites(s, p.Pick(3, 12, 40))
 	} else if p.Chance(p.atReturn) {
-		delay := p.units(0, p.Pick(0.03, 0.3))
+		delay := p.timeoutsBetween(0, p.Pick(0.03, 0.3))
 		if p.hasResets && s != p.leader && p.Chance(0.6) {
 			p.reset(s, p.leader, delay)
 		} else {
-			p.crash(s, delay, p.units(0, 1))
+			p.crash(s, delay, p.timeoutsBetween(0, 1))
 		}
 	}
 }
@@ -252,8 +248,8 @@ func (p *planner) afterRestore(s *server) {
 		p.failSoon(s, 6)
 	case p.Chance(0.5):
 		p.crashAmidWrites(s, 10)
-	case p.Chance(0.6) && (p.Chance(0.5) || !p.crash(p.leader, 0, p.units(0, 3))):
-		p.isolate(p.leader, 0, p.units(1.5, 3))
+	case p.Chance(0.6) && (p.Chance(0.5) || !p.crash(p.leader, atOnce, p.timeoutsBetween(0, 3))):
+		p.isolate(p.leader, atOnce, p.timeoutsBetween(1.5, 3))
 	}
 }
 
@@ -278,7 +274,7 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 	switch passed := p.pass(s, change); {
 	case p.awaitsTear && change.IsTearable && s != p.leader:
 		p.awaitsTear, p.tearing = false, s
-		p.inject(0, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
+		p.inject(atOnce, item{Kind: power, Servers: ids(s), Lasts: p.w.unit / 5})
 	case p.fileChanges[s] > 0:
 		// A frequent window counts only now and then, or it would crowd the others out.
 		if p.weight(passed) == 0 && p.Chance(0.5) {
@@ -288,7 +284,7 @@ func (p *planner) afterFileChange(s *server, change disk.Change) {
 			delete(p.fileChanges, s)
 			p.struck[passed]++
 			p.crashes--
-			p.wasTorn[s] = p.crash(s, 0, p.units(0, 0.5))
+			p.wasTorn[s] = p.crash(s, atOnce, p.timeoutsBetween(0, 0.5))
 		}
 	case p.mayStrike() && p.Chance(p.atWindow*p.weight(passed)):
 		p.strike(s, passed)

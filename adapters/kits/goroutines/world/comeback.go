@@ -15,14 +15,11 @@ import (
 func (p *planner) comeBack() {
 	holdNotes()
 	defer releaseNotes()
-	w, first, majority := p.w, p.leader, p.followers()
-	var followers []*server // they get the entries that are overwritten later
-	for range len(majority)/2 - 1 {
-		index := p.Intn(len(majority))
-		followers, majority = append(followers, majority[index]), slices.Delete(majority, index, index+1)
-	}
-	split := p.inject(0, item{Kind: partition, Servers: append(ids(first), ids(followers...)...), Lasts: p.units(5, 6)})
-	p.writeBurst(int(p.Pick(1, 2)), 0)
+	w, first, others := p.w, p.leader, p.followers()
+	// The followers get the entries that are overwritten later.
+	followers, majority := p.drawFrom(others, len(others)/2-1)
+	split := p.inject(atOnce, item{Kind: partition, Servers: append(ids(first), ids(followers...)...), Lasts: p.timeoutsBetween(5, 6)})
+	p.writeBurst(int(p.Pick(1, 2)), atOnce)
 	if !p.awaitElection(4*w.unit, majority...) {
 		return
 	}
@@ -30,7 +27,7 @@ func (p *planner) comeBack() {
 	held := p.holdReplies(first, followers, majority)
 	w.shorten(split)
 	w.runFor(p.electionTime() / 3)
-	p.write(second, 0)
+	p.write(second, atOnce)
 	w.runFor(p.electionTime())
 
 	// With pre-votes, the others vote only once they miss their leader, too.
@@ -38,29 +35,29 @@ func (p *planner) comeBack() {
 	if p.Chance(0.25) {
 		loses = ids(w.those(func(s *server) bool { return s != second })...)
 	}
-	p.inject(0, item{Kind: cut, Servers: append(ids(second), loses...), Lasts: p.units(1.2, 1.5)})
+	p.inject(atOnce, item{Kind: cut, Servers: append(ids(second), loses...), Lasts: p.timeoutsBetween(1.2, 1.5)})
 	if p.awaitElection(2*w.unit, first) {
 		p.useOldReplies(first, slices.DeleteFunc(majority, func(s *server) bool { return s == second }), len(followers))
 	}
 	for _, it := range held {
 		w.shorten(it)
 	}
-	p.serve(p.units(1, 2.5), 0, 0, 0)
+	p.serve(p.timeoutsBetween(1, 2.5), noClients)
 }
 
 // holdReplies lets followers accept further entries, and holds their replies back. They learn nothing
 // of the next term. It returns the cuts that hold the replies.
 func (p *planner) holdReplies(leader *server, followers, others []*server) (held []*item) {
 	for _, s := range followers {
-		held = append(held, p.inject(0, item{Kind: cut, Servers: ids(s, leader), Lasts: p.units(3, 4)}))
-		p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(others...)...), IsMutual: true, Lasts: p.units(3, 4)})
-		if p.w.Without&protocol.LongPauses == 0 { // its own elections would depose the leader
-			p.inject(p.electionTime()/2, item{Kind: freeze, Servers: ids(s), Lasts: p.units(1.2, 1.5)})
+		held = append(held, p.inject(atOnce, item{Kind: cut, Servers: ids(s, leader), Lasts: p.timeoutsBetween(3, 4)}))
+		p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(others...)...), IsMutual: true, Lasts: p.timeoutsBetween(3, 4)})
+		if p.w.allows(protocol.LongPauses) { // its own elections would depose the leader
+			p.inject(p.electionTime()/2, item{Kind: freeze, Servers: ids(s), Lasts: p.timeoutsBetween(1.2, 1.5)})
 		}
 	}
 	if len(followers) > 0 {
-		p.write(leader, 0)
-		p.write(leader, 0)
+		p.write(leader, atOnce)
+		p.write(leader, atOnce)
 		p.w.runFor(p.electionTime() / 2)
 	}
 	return held
@@ -71,9 +68,9 @@ func (p *planner) holdReplies(leader *server, followers, others []*server) (held
 func (p *planner) useOldReplies(leader *server, voters []*server, followers int) {
 	if reached := len(p.w.those((*server).isMember))/2 - followers; followers > 0 && p.Chance(0.5) {
 		unreached := p.w.those(func(s *server) bool { return s.isMember() && s != leader && !slices.Contains(voters[:reached], s) })
-		p.inject(0, item{Kind: cut, Servers: append(ids(leader), ids(unreached...)...), Lasts: p.units(1.5, 2.5)})
+		p.inject(atOnce, item{Kind: cut, Servers: append(ids(leader), ids(unreached...)...), Lasts: p.timeoutsBetween(1.5, 2.5)})
 	}
-	p.writeBurst(4, 0)
+	p.writeBurst(4, atOnce)
 	p.w.runFor(p.electionTime() / 30)
 }
 
@@ -99,7 +96,7 @@ func (p *planner) overwrite(lost, kept func()) *server {
 		kept()
 	}
 	p.onElection = nil
-	if w.runFor(p.electionTime()); w.Without&protocol.Resets == 0 { // or TCP delivers the entries one by one
+	if w.runFor(p.electionTime()); w.allows(protocol.Resets) { // or TCP delivers the entries one by one
 		p.stage(item{Kind: reset, Servers: ids(old, p.leader)})
 	}
 	w.runFor(w.unit / 50)
@@ -128,7 +125,7 @@ func (p *planner) overwriteAndRestart() {
 	if !w.mayRestart() || !w.mayTakeSnapshots() || len(p.followers()) < 2 {
 		return
 	}
-	write := func() { p.write(p.leader, 0) }
+	write := func() { p.write(p.leader, atOnce) }
 	old := p.overwrite(func() { p.runLoad(loadClients, p.electionTime()) }, write)
 	for range w.snapshotThreshold() {
 		p.stage(item{Kind: kill, Servers: ids(old)})
@@ -147,12 +144,12 @@ func (p *planner) overwriteChange() {
 	}
 	change := func(kind string, s *server) {
 		p.awaitCalm()
-		p.call(p.leader, 0, item{Kind: kind, Member: s.id})
+		p.call(p.leader, atOnce, item{Kind: kind, Member: s.id})
 		w.runFor(w.unit)
 	}
 	leaver := p.followers()[0]
 	p.withhold(leaver, 2*p.electionTime()) // it misses an entry, and so cannot be the successor
-	p.write(p.leader, 1)
+	p.write(p.leader, justAfter)
 	w.runFor(p.electionTime())
 	old := p.overwrite(func() {
 		p.runLoad(loadClients, p.electionTime())

@@ -22,28 +22,28 @@ func (p *planner) loseReplies() {
 		if isLeader {
 			s, others = p.leader, ids(p.followers()...)
 		}
-		p.write(s, 0) // which opens its connections
+		p.write(s, atOnce) // which opens its connections
 		w.runFor(p.electionTime())
 		holdNotes()
 		var cuts []*item
 		for _, id := range others {
 			cuts = append(cuts, p.stage(item{Kind: cut, Servers: []int{id, s.id}, Lasts: 4 * w.unit}))
 		}
-		p.writeAt(s, 1, key)
+		p.writeAt(s, justAfter, key)
 		w.runFor(p.electionTime())
 		cuts = append(cuts, p.stage(item{Kind: partition, Servers: ids(s), Lasts: 4 * w.unit}))
 		if isLeader {
 			p.awaitElection(3*w.unit, p.followers()...)
-			p.write(p.leader, 0) // which commits the entry of the last term
+			p.write(p.leader, atOnce) // which commits the entry of the last term
 			w.runFor(p.electionTime())
 		}
 		read := item{Kind: protocol.Read, Key: key}
-		p.call(p.leader, 0, read) // or the first write could count as the later one
+		p.call(p.leader, atOnce, read) // or the first write could count as the later one
 		w.runFor(p.electionTime())
-		p.writeAt(p.leader, 0, key)
+		p.writeAt(p.leader, atOnce, key)
 		w.runFor(p.electionTime())
 		for _, id := range others {
-			if w.Without&protocol.Resets == 0 { // the replies are lost with their connections
+			if w.allows(protocol.Resets) { // the replies are lost with their connections
 				p.stage(item{Kind: reset, Servers: []int{id, s.id}})
 			}
 		}
@@ -53,7 +53,7 @@ func (p *planner) loseReplies() {
 		}
 		releaseNotes()
 		w.runFor(3 * w.unit)
-		p.call(p.leader, 0, read)
+		p.call(p.leader, atOnce, read)
 		p.settle()
 	}
 }
@@ -66,11 +66,11 @@ func (p *planner) deleteUnseen() {
 		return
 	}
 	s := p.followers()[0]
-	p.writeAt(p.leader, 0, key)
+	p.writeAt(p.leader, atOnce, key)
 	p.runLoad(loadClients, w.unit) // which puts the key into a snapshot
 	p.settle()
 	p.withhold(s, 2*w.unit/5)
-	p.call(p.leader, 1, item{Kind: protocol.Delete, Key: key})
+	p.call(p.leader, justAfter, item{Kind: protocol.Delete, Key: key})
 	w.runFor(p.electionTime())
 	p.runLoad(30, w.unit/4)
 	if p.leader.offers(protocol.Call) {
@@ -92,7 +92,7 @@ func (p *planner) readAtLeaders(key string, kept *server) {
 		p.stage(it)
 		w.runFor(2 * w.unit)
 		p.settle()
-		p.call(p.leader, 0, item{Kind: protocol.Read, Key: key})
+		p.call(p.leader, atOnce, item{Kind: protocol.Read, Key: key})
 		w.runFor(p.electionTime())
 	}
 }

@@ -30,9 +30,9 @@ func control() string { return steering.Setting("CONTROL") }
 func (p *planner) forgetAll() {
 	// No later write has this key, and so hides the loss from a read.
 	w, key := p.w, "w"
-	p.writeAt(p.leader, 0, key)
+	p.writeAt(p.leader, atOnce, key)
 	w.runFor(w.unit / 2)
-	p.call(p.leader, 0, item{Kind: protocol.Read, Key: key})
+	p.call(p.leader, atOnce, item{Kind: protocol.Read, Key: key})
 	p.changeLeaders()
 	for _, s := range w.servers {
 		if s.isUp() {
@@ -43,7 +43,7 @@ func (p *planner) forgetAll() {
 		old.status = retired
 		old.disk.Remove()
 		// The judges take life 0 for a first life, as they do life 1.
-		w.servers[i] = w.newServer(old.id, map[bool]status{true: member, false: spare}[slices.Contains(w.Members, old.id)])
+		w.servers[i] = w.newServer(old.id, ifElse(slices.Contains(w.Members, old.id), member, spare))
 		w.servers[i].lives = -1
 	}
 	w.hasCommitted, w.highestCommit, p.sightings = false, 0, newSightings(w.servers[0])
@@ -51,7 +51,7 @@ func (p *planner) forgetAll() {
 		w.start(s)
 	}
 	if p.warmUp() {
-		p.call(p.leader, 0, item{Kind: protocol.Read, Key: key})
+		p.call(p.leader, atOnce, item{Kind: protocol.Read, Key: key})
 		p.changeLeaders()
 	}
 }

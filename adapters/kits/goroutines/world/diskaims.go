@@ -38,8 +38,8 @@ func (p *planner) beginDiskFaults() bool {
 	if !w.storesState() && !slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Asks() }) {
 		return false
 	}
-	p.hasKills = w.Without&protocol.Restarts == 0
-	p.hasPowerLosses = p.hasKills && w.Without&protocol.PowerLosses == 0
+	p.hasKills = w.allows(protocol.Restarts)
+	p.hasPowerLosses = p.hasKills && w.allows(protocol.PowerLosses)
 	p.atDisk, p.damages = 0.7, w.DiskFaults&anyDamage != 0 && w.storesState() && (w.DiskFaults&anyError == 0 || p.Chance(0.7))
 	p.hasChanges = p.hasChanges && !p.damages && w.mayRestart()
 	return true
@@ -67,7 +67,7 @@ func (p *planner) injectError(s *server, kinds protocol.DiskFaults, passing int,
 	} else if it.Kind != syncError && p.Chance(0.4) {
 		it.Effect = disk.SomeEffect
 	}
-	p.inject(0, it)
+	p.inject(atOnce, it)
 	return true
 }
 
@@ -94,17 +94,17 @@ func (p *planner) afterError(s *server) {
 	if p == nil || !p.Chance(p.atDisk) {
 		return
 	}
-	l, delay := s.life, time.Duration(p.Pick(0.06, 0.3, 0.8)*float64(p.w.unit))
+	failed, delay := s.life, time.Duration(p.Pick(0.06, 0.3, 0.8)*float64(p.w.unit))
 	if p.Chance(0.6) {
 		p.w.after(delay/2, func() { p.Propose(1) })
 	}
 	p.w.after(delay, func() {
-		if s.life != l {
+		if s.life != failed {
 			return
 		}
 		p.crashes--
-		if p.crash(s, 0, 0) && p.Chance(0.6) {
-			p.isolate(s, 0, p.units(1.1, 1.3))
+		if p.crashAndRestart(s) && p.Chance(0.6) {
+			p.isolate(s, atOnce, p.timeoutsBetween(1.1, 1.3))
 		}
 	})
 }

@@ -43,7 +43,7 @@ func (s *server) process() *link.Process {
 	return nil
 }
 
-func (w *world) mayRestart() bool { return w.storesState() && w.Without&protocol.Restarts == 0 }
+func (w *world) mayRestart() bool { return w.storesState() && w.allows(protocol.Restarts) }
 
 func (w *world) isAnyDamaged() bool {
 	return slices.ContainsFunc(w.servers, func(s *server) bool { return s.isDamaged })
@@ -106,7 +106,7 @@ func (w *world) markError(s *server) {
 	}
 	l.hasDiskError, l.storedUntil = true, w.settledLine()
 	s.isLost = s.isLost || !w.mayRestart() && w.canSpare(s)
-	recordDiskError(l.number, false)
+	recordDiskError(l.number, onlyFailed)
 	note("disk_error", object{"server": s.id, "life": s.lives})
 	if w.haveEnded { // a process that has stood still learns late that its disk works
 		w.after(w.unit, func() {
@@ -117,6 +117,8 @@ func (w *world) markError(s *server) {
 		})
 	}
 }
+
+const onlyFailed, damaged = false, true
 
 func recordDiskError(life int, isDamaged bool) {
 	steering.Record("disk_error", fmt.Sprintf(`"life":%d,"damaged":%t`, life, isDamaged))
@@ -161,7 +163,7 @@ func (w *world) takeOwnDamage(s *server) {
 	}
 	if !s.isDamaged {
 		noteEvent(object{"server": s.id}, "server %d gets damage from the adapter's own fault", s.id)
-		recordDiskError(s.life.number, true)
+		recordDiskError(s.life.number, damaged)
 	}
 	w.markDamaged(s, badRecord)
 }

@@ -73,14 +73,14 @@ func (p *planner) addMissingFault() {
 		if len(missing) > 1 && p.Chance(0.3) {
 			p.damageRecord(s)
 		} else {
-			p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
+			p.onBareQuorum(s, func(string) { p.crashAndRestart(s) })
 		}
 	case protocol.BadRecords:
 		p.damageRecord(s)
 	case protocol.ReadErrors:
 		p.onBareQuorum(s, func(string) {
 			p.injectError(s, kind, p.Intn(2), p.w.unit)
-			p.crash(s, 0, 0)
+			p.crashAndRestart(s)
 		})
 	default:
 		p.failEntry(kind)
@@ -101,24 +101,6 @@ func (p *planner) endWithDiskFault() {
 	}
 }
 
-func (p *planner) followers() []*server {
-	return p.w.those(func(s *server) bool { return s.isMember() && s != p.leader })
-}
-
-// awaitCalm waits until the faults so far have ended, and a leader has committed a write.
-func (p *planner) awaitCalm() bool {
-	w := p.w
-	isDown := func(s *server) bool { return s.isMember() && !s.isLost && !s.isReady() }
-	w.await(4*w.unit, func() bool { return len(w.barriers) == 0 && len(w.those(isDown)) == 0 })
-	for attempts, before := 0, p.commits; attempts < 8 && p.commits == before; attempts++ {
-		for _, s := range p.clientTargets(len(w.servers)) {
-			p.write(s, 0)
-		}
-		w.await(w.unit/2, func() bool { return p.commits > before })
-	}
-	return p.leader.isReady()
-}
-
 // split returns the fewest members that are a majority, with the given ones among them, and the rest.
 // The excluded server is among the rest.
 func (p *planner) split(excluded *server, given ...*server) (quorum, rest []*server) {
@@ -130,10 +112,6 @@ func (p *planner) split(excluded *server, given ...*server) (quorum, rest []*ser
 		}
 	}
 	return quorum, rest
-}
-
-func without(servers []*server, s *server) []*server {
-	return slices.DeleteFunc(slices.Clone(servers), func(other *server) bool { return other == s })
 }
 
 // anyHolder returns the leader or a follower.
@@ -149,20 +127,20 @@ func (p *planner) anyHolder() *server {
 func (p *planner) onBareQuorum(holder *server, crash func(lastValue string)) {
 	w, leader, before := p.w, p.leader, p.commits
 	holders, rest := p.split(nil, leader, holder)
-	apart := p.inject(0, item{Kind: partition, Servers: ids(rest...), Lasts: 4 * w.unit})
+	apart := p.inject(atOnce, item{Kind: partition, Servers: ids(rest...), Lasts: 4 * w.unit})
 	p.writeBurst(int(p.Pick(1, 1, 2, 3)), w.unit/50)
 	if w.await(w.unit, func() bool { return p.commits > before }); p.Chance(0.3) {
-		p.write(leader, 0) // behind a record that is missing or torn
+		p.write(leader, atOnce) // behind a record that is missing or torn
 		w.runFor(p.electionTime())
 	}
 	crash(protocol.Value(p.written))
 	// Otherwise TCP delivers the missed entries after the partition.
-	if w.Without&protocol.Resets == 0 && holder == leader {
+	if w.allows(protocol.Resets) && holder == leader {
 		for _, s := range rest {
-			p.inject(0, item{Kind: reset, Servers: ids(leader, s)})
+			p.inject(atOnce, item{Kind: reset, Servers: ids(leader, s)})
 		}
 	}
-	others := p.inject(0, item{Kind: partition, Servers: ids(without(holders, holder)...), Lasts: 4 * w.unit})
+	others := p.inject(atOnce, item{Kind: partition, Servers: ids(without(holders, holder)...), Lasts: 4 * w.unit})
 	w.shorten(apart)
 	p.electWithout(others, append(rest, holder))
 }
@@ -170,7 +148,7 @@ func (p *planner) onBareQuorum(holder *server, crash func(lastValue string)) {
 // electWithout lets some servers elect a leader and commit a write, and then ends a partition.
 func (p *planner) electWithout(apart *item, servers []*server) {
 	if p.awaitElection(5*p.w.unit/2, servers...) {
-		p.write(p.elected, 0)
+		p.write(p.elected, atOnce)
 		p.w.runFor(p.w.unit / 5)
 	}
 	p.w.shorten(apart)
@@ -180,7 +158,7 @@ func (p *planner) electWithout(apart *item, servers []*server) {
 func (p *planner) failEntry(kinds protocol.DiskFaults) {
 	s := p.anyHolder()
 	p.injectError(s, kinds, p.fewCalls(), p.w.unit*3/5)
-	p.onBareQuorum(s, func(string) { p.crash(s, 0, 0) })
+	p.onBareQuorum(s, func(string) { p.crashAndRestart(s) })
 }
 
 // failRecovery makes a call fail while a holder of a committed entry starts, or takes a snapshot.
@@ -193,7 +171,7 @@ func (p *planner) failRecovery() {
 		} else if passing := int(p.Pick(0, 0, 1, 1, 1, 2, 2, 3, 4, 5)); p.Chance(0.2) || !p.injectError(s, protocol.ReadErrors, passing, p.w.unit) {
 			p.injectError(s, changeErrors, p.fewCalls(), p.w.unit)
 		}
-		p.crash(s, 0, 0)
+		p.crashAndRestart(s)
 	})
 }
 
@@ -210,7 +188,7 @@ func (p *planner) failEachRead() {
 	// The writes come one by one, or the follower would lag, and the leader's snapshot would repair it.
 	passThreshold := func() {
 		for range w.snapshotThreshold() + 2 {
-			p.write(p.leader, 0)
+			p.write(p.leader, atOnce)
 			w.runFor(p.electionTime())
 		}
 	}
@@ -226,16 +204,6 @@ func (p *planner) failEachRead() {
 			p.readAt(s, []string{key})
 		}
 	}
-}
-
-// callAny makes one of a server's further calls, and gives it some time.
-func (p *planner) callAny(s *server) {
-	p.callAt(s)
-	p.w.runFor(p.w.unit / 5)
-}
-
-func (p *planner) callAt(s *server) {
-	p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
 }
 
 // failVote makes the write of a vote fail in an election that a bare majority hears of. That voter then
@@ -258,9 +226,9 @@ func (p *planner) failVote() {
 			p.injectError(voter, changeErrors, int(p.Pick(0, 0, 1, 1, 1, 2, 3)), w.unit/2)
 		}
 		quorum, rivals = p.split(leader, s, voter)
-		hidden = p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: 4 * w.unit})
+		hidden = p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(rivals...)...), IsMutual: true, Lasts: 4 * w.unit})
 	}
-	p.crash(leader, 0, p.units(0.3, 0.6))
+	p.crash(leader, atOnce, p.timeoutsBetween(0.3, 0.6))
 	for end := now() + 2*w.unit; hidden == nil && now() < end; {
 		w.runFor(p.electionTime() / 10)
 	}
@@ -271,8 +239,8 @@ func (p *planner) failVote() {
 		w.shorten(hidden)
 		return
 	}
-	p.crash(voter, 0, p.units(0.1, 0.3))
-	apart := p.inject(0, item{Kind: partition, Servers: ids(without(quorum, voter)...), Lasts: 4 * w.unit})
+	p.crash(voter, atOnce, p.timeoutsBetween(0.1, 0.3))
+	apart := p.inject(atOnce, item{Kind: partition, Servers: ids(without(quorum, voter)...), Lasts: 4 * w.unit})
 	w.shorten(hidden)
 	p.electWithout(apart, append(rivals, voter))
 }
@@ -280,15 +248,15 @@ func (p *planner) failVote() {
 // failOverwrite aims at a deposed leader while it replaces the end of its log by a shorter one.
 func (p *planner) failOverwrite() {
 	w, old := p.w, p.leader
-	apart := p.inject(0, item{Kind: partition, Servers: ids(old), Lasts: 4 * w.unit})
-	p.writeBurst(4, 0)
+	apart := p.inject(atOnce, item{Kind: partition, Servers: ids(old), Lasts: 4 * w.unit})
+	p.writeBurst(4, atOnce)
 	if p.awaitElection(2*w.unit, p.followers()...) {
-		p.write(p.elected, 0)
+		p.write(p.elected, atOnce)
 		w.runFor(p.electionTime())
 		p.failSoon(old, int(p.Pick(3, 8))) // a store may need several calls for the new term first
 	}
 	w.shorten(apart)
-	w.runFor(p.units(1, 1.5))
+	w.runFor(p.timeoutsBetween(1, 1.5))
 }
 
 // failAmidWrites keeps the servers busy. It aims at rare windows, as in a snapshot, and at the writes
@@ -306,7 +274,7 @@ func (p *planner) failAmidWrites() {
 		return true
 	}
 	if s := p.anyOf(p.followers()); s != nil && p.Chance(0.5) {
-		p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: p.units(0.2, 0.5)})
+		p.inject(atOnce, item{Kind: partition, Servers: ids(s), Lasts: p.timeoutsBetween(0.2, 0.5)})
 	}
 	if !w.mayRestart() { // its storage may have no files to watch
 		p.injectError(w.servers[p.Intn(len(w.Members))], anyError, p.Intn(4), 2*w.unit)
@@ -317,7 +285,7 @@ func (p *planner) failAmidWrites() {
 		if p.Chance(0.3) {
 			p.callOperator()
 		}
-		w.runFor(p.units(0.1, 0.3))
+		w.runFor(p.timeoutsBetween(0.1, 0.3))
 	}
 	p.onFileChange = nil
 	p.watchDisks(false)
@@ -334,9 +302,9 @@ func (p *planner) damageRecord(s *server) {
 		if p.Chance(0.5) {
 			it.Holds = lastValue
 		}
-		p.inject(0, it)
+		p.inject(atOnce, it)
 		if p.Chance(0.4) { // it must still know of the damage after its next crash
-			w.after(p.units(0.05, 0.4), func() { p.crash(s, 0, 0) })
+			w.after(p.timeoutsBetween(0.05, 0.4), func() { p.crashAndRestart(s) })
 		}
 	})
 }
@@ -349,11 +317,11 @@ func (p *planner) tearRecord(s *server) {
 				return false
 			}
 			p.onFileChange = nil
-			p.inject(0, item{Kind: tornRecord, Servers: ids(s), Lasts: p.w.unit / 10})
+			p.inject(atOnce, item{Kind: tornRecord, Servers: ids(s), Lasts: p.w.unit / 10})
 			return true
 		}
 		p.watchDisks(true)
-		p.write(p.leader, 0)
+		p.write(p.leader, atOnce)
 		p.w.runFor(p.w.unit / 4)
 	}
 	p.onFileChange = nil

@@ -42,10 +42,7 @@ var logTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
 
 func (w *world) exited(s *server, ending link.Ending) {
 	ending.Message = logTime.ReplaceAllString(ending.Message, "")
-	kind := "exit"
-	if w.isStarting(s.life, ending) {
-		kind = "start"
-	}
+	kind := ifElse(w.isStarting(s.life, ending), "start", "exit")
 	// Before the first commit, a peer may not have started yet.
 	mayMissPeer := w.hasLostPeer(s, ending.Message) && (w.hasInjected || !w.hasCommitted)
 	if kind == "exit" && s.status < leaving && !mayMissPeer {

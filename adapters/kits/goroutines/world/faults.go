@@ -201,10 +201,7 @@ func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
 	if it := w.weather[delays]; it != nil {
 		rates = *it.Delays
 	}
-	late := rates.LateRequest
-	if packet.IsReply {
-		late = rates.LateReply
-	}
+	late := ifElse(packet.IsReply, rates.LateReply, rates.LateRequest)
 	travel := w.scaled(diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote)) + w.snapshotDelay
 	if w.snapshotDelay = 0; travel > 2*w.scaled(usualRoundTrip) {
 		w.troubledAt = max(w.troubledAt, now()+travel)
@@ -275,4 +272,27 @@ func (w *world) heal() {
 		w.start(s)
 	}
 	w.network.Heal()
+}
+
+// lateSnapshots has the state of the fault that delays a snapshot.
+type lateSnapshots struct {
+	// awaitedSnapshot is the item that waits for a snapshot, and snapshotDelay is for the packet that
+	// is about to leave with that snapshot.
+	awaitedSnapshot *item
+	snapshotDelay   time.Duration
+}
+
+// seeSnapshot takes a snapshot that leaves for a server.
+func (w *world) seeSnapshot(to *server) {
+	it := w.awaitedSnapshot
+	if it == nil || it.Servers[0] != to.id || !to.isReady() {
+		return
+	}
+	w.awaitedSnapshot, w.snapshotDelay = nil, it.Latency
+	life, commit, applied := to.life, to.life.commit, to.life.applications
+	w.after(it.Latency-1, func() {
+		if to.life == life && (life.commit > commit || life.applications > applied) {
+			w.reach(outdatedSnapshot)
+		}
+	})
 }

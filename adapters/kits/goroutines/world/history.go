@@ -32,7 +32,7 @@ func (w *world) noteHistory() {
 			continue
 		case op.Kind == protocol.CompareAndSet:
 			entry["operation"], entry["value"], entry["expected"] = "cas", op.Value, orNull(op.Expected)
-			result = map[bool]int{true: 1}[op.isAcknowledged()]
+			result = ifElse(op.isAcknowledged(), 1, 0)
 		default:
 			entry["operation"], entry["value"] = "set", op.Value
 		}

@@ -38,11 +38,12 @@ func (r *recovery) awaitSteadySockets() bool {
 			return true
 		}
 	}
-	if 2*counts[1] < 3*counts[0] {
+	earlier, later := counts[0], counts[1]
+	if 2*later < 3*earlier {
 		return true
 	}
 	const format = "server %d has ever more open connections, without any fault: %d after %v, and %d after %v"
-	summary := fmt.Sprintf(format, s.id, counts[0], idleTimeouts, counts[1], 2*idleTimeouts)
+	summary := fmt.Sprintf(format, s.id, earlier, idleTimeouts, later, 2*idleTimeouts)
 	note("finding", object{"rule": "Totality", "key": "leaked-connections", "summary": summary})
 	return false
 }

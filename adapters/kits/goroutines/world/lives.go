@@ -211,7 +211,7 @@ func (w *world) start(s *server) {
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
 		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
 	if s.isDamaged {
-		recordDiskError(w.starts, true)
+		recordDiskError(w.starts, damaged)
 	}
 	w.noteLife(s, "start")
 	if s.lives > 1 {

@@ -37,10 +37,8 @@ type loading struct {
 
 // prepareLoad is prepareFault for a load.
 func (w *world) prepareLoad(it *item) (text string, begin func()) {
-	s, kind := w.server(it.Servers[0]), protocol.Write
-	if !s.offers(kind) {
-		kind = protocol.Propose
-	}
+	s := w.server(it.Servers[0])
+	kind := ifElse(s.offers(protocol.Write), protocol.Write, protocol.Propose)
 	text = fmt.Sprintf("clients %s up to %d values at %s, from %s on", kind, it.Count, serverNames(it.Servers), protocol.Value(it.First))
 	if !s.offers(kind) || it.First < firstLoaded || it.First+it.Count > firstProbe {
 		return text, nil
@@ -124,9 +122,9 @@ func (p *planner) lengthenLog(count int) {
 	absence := max(lasts, w.unit/2) + w.unit/2
 	end := now() + absence
 	if s := p.anyOf(p.followers()); s != nil && p.Chance(0.8) {
-		if p.Chance(0.5) || !p.crash(s, 0, absence) {
-			p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: absence})
-			if w.Without&protocol.Resets == 0 { // or TCP delivers the missed entries
+		if p.Chance(0.5) || !p.crash(s, atOnce, absence) {
+			p.inject(atOnce, item{Kind: partition, Servers: ids(s), Lasts: absence})
+			if w.allows(protocol.Resets) { // or TCP delivers the missed entries
 				p.inject(absence-w.unit/10, item{Kind: reset, Servers: ids(p.leader, s)})
 			}
 		}
@@ -139,7 +137,7 @@ func (p *planner) lengthenLog(count int) {
 func (p *planner) runLoad(count int, lasts time.Duration) bool {
 	w, first := p.w, firstLoaded+p.loaded
 	p.loaded += count
-	it := p.inject(0, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Unique: uniqueValues, Lasts: lasts})
+	it := p.inject(atOnce, item{Kind: load, Servers: ids(p.leader), First: first, Count: count, Unique: uniqueValues, Lasts: lasts})
 	for w.runFor(2); now() < it.At+lasts && !it.IsSkipped && w.loading.clients > 0; steering.Flush() {
 		w.runFor(w.scaled(time.Millisecond))
 	}

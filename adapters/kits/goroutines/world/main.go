@@ -36,7 +36,7 @@
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
 //	loose.go     items that follow the leader, while a run is shortened
 //	history.go   the clients' operations, for the check of linearizability
-//	planner.go   chooses items by the seed, with workload.go and load.go; aims.go by what moments.go sees
+//	planner.go   chooses items by the seed, with features.go, workload.go and load.go; aims.go by what moments.go sees
 //	openings.go  sequences of items that wait for the cluster, as does comeback.go
 //	scenes.go    scripted runs, with commandscenes.go; majority.go judges their lasting faults
 //	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
@@ -130,7 +130,14 @@ func main() {
 }
 
 func (w *world) mayTakeSnapshots() bool {
-	return steering.Number("SNAPSHOTS") != 0 && w.Without&protocol.Snapshots == 0
+	return steering.Number("SNAPSHOTS") != 0 && w.allows(protocol.Snapshots)
+}
+
+func ifElse[T any](condition bool, ifTrue, ifFalse T) T {
+	if condition {
+		return ifTrue
+	}
+	return ifFalse
 }
 
 func isHello() bool { return steering.Number("HELLO") != 0 }

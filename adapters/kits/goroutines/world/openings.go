@@ -41,9 +41,9 @@ func (p *planner) open() {
 func (p *planner) replaceLeader() {
 	if s := p.anyOf(p.followers()); s != nil {
 		p.w.runFor(p.electionTime()) // its log is complete by then
-		p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: true, Lasts: p.units(1.2, 1.5)})
+		p.inject(atOnce, item{Kind: cut, Servers: ids(p.leader, s), IsMutual: true, Lasts: p.timeoutsBetween(1.2, 1.5)})
 		if p.awaitElection(p.w.unit*6/5, s) {
-			p.write(s, 0)
+			p.write(s, atOnce)
 			p.w.runFor(p.w.unit / 4)
 		}
 	}
@@ -61,13 +61,13 @@ func (p *planner) hideElection() {
 	s := p.anyOf(followers)
 	rivals := without(followers, s)
 	w.runFor(p.electionTime()) // the logs are equal by then
-	p.inject(0, item{Kind: cut, Servers: append(ids(s), ids(rivals[:(len(rivals)+1)/2]...)...), IsMutual: true, Lasts: p.units(2.3, 2.6)})
-	silence, began := p.inject(0, item{Kind: cut, Servers: ids(leader, s), Lasts: p.units(1.1, 1.2)}), now()
+	p.inject(atOnce, item{Kind: cut, Servers: append(ids(s), ids(rivals[:(len(rivals)+1)/2]...)...), IsMutual: true, Lasts: p.timeoutsBetween(2.3, 2.6)})
+	silence, began := p.inject(atOnce, item{Kind: cut, Servers: ids(leader, s), Lasts: p.timeoutsBetween(1.1, 1.2)}), now()
 	for p.stoodAt[s] < began && now() < began+w.unit {
 		w.runFor(p.electionTime() / 10)
 	}
 	w.shorten(silence)
-	w.runFor(p.units(1.2, 1.4))
+	w.runFor(p.timeoutsBetween(1.2, 1.4))
 }
 
 // tearWrite cuts the power during writes that span sectors, until one is torn. See afterStart for the
@@ -77,13 +77,13 @@ func (p *planner) tearWrite() {
 	for attempts, writes := 0, 0; attempts < 4 && writes < 16; attempts++ {
 		p.watchDisks(true)
 		for p.awaitsTear, p.tearing = true, nil; p.awaitsTear && writes < 16; writes++ {
-			p.write(p.leader, 0)
+			p.write(p.leader, atOnce)
 			w.runFor(p.electionTime() / 2)
 		}
 		p.awaitsTear = false
 		if s := p.tearing; s != nil && s.isTorn {
 			p.wasTorn[s] = true
-			p.serve(p.units(3, 4), 0, 0, 0)
+			p.serve(p.timeoutsBetween(3, 4), noClients)
 			return
 		}
 		w.runFor(w.unit / 4)
@@ -93,11 +93,11 @@ func (p *planner) tearWrite() {
 // crashCandidate lets a server stand in vain and then crash, so that it has stored nothing but terms.
 func (p *planner) crashCandidate() {
 	if s := p.anyOf(p.followers()); s != nil {
-		lasts := p.units(1.6, 2.2)
-		p.inject(0, item{Kind: cut, Servers: ids(p.leader, s), Lasts: lasts + p.w.unit})
-		p.write(p.leader, 0) // without this entry it cannot win
+		lasts := p.timeoutsBetween(1.6, 2.2)
+		p.inject(atOnce, item{Kind: cut, Servers: ids(p.leader, s), Lasts: lasts + p.w.unit})
+		p.write(p.leader, atOnce) // without this entry it cannot win
 		p.w.runFor(lasts)
-		p.crash(s, 0, 0)
+		p.crashAndRestart(s)
 		p.w.runFor(p.w.unit)
 	}
 }
@@ -113,14 +113,14 @@ func (p *planner) resize() {
 		case w.pendingChange != nil:
 			return
 		case spare != nil && p.leader.offers(protocol.Add):
-			p.call(p.leader, 0, item{Kind: protocol.Add, Member: spare.id})
+			p.call(p.leader, atOnce, item{Kind: protocol.Add, Member: spare.id})
 		case len(followers) > 2:
-			p.call(p.leader, 0, item{Kind: protocol.Remove, Member: p.anyOf(followers).id})
+			p.call(p.leader, atOnce, item{Kind: protocol.Remove, Member: p.anyOf(followers).id})
 		default:
 			return
 		}
 		p.writeBurst(4, 2*time.Millisecond)
-		w.runFor(p.units(0.3, 0.6))
+		w.runFor(p.timeoutsBetween(0.3, 0.6))
 	}
 }
 
@@ -131,10 +131,10 @@ func (p *planner) leaveBehind(entries int) {
 	if s == nil {
 		return
 	}
-	p.writeBurst(1, 0) // which shows whether the adapter reports applied commands
+	p.writeBurst(1, atOnce) // which shows whether the adapter reports applied commands
 	w.runFor(w.unit / 10)
 	if w.has[protocol.Applied] && p.Chance(0.6) {
-		p.inject(0, item{Kind: slowApply, Servers: ids(s), Lasts: p.units(2, 4), Latency: p.units(1, 3)})
+		p.inject(atOnce, item{Kind: slowApply, Servers: ids(s), Lasts: p.timeoutsBetween(2, 4), Latency: p.timeoutsBetween(1, 3)})
 	}
 	p.writeBurst(6, w.unit/20)
 	w.runFor(w.unit / 5)
@@ -143,7 +143,7 @@ func (p *planner) leaveBehind(entries int) {
 	if entries > 2*burst {
 		gap /= 2
 	}
-	p.inject(0, item{Kind: partition, Servers: ids(s), Lasts: w.unit*3/5 + time.Duration(entries/burst)*gap})
+	p.inject(atOnce, item{Kind: partition, Servers: ids(s), Lasts: w.unit*3/5 + time.Duration(entries/burst)*gap})
 	for range entries / burst {
 		p.writeBurst(burst, w.unit/20)
 		w.runFor(gap)
@@ -154,11 +154,11 @@ func (p *planner) leaveBehind(entries int) {
 		}
 	}
 	// Otherwise TCP delivers the missed entries after the partition.
-	if w.Without&protocol.Resets == 0 {
+	if w.allows(protocol.Resets) {
 		p.inject(w.unit/2, item{Kind: reset, Servers: ids(p.leader, s)})
 	}
 	w.runFor(w.unit / 2)
-	p.serve(p.units(1, 2), 0.4, 0, 0)
+	p.serve(p.timeoutsBetween(1, 2), workload{clientGap: 0.4})
 }
 
 func (p *planner) writeBurst(count int, spread time.Duration) {

@@ -44,7 +44,7 @@ func (w *world) goals() []goal {
 		goals = append(goals, goal{keys, omission{What: what, Why: why, How: how}})
 	}
 	switchable := func(what string, fault protocol.Faults, name string, keys ...string) {
-		if w.Without&fault != 0 {
+		if !w.allows(fault) {
 			add(what, "the adapter switches them off", "remove "+name+" from Config.Without")
 		} else {
 			add(what, "", "", keys...)
@@ -55,7 +55,7 @@ func (w *world) goals() []goal {
 	add("late packets", "", "", delays)
 	add("pauses of goroutines", "", "", pauses)
 	switchable("restarts", protocol.Restarts, "Restarts", kill, power)
-	if w.Without&protocol.Restarts == 0 {
+	if w.allows(protocol.Restarts) {
 		switchable("power losses", protocol.PowerLosses, "PowerLosses", power)
 		add("a blackout", "", "", blackout)
 		add("commits while a minority is down", "", "", downMinority)
@@ -63,20 +63,20 @@ func (w *world) goals() []goal {
 	switchable("resets of connections", protocol.Resets, "Resets", reset)
 	switchable("long pauses", protocol.LongPauses, "LongPauses", freeze)
 	add("commits while a minority is silent", "", "", silentMinority)
-	if w.Without&protocol.LongPauses == 0 {
+	if w.allows(protocol.LongPauses) {
 		add("commits while a minority accepts and never answers", "", "", frozenMinority)
 	}
 	if w.storesState() {
 		add("commits while a minority has a slow disk", "", "", slowMinority)
 	}
-	if w.Without&protocol.Resets == 0 {
+	if w.allows(protocol.Resets) {
 		switchable("dead connections", protocol.DeadConnections, "DeadConnections", deadConnections)
 	}
 	switchable("clock jumps", protocol.ClockJumps, "ClockJumps", clockJump)
 	if w.has[protocol.Read] { // only a lease relies on the rate of a clock
 		add("clock drift", "", "set Config.ClockDrift", clockDrift)
 	}
-	if w.mayPad() || w.Without&protocol.LargeCommands != 0 {
+	if w.mayPad() || !w.allows(protocol.LargeCommands) {
 		switchable("large commands", protocol.LargeCommands, "LargeCommands", largeCommand)
 	} else {
 		add("large commands", fmt.Sprintf("the adapter fails on a Value of %d bytes", longValueSize), "pass on the whole Value")
@@ -122,7 +122,7 @@ func (w *world) unreached() []omission {
 func (w *world) lacks() []omission {
 	omissions := []omission{}
 	// A Raft may write its first file with its first entry.
-	if w.Without&protocol.Restarts == 0 && !w.storesState() && w.hasCommitted {
+	if w.allows(protocol.Restarts) && !w.storesState() && w.hasCommitted {
 		omissions = append(omissions, omission{
 			What: "restarts", Why: "the servers seem to store nothing",
 			How: "if they are meant to survive a crash, set Config.ForceRestarts; if not, add Restarts to Config.Without",

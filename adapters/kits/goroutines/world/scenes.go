@@ -31,38 +31,43 @@ type scene struct {
 	hasHardDisks bool
 }
 
+const (
+	leadersMinority, secondMinority, thirdMinority = 0, 1, 2
+	afterWriteback, withoutWriteback               = true, false
+)
+
 // Restarts come first: a server that forgets its state also stalls in the later scenes, which says less.
 // The three minorities together have every server, so each server is needed in some scene.
 var scenes = []scene{
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(true) }, hasHardDisks: true},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(afterWriteback) }, hasHardDisks: true},
 	{servers: 3, threshold: 5, play: (*planner).restartVoters},
-	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, kill) }},
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.loseMinority(1, kill) }},
-	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(2, partition) }},
-	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(0, partition) }},
-	{servers: 5, threshold: 20, play: func(p *planner) { p.loseMinority(0, partition) }},
+	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(leadersMinority, kill) }},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.loseMinority(secondMinority, kill) }},
+	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(thirdMinority, partition) }},
+	{servers: 3, threshold: 5, play: func(p *planner) { p.loseMinority(leadersMinority, partition) }},
+	{servers: 5, threshold: 20, play: func(p *planner) { p.loseMinority(leadersMinority, partition) }},
 	{servers: 3, threshold: 5, play: (*planner).readAtNewLeader},
 	{servers: 3, threshold: 20, play: (*planner).delaySnapshot},
 	{servers: 3, threshold: neverCompacts, play: (*planner).loseReplies},
 	{servers: 3, threshold: 5, play: (*planner).deleteUnseen},
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.growCommands(longValueSize, 3<<10, 40<<10, 70<<10, 1100<<10) }},
 	{servers: 3, threshold: 2, play: func(p *planner) { p.growCommands(20<<10, 20<<10, 70<<10, 200<<10) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(-1) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(1); p.outliveLease(0) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(1, freeze) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(0, freeze) }},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(1, slowDisk) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(back) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.outliveLease(ahead); p.outliveLease(standstill) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(secondMinority, freeze) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(leadersMinority, freeze) }},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.loseMinority(secondMinority, slowDisk) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.followers()[:min(1, len(p.followers()))]) }},
 	{servers: 3, threshold: 20, play: func(p *planner) { p.loseConnections(p.w.servers) }},
 	{servers: 3, threshold: 20, play: (*planner).removeLeader},
 	{servers: 3, threshold: 5, play: (*planner).interruptSnapshots},
 	{servers: 3, threshold: 5, play: (*planner).failEachRead},
-	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, 1, 0, 0) }, seeksLeaks: true},
+	{servers: 3, threshold: 20, play: func(p *planner) { p.serve(10*p.w.unit, workload{clientGap: 1}) }, seeksLeaks: true},
 	{servers: 4, threshold: neverCompacts, play: func(p *planner) { p.splitEvenly(); p.overwriteChange() }},
 	{servers: 3, threshold: neverCompacts, play: (*planner).overwriteLarge},
 	{servers: 3, threshold: 5, play: (*planner).overwriteAndRestart},
 	{servers: 3, threshold: 14, play: (*planner).growState},
-	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(false) }},
+	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(withoutWriteback) }},
 }
 
 // sceneOf returns the scene of a seed, or nil.
@@ -75,7 +80,7 @@ func sceneOf(seed uint64) *scene {
 
 // stage adds an item to the schedule of a scene. Unlike inject, it needs no phase with faults.
 func (p *planner) stage(it item) *item {
-	it.At = now() + 1
+	it.At = now() + justAfter
 	p.w.schedule(&it)
 	return &it
 }
@@ -85,12 +90,12 @@ func (p *planner) settle() {
 	if p.w.seed&isPatient != 0 {
 		p.w.await(p.w.patience(), func() bool { return false })
 	}
-	p.write(p.leader, 0)
+	p.write(p.leader, atOnce)
 	p.w.runFor(p.w.unit)
 }
 
 // loseMinority takes the largest minority away by a lasting fault, until the others have committed
-// without it; see majority.go. Minority 0 has the leader.
+// without it; see majority.go.
 func (p *planner) loseMinority(number int, kind string) {
 	w, members := p.w, append([]*server{p.leader}, p.followers()...)
 	size := (len(members) - 1) / 2
@@ -99,7 +104,7 @@ func (p *planner) loseMinority(number int, kind string) {
 	}
 	lost := slices.Concat(members, members)[number*size:][:size]
 	switch {
-	case kind == slowDisk && !w.storesState(), kind == freeze && w.Without&protocol.LongPauses != 0:
+	case kind == slowDisk && !w.storesState(), kind == freeze && !w.allows(protocol.LongPauses):
 		return
 	case kind == slowDisk: // a call that waits for this disk times out
 		p.stage(item{Kind: kind, Servers: ids(lost...), IsLasting: true, Latency: 2 * callTimeout * w.unit})
@@ -110,8 +115,8 @@ func (p *planner) loseMinority(number int, kind string) {
 	default:
 		p.stage(item{Kind: partition, Servers: ids(lost...), IsLasting: true})
 	}
-	p.write(p.leader, 1)
-	if number > 0 { // the leader's queues and windows for the lost servers fill up
+	p.write(p.leader, justAfter)
+	if number != leadersMinority { // the leader's queues and windows for the lost servers fill up
 		p.runLoad(3*loadClients, 3*w.unit)
 	}
 	if kind == freeze {
@@ -124,14 +129,14 @@ func (p *planner) loseMinority(number int, kind string) {
 func (p *planner) splitEvenly() {
 	members := p.w.those((*server).isMember)
 	p.stage(item{Kind: partition, Servers: ids(members[:len(members)/2]...), Lasts: 3 * p.w.unit})
-	p.serve(4*p.w.unit, 1, 0, 0)
+	p.serve(4*p.w.unit, workload{clientGap: 1})
 	p.awaitCalm()
 }
 
 // atAcknowledgement writes, and acts at the first sign of the commit, before the followers hear of it.
 func (p *planner) atAcknowledgement(act func()) {
 	p.onCommit = act
-	p.write(p.leader, 0)
+	p.write(p.leader, atOnce)
 	p.w.await(callTimeout*p.w.unit, func() bool { return p.onCommit == nil })
 	p.cue()
 }
@@ -140,10 +145,7 @@ func (p *planner) atAcknowledgement(act func()) {
 // have the write. Without a writeback before, a Raft that never syncs would also lose its configuration,
 // and stall instead of showing the loss.
 func (p *planner) blackOut(writesBack bool) {
-	w, kind := p.w, power
-	if w.Without&protocol.PowerLosses != 0 {
-		kind = kill
-	}
+	w, kind := p.w, ifElse(p.w.allows(protocol.PowerLosses), power, kill)
 	if !w.mayRestart() {
 		return
 	}
@@ -170,13 +172,13 @@ func (p *planner) readAtNewLeader() {
 	read := item{Kind: protocol.Read, Key: p.key(p.written)}
 	p.atAcknowledgement(func() { p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: 4 * w.unit}) })
 	p.onElection = func(s *server) {
-		p.call(s, 0, read)
+		p.call(s, atOnce, read)
 		w.reach(readAtNewLeader)
 	}
 	// The election may not show, and a leader may serve reads only a little later.
 	for end := now() + 3*w.unit; now() < end; w.runFor(w.unit / 5) {
 		for _, s := range followers {
-			p.call(s, 0, read)
+			p.call(s, atOnce, read)
 		}
 	}
 }
@@ -198,14 +200,14 @@ func (p *planner) delaySnapshot() {
 	p.runLoad(30, absence)
 	for range 5 {
 		w.runFor(w.unit)
-		p.write(p.leader, 0)
+		p.write(p.leader, atOnce)
 	}
 }
 
 // withhold makes a running follower miss the entries of some time.
 func (p *planner) withhold(s *server, absence time.Duration) {
 	p.stage(item{Kind: partition, Servers: ids(s), Lasts: absence})
-	if p.w.Without&protocol.Resets == 0 { // otherwise TCP delivers them later
+	if p.w.allows(protocol.Resets) { // otherwise TCP delivers them later
 		p.w.after(absence*9/10, func() { p.stage(item{Kind: reset, Servers: ids(p.leader, s)}) })
 	}
 }
@@ -215,10 +217,10 @@ func (p *planner) withhold(s *server, absence time.Duration) {
 func (p *planner) awaitNoAnswer(frozen []*server) {
 	w := p.w
 	for round := range 8 {
-		for _, s := range w.those(func(s *server) bool { return round == 2 && s.loss == "" && w.Without&protocol.Resets == 0 }) {
+		for _, s := range w.those(func(s *server) bool { return round == 2 && s.loss == "" && w.allows(protocol.Resets) }) {
 			p.stage(item{Kind: reset, Servers: ids(s, frozen[0])})
 		}
-		p.serve(w.unit, 0.3, 0, 0)
+		p.serve(w.unit, workload{clientGap: 0.3})
 	}
 }
 
@@ -227,15 +229,15 @@ func (p *planner) awaitNoAnswer(frozen []*server) {
 func (p *planner) loseConnections(servers []*server) {
 	for round := 0; round <= len(p.w.servers) && p.w.maySwallow() && len(servers) > 0; round++ {
 		p.stage(item{Kind: deadConnections, Servers: ids(servers...)})
-		p.serve(2*p.w.unit, 0.5, 0, 0)
+		p.serve(2*p.w.unit, workload{clientGap: 0.5})
 	}
 }
 
 // removeLeader asks the leader to remove itself, without any fault; see awaitChange.
 func (p *planner) removeLeader() {
 	if p.leader.offers(protocol.Remove) && len(p.followers()) > 1 {
-		p.call(p.leader, 0, item{Kind: protocol.Remove, Member: p.leader.id})
-		p.serve((callTimeout+1)*p.w.unit, 1, 0, 0)
+		p.call(p.leader, atOnce, item{Kind: protocol.Remove, Member: p.leader.id})
+		p.serve((callTimeout+1)*p.w.unit, workload{clientGap: 1})
 	}
 }
 
@@ -259,30 +261,7 @@ func (p *planner) restartVoters() {
 		w.runFor(returnAt - now())
 		p.onElection = nil
 		w.runFor(3 * w.unit)
-		p.write(p.leader, 0)
+		p.write(p.leader, atOnce)
 		w.runFor(w.unit / 2)
 	}
-}
-
-// lateSnapshots has the state of the fault that delays a snapshot.
-type lateSnapshots struct {
-	// awaitedSnapshot is the item that waits for a snapshot, and snapshotDelay is for the packet that
-	// is about to leave with that snapshot.
-	awaitedSnapshot *item
-	snapshotDelay   time.Duration
-}
-
-// seeSnapshot takes a snapshot that leaves for a server.
-func (w *world) seeSnapshot(to *server) {
-	it := w.awaitedSnapshot
-	if it == nil || it.Servers[0] != to.id || !to.isReady() {
-		return
-	}
-	w.awaitedSnapshot, w.snapshotDelay = nil, it.Latency
-	life, commit, applied := to.life, to.life.commit, to.life.applications
-	w.after(it.Latency-1, func() {
-		if to.life == life && (life.commit > commit || life.applications > applied) {
-			w.reach(outdatedSnapshot)
-		}
-	})
 }

@@ -59,7 +59,7 @@ func (w *world) prepareUpgrade(it *item) (text string, inject func()) {
 func (p *planner) rollUpgrade() {
 	w := p.w
 	work := func() {
-		p.serve(p.units(1, 2), 0.15, 1, 0)
+		p.serve(p.timeoutsBetween(1, 2), workload{clientGap: 0.15, operatorRate: 1})
 		p.awaitCalm()
 	}
 	work()
@@ -73,14 +73,14 @@ func (p *planner) rollUpgrade() {
 	for position := range w.servers {
 		s := p.anyOf(rest)
 		rest = without(rest, s)
-		it := item{Kind: upgrade, Servers: ids(s), Lasts: p.units(0, p.Pick(0.2, 2))}
+		it := item{Kind: upgrade, Servers: ids(s), Lasts: p.timeoutsBetween(0, p.Pick(0.2, 2))}
 		if position >= calm {
 			w.after(time.Duration(position-calm+1)*2*w.unit, func() { p.stage(it) })
 			continue
 		}
 		p.stage(it)
 		if work(); len(rest) > 0 && p.Chance(0.7) {
-			p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: p.units(1.2, 1.5)})
+			p.stage(item{Kind: partition, Servers: ids(p.leader), Lasts: p.timeoutsBetween(1.2, 1.5)})
 			work()
 		}
 	}

@@ -72,7 +72,7 @@ func (p *planner) aimAtWindows() {
 	}
 	p.watchDisks(true)
 	for range 4 {
-		p.write(p.leader, 0)
+		p.write(p.leader, atOnce)
 		p.w.runFor(p.electionTime() / 2)
 	}
 	// A low rate gets to the late steps of a long sequence, and to the late sequences of a run.
@@ -92,16 +92,14 @@ func (p *planner) strike(s *server, it window) {
 		return
 	}
 	p.strikes, p.struck[it] = p.strikes+1, p.struck[it]+1
-	crash := item{Kind: kill, Servers: ids(s), Lasts: p.units(0, 0.2)}
-	if p.hasPowerLosses { // which may keep all, as a kill does
-		crash.Kind = power
-	}
-	p.inject(0, crash)
+	kind := ifElse(p.hasPowerLosses, power, kill) // a power loss may keep all, as a kill does
+	crash := item{Kind: kind, Servers: ids(s), Lasts: p.timeoutsBetween(0, 0.2)}
+	p.inject(atOnce, crash)
 	switch choice := p.Intn(5); {
 	case choice == 0 || isLoaded:
 		p.wasTorn[s] = true
 	case choice == 1 && s != p.leader: // the next leader needs a bare majority, with this server
-		p.isolate(p.leader, 0, p.units(1.2, 1.5))
+		p.isolate(p.leader, atOnce, p.timeoutsBetween(1.2, 1.5))
 	case choice == 2:
 		p.w.after(crash.Lasts+p.w.unit/2, func() { p.promote(s) }) // see afterAcknowledgement for the reads
 	}
@@ -112,7 +110,7 @@ func (p *planner) strike(s *server, it window) {
 // lead with what it has recovered.
 func (p *planner) interruptSnapshots() {
 	w, seen := p.w, map[string]bool{}
-	if !w.mayRestart() || w.Without&protocol.PowerLosses != 0 || !w.mayTakeSnapshots() && !w.has[protocol.Call] {
+	if !w.mayRestart() || !w.allows(protocol.PowerLosses) || !w.mayTakeSnapshots() && !w.has[protocol.Call] {
 		return
 	}
 	var struck *server
@@ -129,8 +127,8 @@ func (p *planner) interruptSnapshots() {
 	for round := 0; round <= 2*mostStrikes && p.awaitCalm(); round++ {
 		struck, isLearning = nil, round == 0
 		p.watchDisks(true)
-		for writes := 0; struck == nil && writes < map[bool]int{true: 1, false: 8}[isLearning]; writes++ {
-			p.write(p.leader, 0)
+		for writes := 0; struck == nil && writes < ifElse(isLearning, 1, 8); writes++ {
+			p.write(p.leader, atOnce)
 			w.runFor(p.electionTime())
 			for _, s := range w.servers {
 				if !isLearning && struck == nil && s.offers(protocol.Call) {
@@ -162,13 +160,13 @@ func (p *planner) crashAmidPauses() {
 	var keys []string
 	write := func() {
 		keys = append(keys, fmt.Sprint("p", len(keys)))
-		p.writeAt(p.leader, 0, keys[len(keys)-1])
+		p.writeAt(p.leader, atOnce, keys[len(keys)-1])
 	}
 	// The sites are those that the server passes for a write, but not while it is idle, in a random order.
 	var sites []uint32
 	seen := map[uint32]bool{}
 	for _, isIdle := range []bool{true, false} {
-		p.watchLocks(s, scheduler.Pauses{ReportsSites: true}, !isIdle, write, func(change disk.Change) {
+		p.watchLocks(s, scheduler.Pauses{ReportsSites: true}, ifElse(isIdle, func() {}, write), func(change disk.Change) {
 			if change.Kind == disk.Passed && !seen[change.Site] && !isIdle {
 				sites = slices.Insert(sites, p.Intn(len(sites)+1), change.Site)
 			}
@@ -176,14 +174,14 @@ func (p *planner) crashAmidPauses() {
 		})
 	}
 	longest, limit, before := w.unit/3, 2*w.unit, s.lives
-	if w.Without&protocol.LongPauses != 0 {
+	if !w.allows(protocol.LongPauses) {
 		longest, limit = w.unit/50, w.unit/50
 	}
 	for tries, misses := 0, 0; tries < min(mostPauses, len(sites)) && misses < mostMisses && w.await(2*w.unit, s.isReady); tries++ {
 		write() // a store may sync only if it has changes
 		w.runFor(p.electionTime() / 2)
 		var isPaused, hasSynced bool
-		p.watchLocks(s, scheduler.Pauses{Site: sites[tries], Longest: longest}, true, write, func(change disk.Change) {
+		p.watchLocks(s, scheduler.Pauses{Site: sites[tries], Longest: longest}, write, func(change disk.Change) {
 			isPaused, hasSynced = isPaused || change.Kind == disk.Paused, hasSynced || isPaused && change.Kind == disk.Synced
 			if change.Kind == disk.Paused && s.offers(protocol.Call) && p.hasCalls && p.Chance(0.4) {
 				p.callAt(s) // which may sync, too
@@ -191,7 +189,7 @@ func (p *planner) crashAmidPauses() {
 		})
 		if misses++; hasSynced {
 			p.crashes, misses = p.crashes-1, 0
-			p.crash(s, 0, w.unit/10)
+			p.crash(s, atOnce, w.unit/10)
 			w.runFor(w.unit / 3)
 		} else if isPaused { // its syncs may be rare
 			longest = min(2*longest, limit)
@@ -202,14 +200,12 @@ func (p *planner) crashAmidPauses() {
 	}
 }
 
-// watchLocks injects pauses for about a heartbeat, perhaps with a write, and shows a server's changes
+// watchLocks injects pauses for about a heartbeat, begins some work, and shows a server's changes
 // meanwhile. It returns only when a pause is nearly over, since a store may need several syncs.
-func (p *planner) watchLocks(s *server, chosen scheduler.Pauses, writes bool, write func(), see func(disk.Change)) {
+func (p *planner) watchLocks(s *server, chosen scheduler.Pauses, work func(), see func(disk.Change)) {
 	chosen.Shuffle = 0.2
-	end := now() + p.inject(0, item{Kind: pauses, Servers: ids(s), Lasts: p.w.unit / 3, Pauses: &chosen}).Lasts
-	if writes {
-		write()
-	}
+	end := now() + p.inject(atOnce, item{Kind: pauses, Servers: ids(s), Lasts: p.w.unit / 3, Pauses: &chosen}).Lasts
+	work()
 	p.onWatched = func(other *server, change disk.Change) {
 		if other != s {
 			return
@@ -230,7 +226,7 @@ func (p *planner) readAt(s *server, keys []string) {
 	read := func(at *server) {
 		for some := range slices.Chunk(keys, mostOpenCalls/2) {
 			for _, key := range some {
-				p.call(at, 0, item{Kind: protocol.Read, Key: key})
+				p.call(at, atOnce, item{Kind: protocol.Read, Key: key})
 			}
 			p.w.runFor(p.electionTime())
 		}

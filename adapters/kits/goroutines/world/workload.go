@@ -14,7 +14,7 @@ import (
 // Propose makes count calls at each server that clients would turn to.
 func (p *planner) Propose(count int) {
 	for _, s := range p.clientTargets(1) {
-		spread := p.units(0, p.Pick(0, 0.02))
+		spread := p.timeoutsBetween(0, p.Pick(0, 0.02))
 		for range count {
 			if delay := p.Between(0, spread); s.offers(protocol.Read) && p.Chance(p.reads) {
 				p.read(s, delay)
@@ -38,10 +38,7 @@ func (p *planner) clientTargets(tries int) []*server {
 		return s.isReady() && (s.life.seemsLeader || s == p.leader && s.life.role == "" && p.w.hasCommitted)
 	}
 	targets, others := p.w.those(isLeader), p.w.those(func(s *server) bool { return s.isReady() && !isLeader(s) })
-	for len(targets) > 2 {
-		index := p.Intn(len(targets))
-		targets = slices.Delete(targets, index, index+1)
-	}
+	_, targets = p.drawFrom(targets, len(targets)-2)
 	if knowsRoles := len(others) > 0 && others[0].life.role != ""; len(targets) > 0 || knowsRoles {
 		if tries = 0; p.Chance(0.15) {
 			tries = 1
@@ -49,11 +46,8 @@ func (p *planner) clientTargets(tries int) []*server {
 	} else {
 		tries = max(tries, (len(others)+1)/2)
 	}
-	for ; tries > 0 && len(others) > 0; tries-- {
-		index := p.Intn(len(others))
-		targets, others = append(targets, others[index]), slices.Delete(others, index, index+1)
-	}
-	return targets
+	tried, _ := p.drawFrom(others, tries)
+	return append(targets, tried...)
 }
 
 func (p *planner) call(s *server, delay time.Duration, it item) {
@@ -126,7 +120,7 @@ func (p *planner) compareAndSet(s *server, delay time.Duration) {
 }
 
 func (w *world) mayPad() bool {
-	return w.Without&protocol.LargeCommands == 0 && steering.Number("SHORT_VALUES") == 0
+	return w.allows(protocol.LargeCommands) && steering.Number("SHORT_VALUES") == 0
 }
 
 // drawLargest returns the size of the run's largest command; mostly 0. The sizes pass the usual limits of
@@ -141,9 +135,9 @@ func (w *world) drawLargest() int {
 
 // writeLarge writes a value of a size in bytes.
 func (p *planner) writeLarge(s *server, size int) {
-	kind := map[bool]string{true: protocol.Write, false: protocol.Propose}[s.offers(protocol.Write)]
+	kind := ifElse(s.offers(protocol.Write), protocol.Write, protocol.Propose)
 	p.padded += size
-	p.submit(s, 0, item{Kind: kind, Key: p.key(p.written), Size: size})
+	p.submit(s, atOnce, item{Kind: kind, Key: p.key(p.written), Size: size})
 }
 
 func (p *planner) mostlyLeader() *server {
@@ -155,8 +149,18 @@ func (p *planner) mostlyLeader() *server {
 
 func (p *planner) callOperator() {
 	if s := p.mostlyLeader(); s.offers(protocol.Call) {
-		p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
+		p.callAt(s)
 	}
+}
+
+// callAny makes one of a server's further calls, and gives it some time.
+func (p *planner) callAny(s *server) {
+	p.callAt(s)
+	p.w.runFor(p.w.unit / 5)
+}
+
+func (p *planner) callAt(s *server) {
+	p.call(s, atOnce, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
 }
 
 func (p *planner) changeRate() float64 {
@@ -181,7 +185,7 @@ func (p *planner) changeMembers() {
 		change = item{Kind: protocol.Remove, Member: p.anyOf(members).id}
 	}
 	if s.offers(change.Kind) {
-		p.call(s, 0, change)
+		p.call(s, atOnce, change)
 		for range int(p.Pick(0, 1, 3)) {
 			p.write(s, p.Between(0, time.Duration(p.Pick(0, 5))*time.Millisecond))
 		}
