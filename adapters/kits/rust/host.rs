@@ -3,6 +3,7 @@
 use crate::apply::Task;
 use crate::disk::Save;
 use crate::protocol::{adapter_error, BrokenPromise};
+use crate::saves::Tail;
 use crate::setup::Setup;
 use crate::world::{last_of, Callback, World};
 use crate::{Answer, Disk, Id, Node, Snapshot, Suffrage};
@@ -90,14 +91,14 @@ impl<N: Node> Host<N> {
     /// keep only some.
     pub fn save_entries(&self, entries: impl IntoIterator<Item = N::Entry>) {
         let entries = Vec::from_iter(entries);
-        self.world().save_entries(entries, false);
+        self.world().save_entries(entries, Tail::Deleted);
     }
 
     /// Is `save_entries` for a store of keys: it overwrites these entries, and keeps all later
     /// entries. Delete those with `truncate`, where the library does.
     pub fn put_entries(&self, entries: impl IntoIterator<Item = N::Entry>) {
         let entries = Vec::from_iter(entries);
-        self.world().save_entries(entries, true);
+        self.world().save_entries(entries, Tail::Kept);
     }
 
     /// Deletes the entries after `index`.

@@ -46,7 +46,8 @@ pub struct Library<N: Node> {
     pub(crate) draw_timeout: Option<fn(&N::Config) -> u64>,
     pub(crate) fingerprint: Option<fn(&N) -> String>,
     pub(crate) joint: Option<(fn(&mut N, &[Change]), fn(&mut N))>,
-    pub(crate) transfer: Option<(fn(&mut N, Id), fn(&N) -> Option<Id>)>,
+    pub(crate) transfer: Option<fn(&mut N, Id)>,
+    pub(crate) transferee: Option<fn(&N) -> Option<Id>>,
     pub(crate) calls: Vec<Call<N>>,
     pub(crate) promises: Vec<Promise>,
     pub(crate) left_out: Vec<&'static str>,
@@ -87,6 +88,7 @@ impl<N: Node> Library<N> {
             fingerprint: None,
             joint: None,
             transfer: None,
+            transferee: None,
             calls: Vec::new(),
             promises: Vec::new(),
             left_out: Vec::new(),
@@ -232,7 +234,7 @@ impl<N: Node> Library<N> {
     /// Declares the transfer of leadership (dissertation §3.10). `transferee` returns the target of
     /// a running transfer.
     pub fn transfer(self, transfer: fn(&mut N, Id), transferee: fn(&N) -> Option<Id>) -> Self {
-        Self { transfer: Some((transfer, transferee)), ..self }
+        Self { transfer: Some(transfer), transferee: Some(transferee), ..self }
     }
 
     /// Lets a tenth of the shortest election timeout pass, so that the library's own timers run

@@ -154,14 +154,14 @@ impl<N: Node> World<N> {
 
     fn body_of(&self, message: &Message<N::Entry>, round: u64, log: &LogView) -> Body {
         let committed = message.committed;
-        let append = |prev_log_index, prev_log_term, entries, leader_commit| Body::AppendEntries {
-            prev_log_index,
-            prev_log_term,
+        let append = |previous: Position, entries, leader_commit| Body::AppendEntries {
+            prev_log_index: previous.index,
+            prev_log_term: previous.term,
             entries,
             leader_commit,
             round,
         };
-        let reply = |success, match_index| Body::AppendEntriesReply { success, match_index, round };
+        let accept = |match_index| Body::AppendEntriesReply { success: true, match_index, round };
         let other = |kind: &str, fields| Body::Other { kind: kind.into(), fields };
         match message.variant {
             Some(Variant::TermlessHeartbeat) => return other(TERMLESS_HEARTBEAT, json!({})),
@@ -185,12 +185,15 @@ impl<N: Node> World<N> {
                 Body::PreVoteReply { vote_granted: !rejected, committed }
             }
             Kind::AppendEntries { index, log_term, ref entries, commit } => {
-                append(index, log_term, self.report_entries(index, entries, log), commit)
+                let previous = Position { index, term: log_term };
+                append(previous, self.report_entries(index, entries, log), commit)
             }
-            Kind::Heartbeat { commit } => append(0, 0, Vec::new(), commit),
-            Kind::AppendEntriesReply { rejected: true, .. } => reply(false, 0),
-            Kind::AppendEntriesReply { index, .. } => reply(true, index),
-            Kind::HeartbeatReply => reply(true, 0),
+            Kind::Heartbeat { commit } => append(Position::default(), Vec::new(), commit),
+            Kind::AppendEntriesReply { rejected: true, .. } => {
+                Body::AppendEntriesReply { success: false, match_index: 0, round }
+            }
+            Kind::AppendEntriesReply { index, .. } => accept(index),
+            Kind::HeartbeatReply => accept(0),
             Kind::InstallSnapshot(ref snapshot) => Body::InstallSnapshot {
                 last_included_index: snapshot.index,
                 last_included_term: snapshot.term,

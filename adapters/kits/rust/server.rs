@@ -16,6 +16,8 @@ const MAX_IDLE_CALLS: usize = 50_000;
 const MAX_UNFLUSHED: usize = 64;
 /// The text of a livelock, which is no stop even after an error.
 pub const NEVER_RESTS: &str = "the server never comes to rest";
+/// The argument of `start` for a server that has run before.
+const AGAIN: bool = false;
 
 /// A node with its host.
 pub struct Server<N: Node> {
@@ -42,7 +44,8 @@ impl<N: Node> protocol::Server for Server<N> {
         let (setup, config) = &cluster[id as usize - 1];
         let mut server = Self::started(setup, config, origin);
         if protocol::panics(|| server.begin(origin)) {
-            let mut disk = first_disk(setup, origin, true);
+            let has_members = true;
+            let mut disk = first_disk(setup, origin, has_members);
             disk.term = origin.term;
             server = Self::on(disk, setup, config, Lasting::default());
             server.failed_origin = Some(origin);
@@ -90,7 +93,7 @@ impl<N: Node> protocol::Server for Server<N> {
     fn state(&self) -> State {
         let (Memory { status, log, members }, library) = (self.memory(), self.library());
         let node = self.node.as_ref();
-        let transferee = library.transfer.and_then(|(_, transferee)| transferee(node?));
+        let transferee = library.transferee.and_then(|transferee| transferee(node?));
         let members =
             library.members.map(|_| members.unwrap_or_else(|| self.host.machine().members));
         let (backlog, flushed) = (self.backlog(), self.flushed_log());
@@ -202,7 +205,7 @@ impl<N: Node> Server<N> {
             self.host.save_state(origin.term, None, self.host.disk().commit);
             self.world().complete_write();
             self.crash();
-            self.start(false);
+            self.start(AGAIN);
             self.finish_work();
         }
         self.finish_event();
@@ -297,7 +300,7 @@ impl<N: Node> Server<N> {
         world.recovery.resumed_at = (library.durable_machine || is_apart).then_some(held);
         drop(world);
         self.until_stop(|server| {
-            server.start(false);
+            server.start(AGAIN);
             if can_stop {
                 server.note_memory();
             }
@@ -361,7 +364,7 @@ impl<N: Node> Server<N> {
             Event::Propose { command } => self.propose(command),
             Event::Read { read } => self.read(read),
             Event::Change { members } => self.change(&members),
-            Event::Transfer { target } => self.call(self.library().transfer.unzip().0, target),
+            Event::Transfer { target } => self.call(self.library().transfer, target),
             Event::Compact { index } => self.compact(index),
             Event::ElectionTimeout => self.timeout(Timer::Election),
             Event::ContactLost => self.timeout(Timer::Contact),
@@ -450,7 +453,8 @@ impl<N: Node> Server<N> {
         if has_writes && self.runs_ahead() {
             return self.world().complete_early();
         }
-        let applies = is_unseen && (!self.unflushed().2.is_empty() || self.has_unflushed_state());
+        let has_messages = || matches!(self.unflushed(), (_, _, messages) if !messages.is_empty());
+        let applies = is_unseen && (has_messages() || self.has_unflushed_state());
         if applies {
             self.take_apply_turn();
         }

@@ -35,7 +35,8 @@ impl<N: Node> Host<N> {
         let library = &self.setup.library;
         let observe = |node: &N| {
             let was_acting = mem::take(&mut self.world().is_acting);
-            let unsent = library.unflushed.map(|unflushed| unflushed(node).2.len());
+            let unflushed = library.unflushed.map(|unflushed| unflushed(node));
+            let unsent = unflushed.map(|(_snapshot, _entries, messages)| messages.len());
             let (status, mut world) = (node.status(), self.world());
             world.is_acting = was_acting;
             (unsent, status, world.actions, world.recovery.errors)
