@@ -225,10 +225,10 @@ def _role(role: str | bool | None) -> str | None:
     """Return the world's name of a role.
 
     >>> _role("StatePreCandidate"), _role("LEADER"), _role(False), _role("learner")
-    ('pre-candidate', 'leader', 'follower', 'other')
+    ('pre-candidate', 'leader', 'other', 'other')
     """
     if isinstance(role, bool):
-        return "leader" if role else "follower"
+        return "leader" if role else "other"  # it may be a candidate
     name = re.sub("^(raft)?_?(state|role)?_?", "", str(role).lower())
     fitting = (known for start, known in _ROLES.items() if name.startswith(start))
     return None if role is None else next(fitting, "other")

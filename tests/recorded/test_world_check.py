@@ -121,6 +121,13 @@ def test_a_project_may_ask_for_a_share_of_the_quick_runs(report, monkeypatch):
     assert report(0)["runs"] == 2
 
 
+def test_a_pass_names_its_share_of_the_random_runs(world, answer, monkeypatch):
+    world(other=healthy().given(scenes=1))
+    assert "limits random runs" in flat(answer(0, CONFORM))
+    monkeypatch.setattr(LibraryOptions, "target", replace(LibraryOptions.target, quick_share=0.5))
+    assert "only 67% of the usual random runs" in flat(answer(0, CONFORM))
+
+
 def test_leaders_are_not_counted_if_nothing_shows_them(world, answer):
     world(other=WorldNotes().write(1, "v0001").read(1, "v0001").given())
     assert "in virtual time, 3 committed entries" in flat(answer(0, CONFORM))
@@ -196,7 +203,7 @@ def test_a_story_has_the_rare_warnings_of_the_servers_and_its_page_all_lines(wor
         (5, "[INF] applied entry 1"),
         (6, "[ERR] dial tcp: connection refused"),
         (7, "2027/01/04 12:00:00.007000 [WRN] Snapshot corrupt"),
-        (15, "level=error msg=orphaned"),
+        (15, "level=error msg=orphaned by an exception: not connected"),
         (16, "[WRN] no <b>peers</b>"),
         (900, "[ERR] too late to matter"),
     ]

@@ -405,6 +405,20 @@ def test_a_story_has_a_reply_before_the_crash_that_is_aimed_at_it(tmp_path):
     ]
 
 
+def test_a_story_has_an_acknowledgement_before_a_read_of_the_same_instant(tmp_path):
+    run = WorldNotes().write(1, "v0001", is_acknowledged=False)
+    run.note("acknowledged", t=5, server=1, key="x", value="v0001")
+    run.note("event", t=5, value="v0001", text="server 1 acknowledges x=v0001")
+    run._operation("set", 1, value="v0001", result="OK")
+    run.item("read", "a client reads x at server 2", t=5)._operation("get", 2, result=None, t=6)
+    judged = run.read(1, "v0001").judged(tmp_path)
+    story = story_of(judged.found[0], judged.world.events)
+    assert [it.text for it in story if it.time == 5][:2] == [
+        "server 1 acknowledges x=v0001",
+        "a client reads x at server 2",
+    ]
+
+
 def test_a_story_of_a_panic_has_the_call_before_it(tmp_path):
     judged = healthy().read(2, "v0001").note("failure", server=2, kind="panic").judged(tmp_path)
     story = story_of(judged.found[0], judged.world.events)

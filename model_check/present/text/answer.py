@@ -42,7 +42,7 @@ class KeyStep(NamedTuple):
     text: str
     mark: str = ""
     """Why the step is decisive, printed below it; empty for an ordinary step."""
-    weight: int = 0
+    weight: float = 0
     """How much the step explains. If room is short, the lightest unmarked steps are left out."""
 
 

@@ -91,12 +91,12 @@ var httpMethods = []string{"GET ", "PUT ", "POST", "HEAD", "PATC", "DELE", "CONN
 // run recognises the protocol, and decodes it until the connection ends or something does not fit.
 func (w *side) run(yield func(struct{}) bool) {
 	w.yield, w.in = yield, bufio.NewReaderSize(w, 1024)
-	encoding := "an encoding of their own"
+	obstacle := "the servers talk in an encoding of their own"
 	var err error
 	defer func() {
 		// A connection may end amid a message.
 		if err != nil && !w.isClosed {
-			w.miss("the servers talk in " + encoding)
+			w.miss(obstacle)
 		}
 	}()
 	defer catch(&err)
@@ -111,7 +111,7 @@ func (w *side) run(yield func(struct{}) bool) {
 		case string(start) == "PRI ", !w.isDialer && w.startsWithSettings():
 			w.readHTTP2()
 		case start[0] == 22 && start[1] == 3:
-			encoding = "TLS"
+			obstacle = "a connection between the servers uses TLS"
 			require(false)
 		case isGob(start):
 			w.readGob()

@@ -169,12 +169,13 @@ func (n *Network) Dialled(server int) (count int) {
 	return count
 }
 
-// KeptDead returns a server that has a dead connection open, and its peer. A connection on which it
-// has sent data comes first.
+// KeptDead returns a server that has a dead connection open, and its peer. The connection on which
+// the most segments wait comes first, since its server still relies on it.
 func (n *Network) KeptDead() (server, peer int, exists bool) {
+	most := 0
 	n.eachEndpoint(func(e *endpoint) {
-		if e.isDead && e.isOpen() && (e.isStalled || !exists) {
-			server, peer, exists = e.host.server, e.peer.host.server, true
+		if e.isDead && e.isOpen() && (len(e.queue) > most || !exists) {
+			server, peer, exists, most = e.host.server, e.peer.host.server, true, len(e.queue)
 		}
 	})
 	return server, peer, exists

@@ -39,6 +39,9 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 	case cut:
 		return fmt.Sprintf("no packet passes %s for %v", cutLinks(it), lasts), func() { w.block(it) }
 	case reset:
+		if it.Servers[0] == it.Servers[1] {
+			names = serverNames(it.Servers[:1]) + " and itself"
+		}
 		return "the connections between " + names + " are reset", func() { w.network.Reset(it.Servers[0], it.Servers[1]) }
 	case deadConnections:
 		return "the open connections of " + names + " swallow all data from now on", func() { w.swallow(it) }

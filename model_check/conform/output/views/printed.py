@@ -16,6 +16,8 @@ _LINE = re.compile(r"\[(?P<ms>[\d.]+) ms server (?P<id>\d+)\] (?:[\d/:.TZ+ -]{8,
 _ALARM = re.compile(r"(?i)\b(?:w(?:rn|arn|arning)|err|error|ftl|fatal|corrupt\w*)\b")
 _OF_NETWORK = re.compile(r"(?i)connect|\bdial|time(?:d )?out|deadline|broken pipe|unreachable")
 """Matches the complaints that any fault of the network causes."""
+_UNEXPECTED = re.compile(r"(?i)\b(?:exception|panicked)\b")
+"""Matches the complaints about an error that the code does not handle, whatever its source."""
 _UNHELPFUL = re.compile(r"$|panic: signal|exit status|goroutine \d|.*raftref/goroutines/|\s+at ")
 """Matches the lines about a crash that the kit has printed, and the frames of a stack."""
 
@@ -41,13 +43,19 @@ def chosen_lines(
     lines: Sequence[PrintedLine], usual_output: str, crashed: int | None = None
 ) -> list[PrintedLine]:
     """Return the last line of each of the rarest kinds of warnings and errors, in their order,
-    but no kind that the ``usual_output`` has. Among equally rare kinds, the later ones are closer
-    to the finding. The last lines of a server that has ``crashed`` without a stack follow."""
+    but no kind that the ``usual_output`` has. Exceptions count as the rarest kinds. Among equally
+    rare kinds, the later ones are closer to the finding. The last lines of a server that has
+    ``crashed`` without a stack follow."""
     usual = {without_numbers(it["text"]) for it in _LINE.finditer(usual_output)}
-    alarming = [it for it in lines if _ALARM.search(it.text) and not _OF_NETWORK.search(it.text)]
+    alarming = [it for it in lines if _is_alarming(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
     times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
     rarest = sorted(last.keys() - usual, key=lambda kind: (times[kind], -last[kind].time, kind))
+    rarest.sort(key=lambda kind: not _UNEXPECTED.search(kind))
     own = [it for it in lines if it.server == crashed and not _UNHELPFUL.match(it.text)]
     own = own[-MOST_CHOSEN:]
     return sorted({last[kind] for kind in rarest[:MOST_CHOSEN]} - {*own}) + own
+
+
+def _is_alarming(text: str) -> bool:
+    return bool(_ALARM.search(text) and (_UNEXPECTED.search(text) or not _OF_NETWORK.search(text)))

@@ -41,6 +41,10 @@ _WEIGHTS: dict[EventKind, int] = {
     "evidence": 3,
     "violation": 4,
 }
+_PRINTED_WEIGHT = 2.5
+"""Above an ordinary fault, but below a decisive fault."""
+_QUOTED_LENGTH = 60
+"""A printed line is left out if the summary of a crash quotes this many of its first characters."""
 
 
 def harm_words(finding: RunFinding) -> str:
@@ -84,8 +88,9 @@ def steps_of(group: FindingGroup) -> list[KeyStep]:
         printed = printed_lines(group.run, until=last[0])
         crashed = finding.server if finding.rule == TOTALITY and not finding.stack else None
         for time, server, text in chosen_lines(printed, group.usual_output, crashed):
-            said = KeyStep(time_text(time), f"server {server} prints: {text}")
-            timed.append((time, said._replace(weight=_WEIGHTS["evidence"])))
+            if not (crashed and " ".join(text.split())[:_QUOTED_LENGTH] in finding.summary):
+                said = f"server {server} prints: {text}"
+                timed.append((time, KeyStep(time_text(time), said, weight=_PRINTED_WEIGHT)))
         return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]
     match evidence := finding.evidence:
         case WireFinding():

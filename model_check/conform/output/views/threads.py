@@ -20,7 +20,7 @@ from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.summary import count
 from model_check.present.text.verdict_text import VerdictText
 from model_check.recorded.threaded.causes import FindingGroup
-from model_check.recorded.threaded.search import RUNS
+from model_check.recorded.threaded.search import RUNS, WORLD_RUNS
 from model_check.recorded.wire.answer import describe_reached
 
 
@@ -156,6 +156,13 @@ def _describe_runs(outcome: ThreadedOutcome) -> str:
     return f"{result.runs:,} of {result.search.runs:,} runs in virtual time, {reached}"
 
 
+def _describe_sample(outcome: ThreadedOutcome) -> str:
+    search = outcome.result.search
+    share = (search.runs - search.scenes) / WORLD_RUNS["quick"]
+    is_cut = search.scenes and share < 1
+    return f"only {share:.0%} of the usual random runs (quick_share)" if is_cut else "random runs"
+
+
 def _caveats(outcome: ThreadedOutcome, reason: str) -> Iterator[Caveat]:
     """Yield the rows that qualify the verdict, beyond its ``reason``."""
     result = outcome.result
@@ -163,7 +170,7 @@ def _caveats(outcome: ThreadedOutcome, reason: str) -> Iterator[Caveat]:
     yield from scope_caveats(outcome)
     yield from (("limits", why) for why in result.inconclusive_reasons if why != reason)
     if not (outcome.causes or outcome.replay):
-        yield "limits", ", ".join(filter(None, ["random runs", outcome.target.limits]))
+        yield "limits", ", ".join(filter(None, [_describe_sample(outcome), outcome.target.limits]))
         if not result.scope:
             notes = notes_on_left_out({*FAULTS, *outcome.target.disk_faults}, ())
             yield from (note.caveat for note in notes if note.caveat)

@@ -128,7 +128,10 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
         story.append(
             StoryEvent(last.time, "violation", last.text, each.rule, line=last.line - early)
         )
-    return sorted(dict.fromkeys(story), key=_order)
+    # Evidence keeps its place within an instant, in which a read may follow an acknowledgement.
+    places = {(it.time, it.text): place for place, it in enumerate(events)}
+    story.sort(key=lambda it: (_order(it), places.get((it.time, it.text), len(events))))
+    return [*dict.fromkeys(story)]
 
 
 def _order(event: StoryEvent) -> tuple[float, float, bool]:
