@@ -150,6 +150,10 @@ def test_a_program_cannot_reach_a_real_socket(supervised):
             "import socket as s; a, b = s.socketpair(); s.send_fds(a, [b'a'], [0]); b.recvmsg(1)",
             "recvmsg with too little room for the passed descriptors",
         ),
+        (
+            "import os; os.open('DIR', os.O_TMPFILE | os.O_WRONLY)",
+            "ends after its system call openat has failed, which is not modelled in that form",
+        ),
         ("while True: pass", "computes for 5s without a system call: the loop is endless"),
     ],
 )
@@ -157,6 +161,17 @@ def test_what_is_not_modelled_is_no_finding(supervised, code, reason):
     run = supervised(*python(code)).run
     assert reason in run.inconclusive_reason
     assert run.findings == []
+
+
+def test_a_crash_after_a_fallback_is_not_blamed_on_the_unsupported_call(supervised):
+    code = """
+import contextlib, os, sys
+with contextlib.suppress(OSError):
+    os.open('DIR', os.O_TMPFILE | os.O_WRONLY)
+open('DIR/named', 'w').close()
+sys.exit('bad flag')"""
+    with pytest.raises(RefusedSettings, match="although there is no fault: bad flag"):
+        supervised(*python(code))
 
 
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")

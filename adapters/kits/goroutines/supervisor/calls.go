@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -19,6 +20,9 @@ import (
 const harmless = `rt_sigprocmask mprotect madvise munmap brk rt_sigaction rt_sigreturn rt_sigpending sigaltstack arch_prctl
 	set_robust_list mincore getuid geteuid getgid getegid getgroups getresuid getresgid getrlimit setrlimit clock_getres
 	sched_get_priority_max sched_get_priority_min pkey_alloc pkey_free pkey_mprotect get_mempolicy`
+
+// optional are the calls that the C library and the usual runtimes try by themselves, and can do without.
+const optional = "rseq clone3 statx faccessat2 fchmodat2 epoll_pwait2 membarrier"
 
 // A handler returns the result of a call, in which an error is negative. It may also panic with the error.
 type handler func(t *thread, a args) int64
@@ -68,8 +72,33 @@ func (t *thread) run() {
 		if logsCalls {
 			fmt.Printf("thread %d: %s%x = %d\n", t.id, names[number], a, result)
 		}
+		if !t.isClient {
+			declined.note(number, result)
+		}
 		t.finish(result, number, a)
 	}
+}
+
+// A declinedCall is the server's last call that has failed as unsupported. Most programs then fall back on another call.
+type declinedCall struct {
+	name       string
+	callsSince int
+}
+
+var declined declinedCall
+
+func (d *declinedCall) note(number uint64, result int64) {
+	d.callsSince++
+	isDeclined := result == failure(syscall.ENOSYS) || result == failure(syscall.EOPNOTSUPP)
+	if isDeclined && number < uint64(len(names)) && !slices.Contains(strings.Fields(optional), names[number]) {
+		*d = declinedCall{name: names[number]}
+	}
+}
+
+// explains reports whether the server has probably ended for lack of the call, given its last words.
+func (d *declinedCall) explains(lastWords string) bool {
+	const callsToExit = 4
+	return d.name != "" && (d.callsSince <= callsToExit || unsupportedError.MatchString(lastWords))
 }
 
 // finish gives the thread the result of its call.
@@ -133,7 +162,7 @@ func (t *thread) pause() {
 
 func init() {
 	// An older kernel lacks these calls, so programs fall back on others.
-	on(`rseq clone3 statx openat2 faccessat2 fchmodat2 epoll_pwait2 io_uring_setup pidfd_open membarrier copy_file_range splice
+	on(optional+` openat2 io_uring_setup pidfd_open copy_file_range splice
 		userfaultfd perf_event_open bpf io_pgetevents futex_waitv cachestat mbind set_mempolicy`, returns(failure(syscall.ENOSYS)))
 	// These only tune, or arrange processes that no terminal controls.
 	on(`sched_setaffinity sched_setscheduler sched_setparam sched_getscheduler setpriority ioprio_set ioprio_get fadvise64
