@@ -27,6 +27,21 @@ PROGRAMS = {
         "-c",
         "echo a | tr a b; (exit 3); echo $?; sleep 1 & wait; echo $(echo c)",
     ],
+    "directories that are renamed while in use, and the parent of a link": python("""
+        import os, tempfile
+        with tempfile.TemporaryDirectory() as folder:
+            os.chdir(folder)
+            os.makedirs("old/inner")
+            opened = os.open("old/inner", os.O_RDONLY)
+            os.chdir("old")
+            os.rename(f"{folder}/old", f"{folder}/new")
+            os.mkdir("by-descriptor", dir_fd=opened)
+            os.mkdir("by-name")
+            os.symlink("new/inner", f"{folder}/link")
+            print(os.listdir(f"{folder}/link"), sorted(os.listdir(f"{folder}/link/..")))
+            os.chdir(f"{folder}/link/..")
+            print(os.getcwd().removeprefix(folder))
+        """),
     "threads, signals and a subprocess": python("""
         import os, signal, subprocess, threading, time
         signal.signal(signal.SIGUSR1, lambda *_: print("signal"))

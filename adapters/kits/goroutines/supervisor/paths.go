@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -122,6 +123,11 @@ func (t *thread) resolve(dir, address uint64) string {
 	} else if int32(dir) >= 0 {
 		base = streamOf[*kernelFile](t.process, int(int32(dir)), syscall.ENOTDIR).path
 	}
+	if end := strings.LastIndex(name+"/", "/../"); end > 0 { // after a symbolic link, that is the parent of its target
+		if target, err := filepath.EvalSymlinks(base + "/" + name[:end]); err == nil {
+			base, name = target, name[end:]
+		}
+	}
 	if name = path.Join(base, name); !strings.HasPrefix(name, "/proc/") {
 		return name
 	}
@@ -170,8 +176,36 @@ func (p *process) changeDir(name string) int64 {
 	info, err := os.Stat(name)
 	require(err == nil, syscall.ENOENT)
 	require(info.IsDir(), syscall.ENOTDIR)
-	p.dir = name
+	p.dir = must(filepath.EvalSymlinks(name))
 	return 0
+}
+
+// followRenames returns a handler for renameat2 that keeps open and working directories, since they are known by their paths.
+func followRenames(rename handler) handler {
+	const exchange = 2
+	return func(t *thread, a args) int64 {
+		from, to, result := t.resolve(a[0], a[1]), t.resolve(a[2], a[3]), rename(t, a)
+		paths := map[*string]bool{} // threads share directories, and descriptors share files
+		for _, other := range threads {
+			paths[&other.dir] = true
+			for _, d := range other.descriptors {
+				if d.file == nil {
+					continue
+				}
+				if k, isReal := d.stream.(*kernelFile); isReal {
+					paths[&k.path] = true
+				}
+			}
+		}
+		for name := range paths {
+			if strings.HasPrefix(*name+"/", from+"/") {
+				*name = to + (*name)[len(from):]
+			} else if a[4]&exchange != 0 && strings.HasPrefix(*name+"/", to+"/") {
+				*name = from + (*name)[len(to):]
+			}
+		}
+		return result
+	}
 }
 
 // A mapping is a shared memory map of a file. The supervisor has the same at mirror, for package disk to see.
@@ -224,6 +258,7 @@ func init() {
 	for name, signature := range forwarded {
 		on(name, forwardBy(name, signature))
 	}
+	on("renameat2", followRenames(handlers[numberOf("renameat2")]))
 	on("openat", openat)
 	const noFollow, removeDir, here = 0x100, 0x200, workingDir
 	for older, general := range map[string]string{"open": "openat", "access": "faccessat", "mkdir": "mkdirat", "readlink": "readlinkat", "chmod": "fchmodat"} {
