@@ -8,7 +8,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import run_and_check
+from model_check.recorded.threaded.runs import RunManner, run_and_check
 from model_check.recorded.threaded.scenes import scene_seeds
 from model_check.recorded.threaded.world.effects import LOST_WRITE
 from model_check.targets.projects.build import build_project
@@ -49,6 +49,20 @@ def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path):
     (blackout,) = scene_seeds(1, [0])
     findings = run_and_check(harness, blackout, work, frozenset()).findings
     assert LOST_WRITE in {it.signature.key for it in findings}
+
+
+def test_a_scene_aims_at_the_leader_although_a_follower_shows_a_commit_first(tmp_path):
+    late_at_leader = 'State(int(term), role, 0 if role == "leader" else int(commit))'
+    edit("adapter.py", "State(int(term), role, int(commit))", late_at_leader)
+    build_project(project := find_project(tmp_path), print)
+    harness = Harness(project.command, is_world=True, is_program=True)
+    (work := tmp_path / "runs").mkdir()
+    *_, lease = scene_seeds(14, range(14))
+    made = run_and_check(harness, lease, work, frozenset(), {}, RunManner(is_detailed=True))
+    events = sorted(made.world.events)
+    cut = next(it for it in events if it.text.startswith("a partition cuts off"))
+    *_, leader = (it.leader for it in events if it.leader and it.time < cut.time)
+    assert cut.text.startswith(f"a partition cuts off server {leader} ")
 
 
 def test_a_wrong_port_is_no_finding_and_shows_the_output(capsys):

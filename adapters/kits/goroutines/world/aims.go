@@ -134,6 +134,9 @@ func (p *planner) afterElection(s *server) {
 
 // afterCommit aims at a leader that alone knows of a commit.
 func (p *planner) afterCommit(s *server) {
+	if role := s.life.role; role != "" && role != protocol.Leader {
+		s = p.leader // a program's state is only sampled, so a follower may be the first to show a commit
+	}
 	p.setLeader(s)
 	p.commits++
 	if !p.w.has[protocol.Write] {
