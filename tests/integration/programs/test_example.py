@@ -54,6 +54,8 @@ def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path):
 def test_a_scene_aims_at_the_leader_although_a_follower_shows_a_commit_first(tmp_path):
     late_at_leader = 'State(int(term), role, 0 if role == "leader" else int(commit))'
     edit("adapter.py", "State(int(term), role, int(commit))", late_at_leader)
+    # Messages that can be decoded would show the leader.
+    edit("example.py", "json.dumps(raft.outbox.pop())", "' ' + json.dumps(raft.outbox.pop())")
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
