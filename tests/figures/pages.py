@@ -22,6 +22,7 @@ _KITS = {
     "go": "Go",
     "rust": "Rust",
     "goroutines": "Go with goroutines",
+    "program": "a Linux program",
     "asyncio": "Python with asyncio",
     "threads": "Python with threads",
 }

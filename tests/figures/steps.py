@@ -31,7 +31,12 @@ CORE = {"quick": "check --depth quick", "default": "check"}
 LIBRARIES = {name: f"{name}@{each.versions[0]}" for name, each in libraries().items()} | {
     "hashicorp-raft": "hashicorp-raft@1.7.3"  # the release of its real bugs
 }
-EXAMPLES = {"go": "--lang go", "rust": "--lang rust", "goroutines": "--lang go --threads"}
+EXAMPLES = {
+    "go": "--lang go",
+    "rust": "--lang rust",
+    "goroutines": "--lang go --threads",
+    "program": "--program",
+}
 """The options of ``adapter new``, by kit."""
 SCRIPTS = {
     "asyncio": "tests/peers/asyncio_raft/tiny.py",
