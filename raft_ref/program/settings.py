@@ -6,6 +6,7 @@ import os
 import sys
 from collections.abc import Sequence
 from difflib import get_close_matches
+from inspect import iscoroutinefunction
 
 from raft_ref.program import Program
 
@@ -72,10 +73,12 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
             raise AdapterMistake(f"it has {name}: rename that, or write {close}")
     for method in "command", "write":
         require(defines(program, method), f"{program.__name__} has no method {method}: add it")
+    for name in (it for it in vars(Program) if iscoroutinefunction(getattr(program, it, None))):
+        raise AdapterMistake(f"{name} is async: make it a plain method, which may call asyncio.run")
     timeout = getattr(program, "election_timeout", None)
     require(
         isinstance(timeout, int | float) and 0.001 <= timeout <= 60,
-        f"election_timeout is {timeout!r}: give your Raft's longest one in seconds, such as 0.3",
+        f"election_timeout is {timeout!r}: give your Raft's longest one in seconds, up to 60",
     )
     size, spares = program.servers or usual_size, program.spares
     require(

@@ -71,6 +71,14 @@ def test_coverage_is_refused_before_any_build(capsys):
     assert not Path("built").exists()
 
 
+def test_an_async_method_is_refused():
+    async def write(*_):
+        pass
+
+    with pytest.raises(AdapterMistake, match="write is async: make it a plain method"):
+        description(program(write=write), 3)
+
+
 def test_the_settings_describe_the_cluster():
     mine = program(servers=2, spares=1, without=["resets", "restarts"], disk_faults=["sync_errors"])
     described = description(mine, 5)

@@ -2,6 +2,7 @@
 
 import platform
 import shutil
+from itertools import repeat
 from pathlib import Path
 
 import pytest
@@ -18,6 +19,8 @@ pytestmark = pytest.mark.skipif(
     not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"
 )
 
+BLACKOUT, LEASE, LONG_BLACKOUT = 1, 14, 30
+"""The numbers of some scenes."""
 FAILING_WRITE = """def write(self, key, value):
         if value.startswith("v0002"):
             __import__("json").loads(None)"""
@@ -41,12 +44,17 @@ def test_the_example_passes_the_adapter_test(capsys):
     assert "Applied" not in capsys.readouterr().out
 
 
-def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path):
-    edit("example.py", "os.fsync(journal.fileno())", "")
+@pytest.mark.parametrize(
+    ("sync", "scene"),
+    [("", BLACKOUT), ("journal.tell() > 4096 or os.fsync(journal.fileno())", LONG_BLACKOUT)],
+    ids=["never", "only-the-first-page"],
+)
+def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path, sync, scene):
+    edit("example.py", "os.fsync(journal.fileno())", sync)
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    (blackout,) = scene_seeds(1, [0])
+    *_, blackout = scene_seeds(scene, repeat(0))
     findings = run_and_check(harness, blackout, work, frozenset()).findings
     assert LOST_WRITE in {it.signature.key for it in findings}
 
@@ -59,7 +67,7 @@ def test_a_scene_aims_at_the_leader_although_a_follower_shows_a_commit_first(tmp
     build_project(project := find_project(tmp_path), print)
     harness = Harness(project.command, is_world=True, is_program=True)
     (work := tmp_path / "runs").mkdir()
-    *_, lease = scene_seeds(14, range(14))
+    *_, lease = scene_seeds(LEASE, range(LEASE))
     made = run_and_check(harness, lease, work, frozenset(), {}, RunManner(is_detailed=True))
     events = sorted(made.world.events)
     cut = next(it for it in events if it.text.startswith("a partition cuts off"))

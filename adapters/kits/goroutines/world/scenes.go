@@ -68,6 +68,7 @@ var scenes = []scene{
 	{servers: 3, threshold: 5, play: (*planner).overwriteAndRestart},
 	{servers: 3, threshold: 14, play: (*planner).growState},
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(withoutWriteback) }},
+	{servers: 3, threshold: neverCompacts, play: (*planner).blackOutLongLog, hasHardDisks: true},
 }
 
 // sceneOf returns the scene of a seed, or nil.
@@ -139,6 +140,15 @@ func (p *planner) atAcknowledgement(act func()) {
 	p.write(p.leader, atOnce)
 	p.w.await(callTimeout*p.w.unit, func() bool { return p.onCommit == nil })
 	p.cue()
+}
+
+// blackOutLongLog is blackOut once the log has outgrown its first page, and perhaps its first file.
+func (p *planner) blackOutLongLog() {
+	const entries = 120
+	if p.w.mayRestart() {
+		p.runLoad(entries, 3*p.w.unit)
+		p.blackOut(afterWriteback)
+	}
 }
 
 // blackOut cuts the power of all servers at once. The leader returns last, so the followers' disks must

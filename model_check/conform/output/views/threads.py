@@ -133,7 +133,9 @@ def _advice_without_failure(outcome: ThreadedOutcome) -> str:
         return "raft-ref conform searches for the violation in other runs"
     is_stopped = any(it.startswith("stopped by") for it in outcome.result.inconclusive_reasons)
     if outcome.status == "inconclusive" and outcome.result.scope and not is_stopped:
-        return "replay the finding" if outcome.causes else "raft-ref conform replay 0 shows a run"
+        return (
+            "replay the finding" if outcome.causes else "raft-ref conform replay SEED shows a run"
+        )
     if outcome.baseline.is_complete and not is_stopped:
         return "--depth deep makes more runs, and --seed N other ones"
     is_quick = outcome.result.search.runs <= min(RUNS.values())

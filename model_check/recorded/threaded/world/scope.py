@@ -73,6 +73,8 @@ class CheckScope:
         if not self.checks:
             whys = (f" (messages: {why})" for why, _ in self._wire_obstacles.most_common(1))
             advice = "give the adapter a State, Applied, or Write and Read"
+            if {"read", "write"} <= self.has:
+                advice = "no run has answered a client"
             yield f"no judge applies: {advice}{next(whys, '')}"
         elif not reached.get("committed entries"):
             yield (
