@@ -46,8 +46,8 @@ def test_the_example_passes_the_adapter_test(capsys):
 
 @pytest.mark.parametrize(
     ("sync", "scene"),
-    [("", BLACKOUT), ("journal.tell() > 4096 or os.fsync(journal.fileno())", LONG_BLACKOUT)],
-    ids=["never", "only-the-first-page"],
+    [("", BLACKOUT), ("journal.tell() > 2048 or os.fsync(journal.fileno())", LONG_BLACKOUT)],
+    ids=["never", "only-a-short-log"],
 )
 def test_without_its_sync_the_example_loses_an_acknowledged_write(tmp_path, sync, scene):
     edit("example.py", "os.fsync(journal.fileno())", sync)
