@@ -160,9 +160,10 @@ def _describe_runs(outcome: ThreadedOutcome) -> str:
 
 def _describe_sample(outcome: ThreadedOutcome) -> str:
     search = outcome.result.search
-    share = (search.runs - search.scenes) / WORLD_RUNS["quick"]
-    is_cut = search.scenes and share < 1
-    return f"only {share:.0%} of the usual random runs (quick_share)" if is_cut else "random runs"
+    made, usual = search.runs - search.scenes, WORLD_RUNS["quick"]
+    if search.scenes and made < usual:
+        return f"only {made / usual:.0%} of the usual random runs (quick_share)"
+    return "random runs"
 
 
 def _caveats(outcome: ThreadedOutcome, reason: str) -> Iterator[Caveat]:
