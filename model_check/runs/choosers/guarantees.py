@@ -12,7 +12,7 @@ from model_check.runs.chooser import ChosenMoves
 from model_check.runs.choosers.actions import Do
 from model_check.runs.choosers.scenes import SceneEnvironment
 from model_check.runs.goals import content
-from model_check.runs.kit_events import CLOCK_JUMP, DEAD_CONNECTIONS
+from model_check.runs.kit_events import CLIENT_WAIT, CLOCK_JUMP, DEAD_CONNECTIONS
 from model_check.runs.run import NEW_COMMAND, delivery_of
 from model_check.runs.servers import MessageT
 from raft_ref import InstallSnapshot, NodeId, NodeState, ReadRequest, RequestTimeout, Restart
@@ -193,7 +193,8 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         self, order: Sequence[NodeId], kind: EventDeclaration
     ) -> ChosenMoves[MessageT]:
         """The leader gets each form of an adapter's own command, and one amid other writes. A
-        follower misses them, another restarts, and then that one leads."""
+        follower misses them, another restarts, and then that follower leads. It commits a last
+        command only after the client has given up."""
         leader, run = order[0], self.run
         self._split([order[-1]])
         arguments = range(kind.max + 1) if kind.argument else [None]
@@ -204,7 +205,15 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
             yield from self._do(Do.SYNC, leader)
         yield from self._do(Do.READ, leader)
         yield from self._do(Do.RESTART, order[1])
-        yield from self._read_as_leader(order[1])
+        yield from self._read_as_leader(leader := order[1])
+        if wait := run.servers.custom_events.get(CLIENT_WAIT):
+            self._cut = frozenset((node, leader) for node in order if node != leader)
+            yield from run.moves_for(leader, own[0])
+            yield from self.exchange()
+            yield from run.moves_for(leader, wait.event())
+            self._cut = frozenset()
+            yield from self._do(Do.SYNC, leader)
+            yield from self._do(Do.READ, leader)
         self.is_reached = True
 
     def dead_connections(self, order: Sequence[NodeId], down: int) -> ChosenMoves[MessageT]:

@@ -13,7 +13,7 @@ TWICE = "a write takes effect twice"
 BUGS = [
     (STORE, "Retries", "clients", TWICE),
     (STORE, "RetriesAtLeader", "clients", TWICE),
-    (STORE, "FailsIfUnknown", "clients", "has failed"),
+    (STORE, "FailsIfUnknown", "scenes", "has failed"),
     (STORE, "StopsApplying", "scenes", "does not apply the write"),
     (STORE, "ComparesEarly", "scenes", "raft.compare_and_set"),
     (STORE, "AlwaysSaysSet", "scenes", "has set its key"),
