@@ -137,6 +137,8 @@ def long_wait(process: Process) -> None:
     silence = min(patience, _LONGEST_SILENCE) if stuck else 0
     for each in stuck:
         if each.has_kernel_timeout():
+            # Later calls time out without this wait, which would bring an election each time.
+            streams.timed.add(each.asked)
             each.close(CallFailed())
     loop.advance(loop.now + max(silence, loop.wall_clock_lag()))
     process.settle(on_timer=True)

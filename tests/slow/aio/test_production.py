@@ -81,3 +81,12 @@ def test_a_planted_bug_is_found(check, program, name, search, words):
 def test_a_correct_twin_conforms(check, program, name, words):
     code, text = check(program, name, "scenes", "clients", "random-1")
     assert (code, words in text) == (0, True), text
+
+
+def test_the_waits_for_a_silent_peer_do_not_keep_a_keepalive_from_its_election(tmp_path):
+    (schedule := tmp_path / "silent.txt").write_text(
+        "timeout 1\ndeliver RequestVote 1 -> 3\ndeliver RequestVoteReply 3 -> 1\n"
+        "custom 2 raft.dead_connections\ntimeout 2\nheal without 3 workload none\n"
+    )
+    adapter = sys.executable, str(STORE), "KeepAlive"
+    assert run(["conform", "replay", str(schedule), "--", *adapter]) == 0
