@@ -88,7 +88,7 @@ OBSERVATIONS: Mapping[str, Observation] = {
     ),
     "no claims": Observation("Everything, without claims", _claiming_nothing, _same),
     "messages": Observation(
-        "State only at starts, no `apply` lines",
+        "No `apply` lines, and no state except at a start or restart",
         _claiming("apply"),
         _only_messages,
     ),
