@@ -1,7 +1,8 @@
-"""Unchanged servers in Go, C and Java pass with safe settings, and lose writes without syncs."""
+"""Unchanged servers in Go, C and Java show only true bugs, and lose writes without syncs."""
 
 import re
 import shutil
+from itertools import repeat
 from pathlib import Path
 from typing import NamedTuple
 
@@ -9,10 +10,12 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.recorded.threaded.runs import RunManner, run_and_check
+from model_check.recorded.threaded.scenes import scene_seeds
 from tests.support.answers import flat
 from tests.support.linux_programs import program_harness, runs_of
 
 HERE = Path(__file__).parent
+LEASE_SCENE = 14
 
 
 class Server(NamedTuple):
@@ -62,6 +65,14 @@ def test_a_server_without_syncs_loses_a_write_in_a_short_story(name, tmp_path, m
     answer = flat(capsys.readouterr().out)
     assert re.search("SAFETY BUG: .*acknowledged writes? (is|are) lost", answer)
     assert re.search(r"story 3 servers, [123] faults?", answer)
+
+
+def test_ratis_reads_at_a_deposed_leader_that_has_confirmed_its_commit_index_before(tmp_path):
+    """A true bug of 3.1.3: ``ReadIndexHeartbeats`` sends none for an index that it has seen."""
+    harness = built("ratis", SERVERS["ratis"], tmp_path)
+    seeds = (scene_seeds(LEASE_SCENE, repeat(timing))[-1] for timing in range(10))
+    runs = (run_and_check(harness, seed, tmp_path, frozenset()) for seed in seeds)
+    assert "LinearizableReads" in (it.rule for made in runs for it in made.findings)
 
 
 def test_libraft_commits_an_entry_that_a_later_leader_lacks(tmp_path, monkeypatch):
