@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"unsafe"
 
 	"raftref/goroutines/wall"
 )
@@ -29,10 +28,13 @@ var descriptors = map[int]*descriptor{}
 
 const keepSize = 1 // FALLOC_FL_KEEP_SIZE
 
+// These are positions in the arguments of pread and pwrite. Plain read and write end at the count.
+const countAt, offsetAt = 2, 3
+
 func interceptDescriptors() {
 	on := func(trap uintptr, handler func(wall.Call, *descriptor) (uintptr, syscall.Errno), pointers ...int) {
 		intercept(trap, wall.OnDescriptor(func(c wall.Call) (uintptr, syscall.Errno) {
-			if d := descriptors[c.Int(0)]; d != nil {
+			if d := descriptors[c.Descriptor()]; d != nil {
 				return handler(c, d)
 			}
 			return c.Kernel()
@@ -77,7 +79,7 @@ func (d *descriptor) mayChange(c wall.Call) bool {
 		return false
 	}
 	pause()
-	return descriptors[c.Int(0)] == d
+	return descriptors[c.Descriptor()] == d
 }
 
 // read seeds the random devices, which older programs open by themselves.
@@ -88,11 +90,11 @@ func read(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		}
 		return c.Kernel()
 	}
-	data := unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
+	data := c.Buffer()
 	for i := range data {
 		data[i] = byte(random.Uint32())
 	}
-	return c.Args[2], 0
+	return uintptr(len(data)), 0
 }
 
 func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
@@ -111,9 +113,9 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	case d.flags&syscall.O_APPEND != 0:
 		end = d.file.live.size()
 	case c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV:
-		end = must(syscall.Seek(c.Int(0), 0, 1))
+		end = must(syscall.Seek(c.Descriptor(), 0, 1))
 	default:
-		end = int64(c.Args[3] + count)
+		end = int64(c.Args[offsetAt] + count)
 	}
 	start := end - int64(count)
 	if !stores && !d.file.isLog {
@@ -125,10 +127,10 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	}
 	d.file.wrote(span{start, end})
 	changed(Change{Kind: Write, File: d.path, IsTearable: start/sector != (end-1)/sector})
-	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Int(0)] == d { // O_SYNC includes this bit
+	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Descriptor()] == d { // O_SYNC includes this bit
 		if errno := d.file.sync(d, pagesOf(span{start, end})); errno != 0 {
-			if descriptors[c.Int(0)] == d && (c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV) {
-				must(syscall.Seek(c.Int(0), start, 0)) // a write that fails does not move the position
+			if descriptors[c.Descriptor()] == d && (c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV) {
+				must(syscall.Seek(c.Descriptor(), start, 0)) // a write that fails does not move the position
 			}
 			return 0, errno
 		}
@@ -138,13 +140,13 @@ func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 
 func fsync(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	// A sync holds for the file, even by a descriptor that cannot write.
-	if d.isPrivate && files[status(c.Int(0)).Ino] != nil && isRegular(c.Int(0)) {
-		f := track(c.Int(0), false)
+	if d.isPrivate && files[status(c.Descriptor()).Ino] != nil && isRegular(c.Descriptor()) {
+		f := track(c.Descriptor(), false)
 		defer f.release()
 		pause()
 		return 0, f.sync(d, everything)
 	}
-	if (settings.ReordersNames || mayFail(Syncs)) && status(c.Int(0)).Mode&syscall.S_IFMT == syscall.S_IFDIR {
+	if (settings.ReordersNames || mayFail(Syncs)) && status(c.Descriptor()).Mode&syscall.S_IFMT == syscall.S_IFDIR {
 		return 0, syncDir(d.path)
 	}
 	return 0, 0
@@ -176,13 +178,14 @@ func keepAll() {
 }
 
 func ftruncate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	length := int64(c.Args[1])
 	if !d.mayChange(c) {
 		return c.Kernel()
 	}
-	if errno := d.failResize(int64(c.Args[1])); errno != 0 {
+	if errno := d.failResize(length); errno != 0 {
 		return 0, errno
 	}
-	return 0, d.resize(c.Int(0), int64(c.Args[1]))
+	return 0, d.resize(c.Descriptor(), length)
 }
 
 // failResize returns the error of a truncation, or 0. One that changes nothing never fails.
@@ -206,7 +209,8 @@ func (d *descriptor) resize(number int, size int64) syscall.Errno {
 // fallocate reserves no memory, so a large file stays cheap.
 func fallocate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	const punchHole, zeroRange = 0x02, 0x10
-	mode, s := c.Int(1), span{int64(c.Args[2]), int64(c.Args[2] + c.Args[3])}
+	mode, offset, length := c.Int(1), int64(c.Args[2]), int64(c.Args[3])
+	s := span{offset, offset + length}
 	if !d.mayChange(c) || s.from < 0 || s.to <= s.from {
 		return c.Kernel()
 	}
@@ -220,12 +224,12 @@ func fallocate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		for _, extent := range d.file.live.extents(s) {
 			d.file.wrote(extent)
 		}
-		if err := syscall.Fallocate(c.Int(0), punchHole|keepSize, s.from, s.to-s.from); err != nil {
+		if err := syscall.Fallocate(c.Descriptor(), punchHole|keepSize, s.from, s.to-s.from); err != nil {
 			return 0, errnoOf(err)
 		}
 	}
 	if mode&keepSize == 0 && s.to > d.file.live.size() {
-		return 0, d.resize(c.Int(0), s.to)
+		return 0, d.resize(c.Descriptor(), s.to)
 	}
 	return 0, 0
 }
@@ -234,7 +238,7 @@ func closeDescriptor(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if d.file != nil {
 		reportCall("close", d.path, "")
 	}
-	setDescriptor(c.Int(0), nil)
+	setDescriptor(c.Descriptor(), nil)
 	return c.Kernel()
 }
 
@@ -263,15 +267,15 @@ func duplicateOnto(c wall.Call) (uintptr, syscall.Errno) {
 	if target := c.Int(1); target == syscall.Stdout || target == syscall.Stderr {
 		return uintptr(target), 0
 	}
-	return duplicate(c, descriptors[c.Int(0)])
+	return duplicate(c, descriptors[c.Descriptor()])
 }
 
 func fcntl(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
-	switch c.Int(1) {
+	switch command, argument := c.Int(1), c.Int(2); command {
 	case syscall.F_DUPFD, syscall.F_DUPFD_CLOEXEC:
 		return duplicate(c, d)
 	case syscall.F_SETFL:
-		d.flags = d.flags&^syscall.O_APPEND | c.Int(2)&syscall.O_APPEND
+		d.flags = d.flags&^syscall.O_APPEND | argument&syscall.O_APPEND
 	}
 	return c.Kernel()
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-	"unsafe"
 
 	"raftref/goroutines/link"
 	"raftref/goroutines/wall"
@@ -209,7 +208,7 @@ func (d *descriptor) failTransfer(c *wall.Call, calls Calls, what string, bytes 
 		return s.fail("%s %s", what, d.path)
 	}
 	done := 1 + random.Int64N(bytes-1)
-	c.Args[2] = uintptr(done)
+	c.Args[countAt] = uintptr(done)
 	d.nextErrors[calls] = s.report("%s %s, after %d of %d bytes", what, d.path, done, bytes)
 	return 0
 }
@@ -218,9 +217,9 @@ func (d *descriptor) failTransfer(c *wall.Call, calls Calls, what string, bytes 
 func (d *descriptor) failWrite(c *wall.Call) syscall.Errno {
 	var data []byte
 	if c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_PWRITE64 {
-		data = unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
+		data = c.Buffer()
 	}
-	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[2] == 0 || d.file.isLog || !d.file.isSynced && isLogLine(data)) {
+	if d.nextErrors[Writes] == 0 && (!mayFail(Writes) || c.Args[countAt] == 0 || d.file.isLog || !d.file.isSynced && isLogLine(data)) {
 		return 0
 	}
 	return d.failTransfer(c, Writes, "a write to", int64(len(data)))
@@ -228,14 +227,14 @@ func (d *descriptor) failWrite(c *wall.Call) syscall.Errno {
 
 // failRead is failTransfer for a read. It spares one at the end of the file.
 func (d *descriptor) failRead(c *wall.Call) syscall.Errno {
-	if d.nextErrors[Reads] == 0 && !(mayFail(Reads) && d.isPrivate && isRegular(c.Int(0))) {
+	if d.nextErrors[Reads] == 0 && !(mayFail(Reads) && d.isPrivate && isRegular(c.Descriptor())) {
 		return 0
 	}
-	position := int64(c.Args[3])
+	position := int64(c.Args[offsetAt])
 	if c.Trap == syscall.SYS_READ {
-		position = must(syscall.Seek(c.Int(0), 0, 1))
+		position = must(syscall.Seek(c.Descriptor(), 0, 1))
 	}
-	if bytes := min(int64(c.Args[2]), status(c.Int(0)).Size-position); bytes > 0 {
+	if bytes := min(int64(c.Args[countAt]), status(c.Descriptor()).Size-position); bytes > 0 {
 		return d.failTransfer(c, Reads, "a read of", bytes)
 	}
 	return 0

@@ -26,43 +26,47 @@ func interceptMappings() {
 }
 
 func mmap(c wall.Call) (uintptr, syscall.Errno) {
+	length, protection, flags, fd, offset := c.Args[1], c.Int(2), c.Int(3), c.Int(4), int64(c.Args[5])
 	address, errno := c.Kernel()
-	if d := descriptors[c.Int(4)]; errno == 0 && d != nil && d.file != nil && c.Int(3)&syscall.MAP_SHARED != 0 {
+	if d := descriptors[fd]; errno == 0 && d != nil && d.file != nil && flags&syscall.MAP_SHARED != 0 {
 		noteStore()
 		d.file.users++
-		d.file.isMapped = d.file.isMapped || c.Int(2)&syscall.PROT_WRITE != 0
-		mappings = append(mappings, mapping{address, c.Args[1], int64(c.Args[5]), d})
+		d.file.isMapped = d.file.isMapped || protection&syscall.PROT_WRITE != 0
+		mappings = append(mappings, mapping{address, length, offset, d})
 	}
 	return address, errno
 }
 
-// overlapping returns the mappings within the first two arguments, an address and a length.
-func overlapping(c wall.Call) []mapping {
+// overlapping returns the mappings that share memory with a range of addresses.
+func overlapping(address, length uintptr) []mapping {
 	return slices.DeleteFunc(slices.Clone(mappings), func(m mapping) bool {
-		return m.address >= c.Args[0]+c.Args[1] || c.Args[0] >= m.address+m.length
+		return m.address >= address+length || address >= m.address+m.length
 	})
 }
 
 func mremap(c wall.Call) (uintptr, syscall.Errno) {
+	oldAddress, newLength := c.Args[0], c.Args[2]
 	address, errno := c.Kernel()
 	for i := range mappings {
-		if m := &mappings[i]; errno == 0 && m.address == c.Args[0] {
-			m.address, m.length = address, c.Args[2]
+		if m := &mappings[i]; errno == 0 && m.address == oldAddress {
+			m.address, m.length = address, newLength
 		}
 	}
 	return address, errno
 }
 
 func mprotect(c wall.Call) (uintptr, syscall.Errno) {
-	for _, m := range overlapping(c) {
-		m.file.isMapped = m.file.isMapped || c.Int(2)&syscall.PROT_WRITE != 0
+	address, length, protection := c.Args[0], c.Args[1], c.Int(2)
+	for _, m := range overlapping(address, length) {
+		m.file.isMapped = m.file.isMapped || protection&syscall.PROT_WRITE != 0
 	}
 	return c.Kernel()
 }
 
 func munmap(c wall.Call) (uintptr, syscall.Errno) {
+	address, length := c.Args[0], c.Args[1]
 	mappings = slices.DeleteFunc(mappings, func(m mapping) bool {
-		isCovered := c.Args[0] <= m.address && m.address+m.length <= c.Args[0]+c.Args[1]
+		isCovered := address <= m.address && m.address+m.length <= address+length
 		if isCovered {
 			m.file.release()
 		}
@@ -72,19 +76,20 @@ func munmap(c wall.Call) (uintptr, syscall.Errno) {
 }
 
 func msync(c wall.Call) (uintptr, syscall.Errno) {
+	address, length, flags := c.Args[0], c.Args[1], c.Int(2)
 	page := uintptr(syscall.Getpagesize())
-	if c.Args[0]%page != 0 {
+	if address%page != 0 {
 		return 0, syscall.EINVAL
 	}
-	if c.Int(2)&syscall.MS_SYNC == 0 { // MS_ASYNC does nothing on Linux
+	if flags&syscall.MS_SYNC == 0 { // MS_ASYNC does nothing on Linux
 		return 0, 0
 	}
 	pause()
-	for _, m := range overlapping(c) {
-		from := m.offset + int64(c.Args[0]) - int64(m.address)
-		length := int64((c.Args[1] + page - 1) / page * page)
+	for _, m := range overlapping(address, length) {
+		from := m.offset + int64(address) - int64(m.address)
+		roundedLength := int64((length + page - 1) / page * page)
 		if m.file.users > 0 {
-			if errno := m.file.sync(m.descriptor, span{max(from, m.offset), from + length}); errno != 0 {
+			if errno := m.file.sync(m.descriptor, span{max(from, m.offset), from + roundedLength}); errno != 0 {
 				return 0, errno
 			}
 		}

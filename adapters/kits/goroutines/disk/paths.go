@@ -98,9 +98,12 @@ func onDescriptorItself(c wall.Call, number int) (uintptr, syscall.Errno) {
 	return c.Kernel()
 }
 
+// openFlagsAt is the position of the flags in the arguments of openat.
+const openFlagsAt = 2
+
 func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	const unnamed = 0x400000 // O_TMPFILE, whose callers fall back to a named file
-	flags := c.Int(2)
+	flags := c.Int(openFlagsAt)
 	if flags&unnamed != 0 {
 		return 0, syscall.EOPNOTSUPP
 	}
@@ -119,7 +122,7 @@ func open(c wall.Call, name string) (uintptr, syscall.Errno) {
 	var before syscall.Stat_t
 	isCreated := syscall.Stat(locate(name), &before) != nil
 	firstAt.set(&c, private(name))
-	c.Args[2] &^= syscall.O_TRUNC | syscall.O_SYNC | syscall.O_DIRECT
+	c.Args[openFlagsAt] &^= syscall.O_TRUNC | syscall.O_SYNC | syscall.O_DIRECT
 	result, errno := c.Kernel()
 	if errno != 0 {
 		return 0, errno
@@ -159,7 +162,7 @@ func openUntracked(c wall.Call, name string) (uintptr, syscall.Errno) {
 	}
 	located := toRead(name)
 	firstAt.set(&c, located)
-	c.Args[2] &^= syscall.O_DIRECT
+	c.Args[openFlagsAt] &^= syscall.O_DIRECT
 	number, errno := c.Kernel()
 	if errno == 0 && name != probesFile {
 		setDescriptor(int(number), &descriptor{path: name, isPrivate: located != name, knownFailures: failedSyncs})
@@ -171,6 +174,7 @@ func openUntracked(c wall.Call, name string) (uintptr, syscall.Errno) {
 }
 
 func truncate(c wall.Call, name string) (uintptr, syscall.Errno) {
+	length := int64(c.Args[1])
 	pause()
 	number, err := syscall.Open(toChange(name), syscall.O_WRONLY, 0)
 	if err != nil {
@@ -179,10 +183,10 @@ func truncate(c wall.Call, name string) (uintptr, syscall.Errno) {
 	defer syscall.Close(number)
 	d := descriptor{path: name, file: track(number, false)}
 	defer d.file.release()
-	if errno := d.failResize(int64(c.Args[1])); errno != 0 {
+	if errno := d.failResize(length); errno != 0 {
 		return 0, errno
 	}
-	return 0, d.resize(number, int64(c.Args[1]))
+	return 0, d.resize(number, length)
 }
 
 // makeNode makes a directory or a special file, which is durable at once.
@@ -203,7 +207,7 @@ func Bind(name string) bool {
 func unlink(c wall.Call, name string) (uintptr, syscall.Errno) {
 	pause()
 	const removeDir = 0x200 // AT_REMOVEDIR, which os.Remove tries after any error
-	if mayFail(Writes) && c.Int(2)&removeDir == 0 && inodeOf(private(name)) != 0 {
+	if flags := c.Int(2); mayFail(Writes) && flags&removeDir == 0 && inodeOf(private(name)) != 0 {
 		if errno := failureToFree("the removal of", name); errno != 0 {
 			return 0, errno
 		}
@@ -228,6 +232,7 @@ func unlink(c wall.Call, name string) (uintptr, syscall.Errno) {
 
 func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 	const exchange = 2 // RENAME_EXCHANGE
+	flags := c.Int(4)
 	target, errno := thirdAt.resolve(&c)
 	if errno != 0 {
 		return 0, errno
@@ -241,7 +246,7 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 	located := toCreate(target)
 	change := beginNameChange(Rename, target, name)
 	syscall.Lstat(located, &replaced)
-	isExchange := c.Trap == sysRenameat2 && c.Int(4)&exchange != 0
+	isExchange := c.Trap == sysRenameat2 && flags&exchange != 0
 	if isExchange {
 		change.durable()
 	}
@@ -286,11 +291,12 @@ func hardLink(c wall.Call, name string) (uintptr, syscall.Errno) {
 
 // symlink makes a link that cannot lead out of the private files.
 func symlink(c wall.Call, name string) (uintptr, syscall.Errno) {
+	const targetAt = 0
 	pause()
-	if target := c.Text(0); path.IsAbs(target) {
-		c.SetText(0, linkPrefix+path.Clean(target))
+	if target := c.Text(targetAt); path.IsAbs(target) {
+		c.SetText(targetAt, linkPrefix+path.Clean(target))
 	} else if slices.Contains(strings.Split(target, "/"), "..") {
-		c.SetText(0, linkPrefix+path.Join(path.Dir(name), target))
+		c.SetText(targetAt, linkPrefix+path.Join(path.Dir(name), target))
 	}
 	pathArgument{1, 2}.set(&c, toCreate(name))
 	return created(c, name)
@@ -305,12 +311,13 @@ func created(c wall.Call, name string) (uintptr, syscall.Errno) {
 }
 
 func readlink(c wall.Call, name string) (uintptr, syscall.Errno) {
+	result, size := (*byte)(c.Pointers[2]), c.Args[3]
 	count, err := syscall.Readlink(toRead(name), buffer[:])
 	if err != nil {
 		return 0, errnoOf(err)
 	}
 	target := strings.TrimPrefix(string(buffer[:count]), linkPrefix)
-	return uintptr(copy(unsafe.Slice((*byte)(c.Pointers[2]), c.Args[3]), target)), 0
+	return uintptr(copy(unsafe.Slice(result, size), target)), 0
 }
 
 func changeDir(name string) (uintptr, syscall.Errno) {
@@ -323,8 +330,9 @@ func changeDir(name string) (uintptr, syscall.Errno) {
 }
 
 func getcwd(c wall.Call) (uintptr, syscall.Errno) {
-	if len(workingDir) >= int(c.Args[1]) {
+	result, size := (*byte)(c.Pointers[0]), c.Args[1]
+	if len(workingDir) >= int(size) {
 		return 0, syscall.ERANGE
 	}
-	return uintptr(copy(unsafe.Slice((*byte)(c.Pointers[0]), c.Args[1]), workingDir+"\x00")), 0
+	return uintptr(copy(unsafe.Slice(result, size), workingDir+"\x00")), 0
 }

@@ -51,7 +51,7 @@ func fstatat(c wall.Call, name string) (uintptr, syscall.Errno) {
 	}
 	firstAt.set(&c, toRead(name))
 	_, errno := c.Kernel()
-	if errno == 0 && strings.HasPrefix(c.Text(1), filesDir) {
+	if errno == 0 && strings.HasPrefix(c.Text(firstAt.name), filesDir) {
 		hideRealTimes((*syscall.Stat_t)(c.Pointers[2]))
 	}
 	return 0, errno
@@ -82,7 +82,7 @@ func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if errno != 0 {
 		return 0, errno
 	}
-	batch := unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2])
+	batch := c.Buffer()
 	if count > 0 {
 		copy(batch, bytes.Join(sortedEntries(batch[:count]), nil))
 		if d.isPrivate && !settings.IsFirstModel {

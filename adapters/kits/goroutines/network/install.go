@@ -46,7 +46,8 @@ func (s *socket) Accept() (net.RaftrefSocket, error) {
 
 // buffers returns the buffers of a call of readv or writev.
 func buffers(c wall.Call) (parts [][]byte) {
-	for _, vector := range unsafe.Slice((*syscall.Iovec)(c.Pointers[1]), c.Args[2]) {
+	vectors, count := (*syscall.Iovec)(c.Pointers[1]), c.Args[2]
+	for _, vector := range unsafe.Slice(vectors, count) {
 		parts = append(parts, unsafe.Slice(vector.Base, vector.Len))
 	}
 	return parts
@@ -59,7 +60,8 @@ var callNames = map[uintptr]string{
 
 // systemCall serves a call on a descriptor from syscall.RawConn. grpc-go sets options and reads so.
 func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
-	s := k.sockets[int(c.Args[0])-firstDescriptor]
+	fd := int(c.Args[0])
+	s := k.sockets[fd-firstDescriptor]
 	if s == nil {
 		return ^uintptr(0), syscall.EBADF
 	}
@@ -69,9 +71,9 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	n, errno := 0, syscall.Errno(0)
 	switch c.Trap {
 	case syscall.SYS_READ:
-		n, _, errno = s.read(unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]))
+		n, _, errno = s.read(c.Buffer())
 	case syscall.SYS_WRITE:
-		n, errno = s.write(unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]), s.remote)
+		n, errno = s.write(c.Buffer(), s.remote)
 	case syscall.SYS_READV:
 		parts := buffers(c)
 		data := slices.Concat(parts...)
@@ -84,12 +86,14 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 	case syscall.SYS_WRITEV:
 		n, errno = s.write(slices.Concat(buffers(c)...), s.remote)
 	case syscall.SYS_SHUTDOWN:
-		errno, _ = s.Shutdown(c.Int(1)).(syscall.Errno)
+		how := c.Int(1)
+		errno, _ = s.Shutdown(how).(syscall.Errno)
 	case syscall.SYS_DUP:
 		wall.Refuse("duplicates a socket, as the method File does", "A simulated socket has one descriptor: use SyscallConn, or the methods of net.Conn")
 	case syscall.SYS_SETSOCKOPT:
-		level, name, value := int(c.Args[1]), int(c.Args[2]), 0
-		switch numbers := unsafe.Slice((*int32)(c.Pointers[3]), c.Args[4]/4); {
+		level, name, option, length := int(c.Args[1]), int(c.Args[2]), c.Pointers[3], c.Args[4]
+		value := 0
+		switch numbers := unsafe.Slice((*int32)(option), length/4); {
 		case level == syscall.SOL_SOCKET && name == syscall.SO_LINGER && len(numbers) == 2:
 			if value = int(numbers[1]); numbers[0] == 0 {
 				value = -1
@@ -102,10 +106,11 @@ func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
 		}
 		errno, _ = s.SetOption(level, name, value).(syscall.Errno)
 	case syscall.SYS_GETSOCKOPT:
-		value := unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4]))
+		level, name, option, length := int(c.Args[1]), int(c.Args[2]), c.Pointers[3], (*uint32)(c.Pointers[4])
+		value := unsafe.Slice((*byte)(option), *length)
 		clear(value)
-		if o, ok := simulatedOptions[[2]int{int(c.Args[1]), int(c.Args[2])}]; ok && len(value) >= 4 {
-			*(*int32)(c.Pointers[3]) = int32(s.options[o])
+		if o, ok := simulatedOptions[[2]int{level, name}]; ok && len(value) >= 4 {
+			*(*int32)(option) = int32(s.options[o])
 		}
 	default:
 		wall.Refuse("calls "+cmp.Or(callNames[c.Trap], fmt.Sprint("Linux's system call ", c.Trap))+" on a socket",

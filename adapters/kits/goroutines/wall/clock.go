@@ -25,19 +25,22 @@ var sysGetrandom = map[string]uintptr{"amd64": 318, "arm64": 278}[runtime.GOARCH
 
 func init() {
 	Intercept(syscall.SYS_CLOCK_GETTIME, func(c Call) (uintptr, syscall.Errno) {
-		*(*syscall.Timespec)(c.Pointers[1]) = syscall.NsecToTimespec(int64(readClock(c.Int(0))))
+		clock, result := c.Int(0), (*syscall.Timespec)(c.Pointers[1])
+		*result = syscall.NsecToTimespec(int64(readClock(clock)))
 		return 0, 0
 	}, 1)
 	Intercept(syscall.SYS_NANOSLEEP, func(c Call) (uintptr, syscall.Errno) { return sleep(durationAt(c.Pointers[0])) }, 0)
 	Intercept(syscall.SYS_CLOCK_NANOSLEEP, func(c Call) (uintptr, syscall.Errno) {
-		if c.Int(1)&timerAbstime != 0 {
-			return sleep(durationAt(c.Pointers[2]) - readClock(c.Int(0)))
+		clock, flags, request := c.Int(0), c.Int(1), c.Pointers[2]
+		if flags&timerAbstime != 0 {
+			return sleep(durationAt(request) - readClock(clock))
 		}
-		return sleep(durationAt(c.Pointers[2]))
+		return sleep(durationAt(request))
 	}, 2)
 	Intercept(sysGetrandom, func(c Call) (uintptr, syscall.Errno) {
-		Wait(func() { rand.Read(unsafe.Slice((*byte)(c.Pointers[0]), c.Args[1])) })
-		return c.Args[1], 0
+		buffer, size := (*byte)(c.Pointers[0]), c.Args[1]
+		Wait(func() { rand.Read(unsafe.Slice(buffer, size)) })
+		return size, 0
 	}, 0)
 }
 

@@ -30,7 +30,7 @@ func init() {
 }
 
 func guardSocket(c Call) (uintptr, syscall.Errno) {
-	if c.Int(0) != syscall.AF_NETLINK { // by which net.Interfaces asks the kernel
+	if domain := c.Int(0); domain != syscall.AF_NETLINK { // by which net.Interfaces asks the kernel
 		Refuse("opens a real socket", "Only the sockets of package net are simulated: use net.Listen and net.Dial")
 	}
 	return c.Kernel()
@@ -39,11 +39,11 @@ func guardSocket(c Call) (uintptr, syscall.Errno) {
 // guardSignal lets a server end itself. Its process id is simulated, so the real call would hit
 // another process.
 func guardSignal(c Call) (uintptr, syscall.Errno) {
-	signal := syscall.Signal(c.Int(1))
+	pid, signal := c.Int(0), syscall.Signal(c.Int(1))
 	if c.Trap == syscall.SYS_TGKILL {
 		signal = syscall.Signal(c.Int(2))
 	}
-	isOwn := c.Int(0) == os.Getpid()
+	isOwn := pid == os.Getpid()
 	switch {
 	case signal == 0 && isOwn:
 		return 0, 0

@@ -87,6 +87,12 @@ func (c *Call) kernel() (r1, r2 uintptr, errno syscall.Errno) {
 // Int returns an argument of C's type int, such as a descriptor.
 func (c Call) Int(position int) int { return int(int32(c.Args[position])) }
 
+// Descriptor returns the first argument of a call on a descriptor.
+func (c Call) Descriptor() int { return c.Int(0) }
+
+// Buffer returns the memory of a call whose arguments begin with (fd, buf, count), such as read.
+func (c Call) Buffer() []byte { return unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]) }
+
 // Text returns an argument that is a C string, or "" for a null pointer.
 func (c Call) Text(position int) string {
 	start, length := c.Pointers[position], 0
@@ -124,7 +130,7 @@ func dispatch(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1, r2
 // simulated sockets to Socket, and gives the rest to real.
 func OnDescriptor(real Handler) Handler {
 	return func(c Call) (result uintptr, errno syscall.Errno) {
-		if c.Int(0) < FirstSocket || Socket == nil {
+		if c.Descriptor() < FirstSocket || Socket == nil {
 			return real(c)
 		}
 		Wait(func() { result, errno = Socket(c) })
