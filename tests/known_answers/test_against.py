@@ -7,9 +7,27 @@ import pytest
 from model_check.runs.against.nearby import NearbySearch
 from model_check.stepped.describe import describe_event
 from tests.known_answers.answers import digest
-from tests.runs.test_against_runs import ELECTED, build, commits, lazy, lying, occurrence_in
+from tests.runs.test_against_runs import build, commits, lazy, lying, occurrence_in
+from tests.support.run_scripts import (
+    S1,
+    S1_IS_ELECTED,
+    S2,
+    S3,
+    deliver,
+    heartbeat,
+    request,
+    round_trip,
+)
 
-SCRIPT = f"{ELECTED} 1c 13 1c 12 21 1h 12 21"
+SCRIPT = [
+    *S1_IS_ELECTED,
+    request(S1),
+    deliver(S1, S3),
+    request(S1),
+    *round_trip(S1, S2),
+    heartbeat(S1),
+    *round_trip(S1, S2),
+]
 
 
 @pytest.mark.expensive

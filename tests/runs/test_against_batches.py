@@ -7,15 +7,10 @@ import pytest
 from model_check.findings.settings import SettingValue
 from model_check.runs.against import nearby
 from raft_ref import AppendEntries, HeartbeatTimeout
-from tests.runs.test_against_runs import (
-    ELECTED,
-    build,
-    evidence_between,
-    failing,
-    gets,
-    lazy,
-    sending,
-)
+from tests.runs.test_against_runs import build, evidence_between, failing, gets, lazy, sending
+from tests.support.run_scripts import S1, S1_IS_ELECTED, S2, deliver, heartbeat, request
+
+S1_SENDS_A_BATCH = *S1_IS_ELECTED, request(S1), request(S1), request(S1), heartbeat(S1)
 
 
 def batching(limit):
@@ -70,7 +65,7 @@ def limited(size, other):
 def test_a_bug_at_the_end_of_a_batch(edits, size, evidence, monkeypatch):
     monkeypatch.setattr(nearby, "MOST_TRIES", 1)
     base, changed = configurable(edits, other=5, size=size), build(lazy, batching(2), BUG)
-    assert evidence_between(f"{ELECTED} 1c 1c 1c 1h 12", base, changed) == evidence
+    assert evidence_between([*S1_SENDS_A_BATCH, deliver(S1, S2)], base, changed) == evidence
 
 
 def crashing(limit, when, words="panic"):
@@ -110,11 +105,11 @@ def not_all(sent, entries):
 def test_a_crash_in_the_step_that_makes_the_batch(base, size, bug, evidence, monkeypatch):
     monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
     builds = configurable(base, size=size), build(lazy, *crashing(2, bug))
-    assert evidence_between(f"{ELECTED} 1c 1c 1c 1h", *builds) == evidence
+    assert evidence_between(S1_SENDS_A_BATCH, *builds) == evidence
 
 
 def test_a_limit_that_counts_differently_makes_no_crash_new(monkeypatch):
     monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
     base = configurable(lambda size: crashing(size, not_all), size=4)
     changed = configurable(lambda size: crashing(size // 2, not_all), size=4)
-    assert evidence_between(f"{ELECTED} 1c 1c 1c 1h", base, changed) == ["similar run"]
+    assert evidence_between(S1_SENDS_A_BATCH, base, changed) == ["similar run"]

@@ -33,20 +33,24 @@ from raft_ref import (
     Restart,
     Send,
 )
-from raft_ref.disk import WriteCompleted
 from tests.runs.test_guided import core
 from tests.support.observed_steps import A, B, append
+from tests.support.run_scripts import (
+    S1,
+    S1_COMMITS,
+    S1_IS_ELECTED,
+    S2,
+    S3,
+    Delivery,
+    deliver,
+    heartbeat,
+    request,
+    restart,
+    round_trip,
+    timeout,
+)
 
-EVENTS = {
-    "t": ElectionTimeout(),
-    "h": HeartbeatTimeout(),
-    "c": ClientRequest("v1"),
-    "r": Restart(),
-    "q": ReadRequest(2),
-    "w": WriteCompleted(),
-}
-ELECTED = "1t 12 21"
-COMMITTED = f"{ELECTED} 1c 12 21"
+S1_READS = RunMove(S1, ReadRequest(2))
 
 
 def build(*edits, features=(), **setup):
@@ -97,14 +101,12 @@ def acknowledged_again(step):
 
 
 def taken(servers, script, only=None):
-    """Return a run and its violations. ``1t`` is one of the `EVENTS` at S1, and ``12`` delivers the
-    last message from S1 to S2."""
-    run, sent, found = listing_run(servers, only), {}, []
-    for node, what in script.split():
-        is_event = what in EVENTS
-        move = RunMove(int(node), EVENTS[what]) if is_event else delivery_of(sent[node + what])
+    """Return the run of a script, and its violations."""
+    run, last_sent, found = listing_run(servers, only), {}, []
+    for step in script:
+        move = delivery_of(last_sent[step]) if isinstance(step, Delivery) else step
         found += violations_by(run, [move])
-        sent |= {"{}{}".format(*message.link): message for message in run.sent}
+        last_sent |= {Delivery(*message.link): message for message in run.sent}
     return run, found
 
 
@@ -136,11 +138,12 @@ def replayed(occurrence, base):
     ],
 )
 def test_the_last_step_of_the_base_must_violate_the_same(changed, base, shows, is_literal):
-    assert replayed(occurrence_in(build(changed), COMMITTED), build(*base)) == (shows, is_literal)
+    assert replayed(occurrence_in(build(changed), S1_COMMITS), build(*base)) == (shows, is_literal)
 
 
 def test_a_property_is_compared_by_its_name():
-    bug, script = "vote-not-persisted", f"3t {ELECTED} 2r 32 23"
+    bug = "vote-not-persisted"
+    script = [timeout(S3), *S1_IS_ELECTED, restart(S2), *round_trip(S3, S2)]
     two_leaders = occurrence_in(build(mutant=bug), script, "ElectionSafety")
     assert [replayed(two_leaders, build(mutant=it))[0] for it in (bug, None)] == [True, False]
     assert occurrence_in(build(mutant=bug), script).signature.violates == "RESTART-VOTE"
@@ -148,12 +151,12 @@ def test_a_property_is_compared_by_its_name():
 
 def test_a_replay_that_has_left_out_a_move_is_not_literal():
     bug = failing(gets(Restart))
-    occurrence = occurrence_in(build(bug, features=["read_index"]), "1q 1r")
+    occurrence = occurrence_in(build(bug, features=["read_index"]), [S1_READS, restart(S1)])
     assert replayed(occurrence, build(bug)) == (True, False)
 
 
 def test_a_run_lists_all_violations_up_to_a_crash():
-    run, _ = taken(build(), "1h 1t 1r 1h")
+    run, _ = taken(build(), [heartbeat(S1), timeout(S1), restart(S1), heartbeat(S1)])
     base = build(lying(gets(HeartbeatTimeout)), failing(gets(Restart)))
     found = violations_by(listing_run(base, "APPEND-LEADER"), run.moves)
     assert [signature.violates for signature in found] == ["APPEND-LEADER", "Totality"]
@@ -161,7 +164,7 @@ def test_a_run_lists_all_violations_up_to_a_crash():
 
 def test_a_duplicate_is_replayed_as_a_duplicate():
     servers = build(lying(acknowledged_again))
-    assert replayed(occurrence_in(servers, f"{COMMITTED} 21"), servers) == (True, True)
+    assert replayed(occurrence_in(servers, [*S1_COMMITS, deliver(S2, S1)]), servers) == (True, True)
 
 
 @pytest.mark.parametrize(
@@ -180,14 +183,14 @@ def test_a_delivery_takes_the_most_similar_message(better, worse):
 
     wanted = append(A, prev=(1, 1), source=1)
     best, other = replace(wanted, **better), replace(wanted, **worse)
-    occurrence = occurrence_in(offering(wanted), "1h 12")
+    occurrence = occurrence_in(offering(wanted), [heartbeat(S1), deliver(S1, S2)])
     replay = TolerantReplay(occurrence, offering(other, best), lambda: None)
     replay.shows_violation()
     assert (replay.run.moves[-1].sent_message.message, replay.is_literal) == (best, not better)
 
 
 def test_a_read_keeps_its_id_unless_that_is_taken():
-    run, _ = taken(build(features=["read_index"]), f"{COMMITTED} 1q")
+    run, _ = taken(build(features=["read_index"]), [*S1_COMMITS, S1_READS])
     assert [possible_event(run, RunMove(1, ReadRequest(it))).event.id for it in (2, 3)] == [1, 3]
     assert possible_event(listing_run(build()), RunMove(1, ReadRequest(2))) is None
 
@@ -232,12 +235,12 @@ def is_found_near(occurrence, base):
     ],
 )
 def test_a_change_of_timing_makes_no_bug_new(base, is_old):
-    assert is_found_near(occurrence_in(build(lying(commits)), COMMITTED), build(*base)) == is_old
+    assert is_found_near(occurrence_in(build(lying(commits)), S1_COMMITS), build(*base)) == is_old
 
 
 def test_the_base_may_need_writes_that_the_run_lacks():
     base = build(failing(commits), features=["async_disk"])
-    assert is_found_near(occurrence_in(build(failing(commits)), COMMITTED), base)
+    assert is_found_near(occurrence_in(build(failing(commits)), S1_COMMITS), base)
 
 
 @pytest.mark.parametrize(("bug", "is_old"), [(lying, True), (failing, False)])
@@ -247,19 +250,20 @@ def test_a_try_needs_no_time_after_the_violation_or_a_crash(bug, is_old):
 
     steps, changed = [], build(lying(commits))
     base = build(bug(gets(ClientRequest)), lambda _, step: steps.append(step))
-    search = NearbySearch(occurrence_in(changed, COMMITTED), changed, check_deadline)
+    search = NearbySearch(occurrence_in(changed, S1_COMMITS), changed, check_deadline)
     assert search.finds(base, 1, is_literal=False) == is_old
     assert gets(ClientRequest)(steps[-1])
 
 
 def test_the_same_crash_of_another_server_is_another_bug():
-    occurrence = occurrence_in(build(failing(commits)), COMMITTED)
+    occurrence = occurrence_in(build(failing(commits)), S1_COMMITS)
     assert not is_found_near(occurrence, build(failing(gets(AppendEntries))))
 
 
 def test_an_earlier_violation_of_the_run_does_not_excuse_the_last():
     servers = build(lying(gets(HeartbeatTimeout)))
-    search = NearbySearch(occurrence_in(servers, f"{ELECTED} 1h 1c 1h"), servers, lambda: None)
+    script = [*S1_IS_ELECTED, heartbeat(S1), request(S1), heartbeat(S1)]
+    search = NearbySearch(occurrence_in(servers, script), servers, lambda: None)
     fitting = [(at, count) for at in (3, 4, 5) for count in (1, 2) if search.corresponds(at, count)]
     assert fitting == [(4, 2), (5, 1), (5, 2)]
     only_first = lying(lambda step: gets(HeartbeatTimeout)(step) and not step.before.log.entries)
@@ -268,7 +272,7 @@ def test_an_earlier_violation_of_the_run_does_not_excuse_the_last():
 
 def test_the_base_may_show_the_violation_sooner_and_a_property_at_any_server():
     servers = build(failing(commits))
-    occurrence = occurrence_in(servers, COMMITTED)
+    occurrence = occurrence_in(servers, S1_COMMITS)
     assert is_found_near(occurrence, build(failing(gets(ElectionTimeout))))
     consequence = replace(occurrence, signature=Signature("LogMatching"))
     assert NearbySearch(consequence, servers, lambda: None).is_in_place(3)
@@ -303,7 +307,8 @@ def compared(base, changed, known=()):
 
 def test_a_server_of_the_base_gets_each_of_its_inputs_once():
     inputs, bug = [], lying(gets(AppendEntriesReply))
-    run, found = taken(build(bug), f"{COMMITTED} 21 1c 21 1h")
+    script = [*S1_COMMITS, deliver(S2, S1), request(S1), deliver(S2, S1), heartbeat(S1)]
+    run, found = taken(build(bug), script)
     comparison = compared(build(bug, lambda _, step: inputs.append(step.node)), build(bug))
     judge, answers = comparison.of_new_run(), []
     judge.is_thorough = True
@@ -320,7 +325,7 @@ def test_a_server_of_the_base_gets_each_of_its_inputs_once():
 def test_a_new_violation_comes_with_its_shortened_run(monkeypatch):
     monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
     bug = failing(gets(RequestVote))
-    run, (crash,) = taken(build(bug), "3h 1t 12")
+    run, (crash,) = taken(build(bug), [heartbeat(S3), timeout(S1), deliver(S1, S2)])
     comparison = compared(build(), build(bug))
     judge = comparison.of_new_run()
     judge.is_thorough = True
@@ -348,11 +353,15 @@ def evidence_between(script, base, changed):
 @pytest.mark.parametrize(
     ("script", "old", "changed", "evidence"),
     [
-        pytest.param(f"1r {COMMITTED}", [lying(commits)], lying(commits), ["presumed"], id="old"),
-        pytest.param(f"1r {COMMITTED}", [], lying(commits), [], id="new"),
-        pytest.param("1r", [lying(commits)], lying(gets(Restart)), [], id="in place of the crash"),
         pytest.param(
-            f"{COMMITTED} 1r",
+            [restart(S1), *S1_COMMITS], [lying(commits)], lying(commits), ["presumed"], id="old"
+        ),
+        pytest.param([restart(S1), *S1_COMMITS], [], lying(commits), [], id="new"),
+        pytest.param(
+            [restart(S1)], [lying(commits)], lying(gets(Restart)), [], id="in place of the crash"
+        ),
+        pytest.param(
+            [*S1_COMMITS, restart(S1)],
             [lying(commits)],
             lying(lambda step: commits(step) or (gets(Restart)(step) and step.before.commit_index)),
             [],
@@ -372,32 +381,38 @@ def test_a_new_breach_after_an_old_breach_of_the_same_rule_is_new(monkeypatch):
     monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
     new = lying(lambda step: gets(ClientRequest)(step) and step.before.commit_index, to=3)
     builds = [lying(acknowledged_again)], [lying(commits), new]
-    assert evidence_for_last(COMMITTED, *builds) == ["similar run"]
-    assert evidence_for_last(f"{COMMITTED} 1c", *builds) == []
+    assert evidence_for_last(S1_COMMITS, *builds) == ["similar run"]
+    assert evidence_for_last([*S1_COMMITS, request(S1)], *builds) == []
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize(("event", "script"), [(ClientRequest, "1c"), (AppendEntriesReply, "21")])
-def test_it_is_also_new_if_the_base_cannot_follow_the_run(event, script, monkeypatch):
+@pytest.mark.parametrize(
+    ("event", "move"), [(ClientRequest, request(S1)), (AppendEntriesReply, deliver(S2, S1))]
+)
+def test_it_is_also_new_if_the_base_cannot_follow_the_run(event, move, monkeypatch):
     def first_commit(step):
         return step.node == 1 and commits(step) and not step.before.commit_index
 
     monkeypatch.setattr(nearby, "MOST_TRIES", 4)
     new = lying(lambda step: gets(event)(step) and step.before.commit_index, to=3)
     builds = [lazy, lying(first_commit)], [lying(first_commit), new]
-    assert evidence_for_last(COMMITTED, *builds) == ["similar run"]
-    assert evidence_for_last(f"{COMMITTED} {script}", *builds) == []
+    assert evidence_for_last(S1_COMMITS, *builds) == ["similar run"]
+    assert evidence_for_last([*S1_COMMITS, move], *builds) == []
 
 
 def test_an_old_breach_that_a_change_brings_forward_twice_is_old(monkeypatch):
     monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
     base = lying(lambda step: acknowledged_again(step) and not commits(step))
     changed = lying(lambda step: step.node == 1 and commits(step))
-    assert evidence_for_last(f"{COMMITTED} 1c 12 21", [base], [changed]) == ["similar run"]
+    script = [*S1_COMMITS, request(S1), *round_trip(S1, S2)]
+    assert evidence_for_last(script, [base], [changed]) == ["similar run"]
 
 
-@pytest.mark.parametrize(("script", "evidence"), [("21", []), ("1c 12 21", ["similar run"])])
-def test_an_old_breach_that_needs_shortening_excuses_no_later_one(script, evidence, monkeypatch):
+@pytest.mark.parametrize(
+    ("ending", "evidence"),
+    [([deliver(S2, S1)], []), ([request(S1), *round_trip(S1, S2)], ["similar run"])],
+)
+def test_an_old_breach_that_needs_shortening_excuses_no_later_one(ending, evidence, monkeypatch):
     def finds(search, base, steps, is_literal):
         return steps > similar.FIRST_STEPS and thoroughly(
             search, base, steps, is_literal=is_literal
@@ -408,4 +423,5 @@ def test_an_old_breach_that_needs_shortening_excuses_no_later_one(script, eviden
     monkeypatch.setattr(nearby, "MOST_TRIES", 4)
     old = lying(lambda step: step.node == 1 and commits(step), to=3)
     new = lying(lambda step: acknowledged_again(step) and not commits(step), to=3)
-    assert evidence_for_last(f"3h {COMMITTED} 3h {script}", [lazy, old], [old, new]) == evidence
+    script = [heartbeat(S3), *S1_COMMITS, heartbeat(S3), *ending]
+    assert evidence_for_last(script, [lazy, old], [old, new]) == evidence

@@ -12,6 +12,7 @@ from raft_ref import AppendEntries, Restart
 from raft_ref.disk import WriteCompleted
 from tests.runs.test_against_runs import build, gets, sending, taken
 from tests.runs.test_healing_exact import ABANDONED, COMPACTED, refusing
+from tests.support.run_scripts import S1, S2, S3, deliver, finish_write, request, restart, timeout
 
 FEATURES = "snapshots", "transfer"
 
@@ -69,7 +70,17 @@ def deaf_after(writes):
 
 @pytest.mark.parametrize(("writes", "is_old"), [(1, True), (9, False)])
 def test_a_stall_that_the_base_has_with_one_write_less_is_old(writes, is_old):
-    run, _ = taken(deaf_after(2), "1t 1w 13 3w 31 12 2w 1c 1w 12 2w 2r", "Progress")
+    s1_is_elected = [
+        timeout(S1),
+        finish_write(S1),
+        deliver(S1, S3),
+        finish_write(S3),
+        deliver(S3, S1),
+    ]
+    first_write = [deliver(S1, S2), finish_write(S2)]
+    second_write = [request(S1), finish_write(S1), deliver(S1, S2), finish_write(S2)]
+    script = [*s1_is_elected, *first_write, *second_write, restart(S2)]
+    run, _ = taken(deaf_after(2), script, "Progress")
     stalled = heal(run).run
     occurrence = Occurrence(run.servers, run.moves, stalled.ending, stalled.stall)
     assert not TolerantReplay(occurrence, deaf_after(writes), lambda: None).shows_violation()
