@@ -24,10 +24,10 @@ class FailedWrite(NamedTuple):
 
 def failed_writes(history: LoadedHistory, time: float) -> Iterator[FailedWrite]:
     """Yield the failed writes that were invoked before the answer at this ``time``."""
-    answer = next((ok for _, _, ok, responded in history.calls if responded == time), None)
+    answer = next((call.ok for call in history.calls if call.responded == time), None)
     for event in history.failures:
-        _, _, f, key, value, _, file, line = event
-        if answer and file is answer[6] and line > answer[7]:
+        f, key, value = event.f, event.key, event.value
+        if answer and event.source is answer.source and event.line > answer.line:
             continue
         if history.is_independent and is_pair(value):
             key, value = value

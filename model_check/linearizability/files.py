@@ -155,28 +155,29 @@ class LoadedHistory(NamedTuple):
 
     def place_of(self, time: float) -> str | None:
         """The file and line of Jepsen's ``:ok`` at this time."""
-        answers = (ok for _, _, ok, responded in self.calls if ok and responded == time)
-        return next((f"{source.name}, line {number}" for *_, source, number in answers), None)
+        answers = (call.ok for call in self.calls if call.ok and call.responded == time)
+        return next((f"{ok.source.name}, line {ok.line}" for ok in answers), None)
 
     def line_numbers(self) -> dict[float, int]:
         """The line of each time, if the history is one file with one of Jepsen's events a line."""
         lines: dict[float, int] = {}
-        for call, invoked, ok, responded in self.calls:
-            lines[invoked] = call[-1]
-            if ok and responded is not None:
-                lines[responded] = ok[-1]
+        for call in self.calls:
+            lines[call.invoked] = call.invocation.line
+            if call.ok and call.responded is not None:
+                lines[call.responded] = call.ok.line
         return lines if len(self.files) == 1 and len({*lines.values()}) == len(lines) else {}
 
     def open_answers(self) -> Iterator[tuple[int, events.JepsenEvent]]:
         """Each ``:ok`` whose value may be cut off, after its time: a file ends with it, without a
         line end, and it is the beginning of another value."""
         ends = {(it, it.count) for it in self.files if it.format == "columns" and it.is_open_ended}
-        for _, _, ok, time in self.calls if ends else ():
-            if ok and time is not None and ok[6:] in ends:
-                text = as_text(ok[4]).strip("\"'")
+        for call in self.calls if ends else ():
+            ok, time = call.ok, call.responded
+            if ok and time is not None and (ok.source, ok.line) in ends:
+                text = as_text(ok.value).strip("\"'")
                 written = {getattr(line, "value", None) for line in self.lines()} | {None, "false"}
                 known = (as_text(each).strip("\"'") for each in written)
-                is_last = ok[6].recent_line(ok[7]).endswith(text.encode(errors="replace"))
+                is_last = ok.source.recent_line(ok.line).endswith(text.encode(errors="replace"))
                 if is_last and any(each != text and each.startswith(text) for each in known):
                     yield time, ok
 
@@ -312,7 +313,9 @@ def _with_operations(
     calls, has_keys, is_json = history.calls, independent, history.files[0].format == "json"
     pairs = calls if independent is False else as_pairs(calls, failed, is_json=is_json)
     if independent is None and not has_named_locks(calls):
-        has_keys = has_independent_keys([call[0] for call in pairs] + failed * (pairs is calls))
+        has_keys = has_independent_keys(
+            [call.invocation for call in pairs] + failed * (pairs is calls)
+        )
     if has_keys:
         return history._replace(parts=[_lines(pairs, True)], is_independent=True)
     if has_keys is None and has_keys_of_one_kind(pairs):

@@ -9,15 +9,23 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 from itertools import groupby
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
+
+import msgspec
 
 from model_check.linearizability.jepsen.edn_values import as_text, atom
 from model_check.linearizability.jepsen.events import NEMESIS, JepsenEvent
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import shortened
 
-JepsenCall: TypeAlias = tuple[JepsenEvent, int, JepsenEvent | None, int | None]
-"""An invocation and its time, and the ``:ok`` and its time, unless the outcome is unknown."""
+
+class JepsenCall(msgspec.Struct, gc=False):
+    """An invocation and its time, and the ``:ok`` and its time, unless the outcome is unknown."""
+
+    invocation: JepsenEvent
+    invoked: int
+    ok: JepsenEvent | None = None
+    responded: int | None = None
 
 
 class PairedEvents(NamedTuple):
@@ -32,9 +40,8 @@ class PairedEvents(NamedTuple):
 
 def event_error(event: JepsenEvent, cause: str, remedy: str) -> InputError:
     """An error that shows an event."""
-    process, kind, f, _, value, _, source, number = event
-    shown = shortened(f"{as_text(process)} :{kind} {as_text(f)} {as_text(value)}")
-    return source.error(cause, f"{remedy}. The event: {shown}", number)
+    shown = f"{as_text(event.process)} :{event.kind} {as_text(event.f)} {as_text(event.value)}"
+    return event.source.error(cause, f"{remedy}. The event: {shortened(shown)}", event.line)
 
 
 def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
@@ -45,9 +52,9 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
     """
     calls: list[JepsenCall] = []
     failed, remarks = [], 0
-    waiting: dict[Any, tuple[JepsenEvent, int]] = {}
+    waiting: dict[Any, JepsenCall] = {}
     for time, event in enumerate(events):
-        process, kind = event[0], event[1]
+        process, kind = event.process, event.kind
         if type(process) is not int:
             process = as_text(process)
             if process == NEMESIS:
@@ -55,18 +62,19 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
                 continue
         begun = waiting.pop(process, None)
         if kind == "invoke" and begun is None:
-            waiting[process] = event, time
-        elif kind == "invoke" or begun is None or begun[0][2] != event[2]:
+            waiting[process] = JepsenCall(event, time)
+        elif kind == "invoke" or begun is None or begun.invocation.f != event.f:
             if kind != "info" or begun is not None:
-                raise _unpaired(event, begun and begun[0])
+                raise _unpaired(event, begun.invocation if begun else None)
             remarks += 1
         elif kind == "ok":
-            calls.append((begun[0], begun[1], event, time))
+            begun.ok, begun.responded = event, time
+            calls.append(begun)
         elif kind == "info":
-            calls.append((begun[0], begun[1], None, None))
+            calls.append(begun)
         else:
-            failed.append(begun[0])
-    calls += ((event, time, None, None) for event, time in waiting.values())
+            failed.append(begun.invocation)
+    calls += waiting.values()
     return PairedEvents(calls, failed, remarks)
 
 
@@ -74,7 +82,7 @@ def _unpaired(event: JepsenEvent, begun: JepsenEvent | None) -> InputError:
     if begun is None:
         remedy = "give the history from its start; if it is in several files, add --merge"
         return event_error(event, "an operation is completed, but was not invoked", remedy)
-    cause = f"the process has not completed its {as_text(begun[2])} of line {begun[-1]}"
+    cause = f"the process has not completed its {as_text(begun.f)} of line {begun.line}"
     return event_error(event, cause, "restore the missing line, or put each run in its own file")
 
 
@@ -89,24 +97,25 @@ def merged(parts: Sequence[Iterable[JepsenEvent]]) -> PairedEvents:
     """
     files = [list(each) for each in parts]
     events = [event for file in files for event in file]
-    processes = [{as_text(event[0]) for event in file} - {NEMESIS} for file in files]
+    processes = [{as_text(event.process) for event in file} - {NEMESIS} for file in files]
     if len(set().union(*processes)) < sum(map(len, processes)):
         return paired(events)
     events.sort(key=_time)
     earliest: dict[int, int] = {}  # the position of the first concurrent event, by position
-    of_clients = (position for position, event in enumerate(events) if event[0] != NEMESIS)
+    of_clients = (position for position, event in enumerate(events) if event.process != NEMESIS)
     for _, group in groupby(of_clients, lambda position: _time(events[position])):
         tied = list(group)
-        if len({events[position][6] for position in tied}) > 1:
+        if len({events[position].source for position in tied}) > 1:
             earliest |= dict.fromkeys(tied, tied[0])
     found = paired(events)
-    calls = [(call, earliest.get(start, start), ok, end) for call, start, ok, end in found.calls]
-    return found._replace(calls=calls)
+    for call in found.calls:
+        call.invoked = earliest.get(call.invoked, call.invoked)
+    return found
 
 
 def _time(event: JepsenEvent) -> Any:
     """The ``:time``, as an integer or a decimal."""
-    time = event[5]
+    time = event.time
     if isinstance(time, bytes):
         time = atom(time.decode(errors="replace"))
     if type(time) is int:

@@ -18,9 +18,22 @@ from raft_ref.files.loggers import cleaned, piece_of_object, without_colours
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile, decoded
 
-JepsenEvent: TypeAlias = tuple[Any, str, Any, Any, Any, Any, InputFile, int]
-"""The process, the type (such as ``ok``), the function, the key, the value, the time, and the file
-and line. The key and the time may be None; the time may be text."""
+
+class JepsenEvent(msgspec.Struct, frozen=True, gc=False):
+    """An event with the fields of Jepsen's maps, and its place in a file."""
+
+    process: Any
+    kind: str
+    """The ``:type``, such as ``ok``."""
+    f: Any
+    """The function, such as ``:read``."""
+    key: Any
+    value: Any
+    time: Any
+    """None if it is missing. It stays text until it is needed."""
+    source: InputFile
+    line: int
+
 
 NEMESIS = ":nemesis"
 _TYPES = {
@@ -113,16 +126,16 @@ def edn_events(  # noqa: C901 - for speed
     try:
         for number, line in lines:
             if known and line in known and is_between:
-                yield known[line] + (number,)
+                yield JepsenEvent(*known[line], number)
                 continue
             for match, groups in layouts if is_between else ():
                 if found := match(line):
                     process, kind, f, key, value, time = found.group(*groups)
                     kind, key, value = _TYPES[kind], values[key], values[value]
-                    event = values[process], kind, values[f], key, value, time, source
+                    fields = values[process], kind, values[f], key, value, time, source
                     if time is None and len(known) < _MOST_KNOWN:
-                        known[line] = event
-                    yield event + (number,)  # noqa: RUF005 - that is slower
+                        known[line] = fields
+                    yield JepsenEvent(*fields, number)
                     break
             else:
                 for blank in range(parsed + 1, number) if parser.is_in_string else ():
@@ -158,7 +171,7 @@ def _event_of_map(form: object, source: InputFile, number: int, *, is_first: boo
         raise NotEdn(f"the type {kind} is unknown", "write invoke, ok, fail or info")
     if form.get(":index") == 0 and not is_first:
         raise NotEdn(*_SECOND_RUN)
-    return process, _TYPES[kind.lower()], f, key, value, time, source, number
+    return JepsenEvent(process, _TYPES[kind.lower()], f, key, value, time, source, number)
 
 
 _MAP = re.compile(rb"\{:(?=.*\btype :(?:invoke|ok|fail|info)\b)")
@@ -278,6 +291,7 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
 
 # --- history.txt, and logs -----------------------------------------------------------------------
 
+_BRACE, _ESCAPE = b"{\x1b"
 _COLUMNS = re.compile(rb"(:(?:invoke|ok|fail|info))[ \t]+(\S+)[ \t]*([^\t]*)")
 _DAMAGED = re.compile(rb"(?:^|\s)\d+(?:\s+:(?:invoke|ok|fail|info)\b|\t:\w*(?:\t|$))")
 
@@ -290,7 +304,7 @@ def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
     """
     values, search, has_any = _Values(), _COLUMNS.search, False
     for number, raw in source.lines():
-        line = _message(raw) if raw[0] == 123 or 27 in raw or 0 in raw else raw
+        line = _message(raw) if raw[0] == _BRACE or _ESCAPE in raw or 0 in raw else raw
         if (found := search(line)) is None:
             found = search(line := _message(raw))
         before = line[: found.start()] if found else b""
@@ -309,7 +323,9 @@ def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
             value = None if process == b":nemesis" else values[text]
             if type(value) is str and value[:1] == "'" and kind in (b":invoke", b":ok"):
                 _require_one_word(value[1:], decoded(text))
-            yield values[process], _TYPES[kind], values[f], None, value, None, source, number
+            yield JepsenEvent(
+                values[process], _TYPES[kind], values[f], None, value, None, source, number
+            )
         except NotEdn as error:
             raise source.error(error.args[0], error.args[1], number, raw) from None
 

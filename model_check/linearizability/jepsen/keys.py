@@ -12,6 +12,8 @@ from functools import partial
 from itertools import chain
 from typing import Any
 
+from msgspec.structs import replace
+
 from model_check.linearizability.jepsen.calls import JepsenCall, event_error
 from model_check.linearizability.jepsen.edn_values import as_text, content
 from model_check.linearizability.jepsen.events import JepsenEvent, json_key
@@ -30,14 +32,12 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool | None:
     The alternative is one register whose values are pairs. Its reads name no key, and its
     compare-and-set has two values of one kind.
     """
-    open_ended = (
-        event for event in invocations if type(event[4]) is tuple and None in event[4][1:]
-    )
-    if any(e[3] is None and len(e[4]) == 2 and function_of(e[2]) == "read" for e in open_ended):
+    open_ended = (each for each in invocations if is_pair(each.value) and each.value[1] is None)
+    if any(each.key is None and function_of(each.f) == "read" for each in open_ended):
         return True  # so a value without its key is an error, and changes no other
     has_keyless_read = has_keyed_swap = has_others = False
-    for _, _, f, key, value, _, _, _ in invocations:
-        name = function_of(f)
+    for event in invocations:
+        name, key, value = function_of(event.f), event.key, event.value
         if key is None and name == "read" and value is None:
             has_keyless_read = True
         elif key is not None or not is_pair(value) or is_transaction(value):
@@ -56,23 +56,24 @@ def has_keys_of_one_kind(calls: Sequence[JepsenCall]) -> bool:
 
     Otherwise it swaps the pairs of one register. Reads of nil count only if no read gets a pair.
     """
-    values: list[Any] = [ok[4] if asked[4] is None else asked[4] for asked, _, ok, _ in calls if ok]
-    if any(ok and is_pair(ok[4]) and function_of(asked[2]) == "read" for asked, _, ok, _ in calls):
+    answered = [(call.invocation, call.ok) for call in calls if call.ok]
+    values = [ok.value if asked.value is None else asked.value for asked, ok in answered]
+    if any(is_pair(ok.value) and function_of(asked.f) == "read" for asked, ok in answered):
         values = [value for value in values if value is not None]
     if not values or not all(map(is_pair, values)):
         return False
-    has_swaps = any(function_of(call[0][2]) == "cas" for call in calls)
+    has_swaps = any(function_of(call.invocation.f) == "cas" for call in calls)
     return not has_swaps or len({is_pair(value[0]) for value in values}) == 1
 
 
 def has_named_locks(calls: Sequence[JepsenCall]) -> bool:
     """Whether all calls are of locks, and have a value: the name of a lock, or of its owner."""
     return bool(calls) and all(
-        function_of(f) in ("acquire", "release")
-        and key is None
-        and value is not None
-        and not is_pair(value)
-        for (_, _, f, key, value, *_), *_ in calls
+        function_of(asked.f) in ("acquire", "release")
+        and asked.key is None
+        and asked.value is not None
+        and not is_pair(asked.value)
+        for asked in (call.invocation for call in calls)
     )
 
 
@@ -86,27 +87,31 @@ def as_pairs(
     """
     if has_named_locks(calls):
         return [
-            (_with_value(asked, (asked[4], None)), start, ok, end)
-            for asked, start, ok, end in calls
+            replace(call, invocation=replace(call.invocation, value=(call.invocation.value, None)))
+            for call in calls
         ]
     first = next(_updates(calls, failed), None)
-    if first is None or first[3] is not None:
+    if first is None or first.key is not None:
         return calls
     split: Callable[[Any], Any] = _split_pair
     spell: Callable[[Any], Any] | None = None
     field = None
-    if type(first[4]) is dict:
-        asked = [call[0][4] for call in calls if _has_argument(call)]
-        field = _key_field(first[4], next(iter(asked), None))
-        if len(first[4]) == 1:
+    if type(first.value) is dict:
+        asked = [call.invocation.value for call in calls if _has_argument(call)]
+        field = _key_field(first.value, next(iter(asked), None))
+        if len(first.value) == 1:
             spell = (lambda key: json_key(str(content(key)))) if is_json else as_text
-            maps = (update[4] for update in _updates(calls, failed) if type(update[4]) is dict)
+            maps = (
+                update.value for update in _updates(calls, failed) if type(update.value) is dict
+            )
             if not set().union(*maps).isdisjoint(map(spell, asked)):
                 field = ""
         if field is None:
             return calls
         split = partial(_split_map, field, is_whole=not asked)
-    elif not is_pair(first[4]) or all(e[0][4] is None or is_pair(e[0][4]) for e in calls):
+    elif not is_pair(first.value) or all(
+        call.invocation.value is None or is_pair(call.invocation.value) for call in calls
+    ):
         return calls
     is_bare = _has_bare_answers(calls, split, spell)
     changed = list(filter(None, (_as_pair(call, split, spell, is_bare=is_bare) for call in calls)))
@@ -129,10 +134,11 @@ def _has_bare_answers(
         InputError: if there is such an answer, and the others do not decide.
     """
     stored: set[tuple[bool, str, str]] = set()  # whether it is appended, the key and the value
-    for (_, _, f, _, value, *_), *_ in calls:
-        if (name := function_of(f)) != "read" and (pair := split(value)):
-            new = pair[1][1] if name == "cas" and is_pair(pair[1]) else pair[1]
-            stored.add((name == "append", as_text(pair[0]), as_text(new)))
+    for update in (call.invocation for call in calls):
+        if (name := function_of(update.f)) != "read" and (pair := split(update.value)):
+            key, value = pair
+            new = value[1] if name == "cas" and is_pair(value) else value
+            stored.add((name == "append", as_text(key), as_text(new)))
 
     def is_stored(key: str, value: Any) -> bool:
         is_list = type(value) is tuple and all(
@@ -141,10 +147,11 @@ def _has_bare_answers(
         return is_list or (False, key, as_text(value)) in stored
 
     forms: dict[tuple[bool, bool], JepsenEvent] = {}  # by whether it may be bare, and keyed
-    for (_, _, f, _, asked, *_), _, ok, _ in calls:
-        if ok and None not in (asked, ok[4]) and function_of(f) == "read" and not split(asked):
-            key, pair = _bare_key(asked, spell), split(ok[4])
-            forms.setdefault((is_stored(as_text(key), ok[4]), bool(pair) and pair[0] == key), ok)
+    for call in calls:
+        f, asked, ok = call.invocation.f, call.invocation.value, call.ok
+        if ok and None not in (asked, ok.value) and function_of(f) == "read" and not split(asked):
+            key, pair = _bare_key(asked, spell), split(ok.value)
+            forms.setdefault((is_stored(as_text(key), ok.value), bool(pair) and pair[0] == key), ok)
     is_bare, is_keyed = (True, False) in forms, (False, True) in forms
     if (True, True) in forms and is_bare == is_keyed:
         raise event_error(
@@ -158,10 +165,13 @@ def _has_bare_answers(
 def _require_one_value_field(calls: Sequence[JepsenCall], key_field: str) -> None:
     """Refuse ``{:key 1 :a 5}`` beside ``{:key 1 :b 5}``: the name may or may not be data."""
     names: set[str] = set()
-    for invocation, _, ok, _ in calls:
-        event = {"read": ok, "write": invocation}.get(function_of(invocation[2]) or "")
-        if event and type(event[4]) is dict and len(event[4]) == 2:
-            names |= {name for name, value in event[4].items() if value is not None} - {key_field}
+    for call in calls:
+        name = function_of(call.invocation.f)
+        event = {"read": call.ok, "write": call.invocation}.get(name or "")
+        if event and type(event.value) is dict and len(event.value) == 2:
+            names |= {name for name, value in event.value.items() if value is not None} - {
+                key_field
+            }
             if len(names) > 1 and not names <= _VALUE_FIELDS:
                 raise event_error(
                     event,
@@ -176,10 +186,12 @@ def _may_name_the_whole(pairs: Sequence[JepsenCall], update: JepsenEvent) -> boo
     No update has such a name. A list is then read without its items, and a register with a pair
     of another key.
     """
-    if function_of(update[2]) == "append":
+    if function_of(update.f) == "append":
         return not _keys(pairs, "append") & _keys(pairs, "read")
     answered = (
-        (asked[4], ok[4]) for asked, _, ok, _ in pairs if ok and asked[4] and is_pair(ok[4])
+        (call.invocation.value, call.ok.value)
+        for call in pairs
+        if call.ok and call.invocation.value and is_pair(call.ok.value)
     )
     if all(asked[0] == answer[0] for asked, answer in answered):
         return False
@@ -190,24 +202,24 @@ def unread_key(
     calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent] = ()
 ) -> JepsenEvent | None:
     """A read with an argument, if collections are written: it may name a part of them."""
-    found = next((call[0] for call in calls if _has_argument(call) or _has_gap(call[0])), None)
-    is_nested = found and any(_is_collection(update[4]) for update in _updates(calls, failed))
+    reads = (call.invocation for call in calls if _has_argument(call) or _has_gap(call.invocation))
+    found = next(reads, None)
+    is_nested = found and any(_is_collection(update.value) for update in _updates(calls, failed))
     return found if is_nested else None
 
 
 def _updates(calls: Sequence[JepsenCall], failed: Sequence[JepsenEvent]) -> Iterator[JepsenEvent]:
     """The invocations that show how values are written, the writes first."""
     for name in ("write", "append", "cas", "add", "increment", "decrement"):
-        for event in chain((call[0] for call in calls), failed):
-            is_plain_swap = name == "cas" and is_pair(event[4]) and not is_pair(event[4][1])
-            if function_of(event[2]) == name and not is_plain_swap:
+        for event in chain((call.invocation for call in calls), failed):
+            is_plain_swap = name == "cas" and is_pair(event.value) and not is_pair(event.value[1])
+            if function_of(event.f) == name and not is_plain_swap:
                 yield event
 
 
 def _keys(pairs: Sequence[JepsenCall], function: str) -> set[str]:
-    values = (
-        asked[4] or (ok and ok[4]) for asked, _, ok, _ in pairs if function_of(asked[2]) == function
-    )
+    chosen = (call for call in pairs if function_of(call.invocation.f) == function)
+    values = (call.invocation.value or (call.ok and call.ok.value) for call in chosen)
     return {as_text(value[0]) for value in values if type(value) is tuple and value}
 
 
@@ -219,16 +231,18 @@ def _is_collection(value: Any) -> bool:
 
 def _has_argument(call: JepsenCall) -> bool:
     """Whether a call is a read that was invoked with something other than nil or its answer."""
-    (_, _, f, key, value, *_), _, ok, _ = call
-    is_given = key is None and value is not None and ok is not None and value != ok[4]
-    return is_given and function_of(f) == "read"
+    asked, ok = call.invocation, call.ok
+    is_given = (
+        asked.key is None and ok is not None and asked.value is not None and asked.value != ok.value
+    )
+    return is_given and function_of(asked.f) == "read"
 
 
 def _has_gap(invocation: JepsenEvent) -> bool:
     """Whether a read is invoked with a map that has a nil, as in ``{:id 1 :value nil}``."""
-    _, _, f, key, value, *_ = invocation
-    is_open = key is None and type(value) is dict and None in value.values()
-    return is_open and function_of(f) == "read"
+    value = invocation.value
+    is_open = invocation.key is None and type(value) is dict and None in value.values()
+    return is_open and function_of(invocation.f) == "read"
 
 
 def _key_field(written: dict[str, Any], asked: Any) -> str | None:
@@ -277,8 +291,8 @@ def _as_pair(
     ``spell`` gives a bare key the form that it has as the key of a map. ``is_bare`` is the result
     of `_has_bare_answers`.
     """
-    invocation, invoked, ok, responded = call
-    name, value, answer = function_of(invocation[2]), invocation[4], ok and ok[4]
+    invocation, ok = call.invocation, call.ok
+    name, value, answer = function_of(invocation.f), invocation.value, ok and ok.value
     asked, answered = split(value), split(answer)
     if asked is None:
         if name not in ("read", "delete") or type(value) is dict:
@@ -293,8 +307,5 @@ def _as_pair(
         if name == "read" and type(answer) in (dict, tuple):
             return None
         answered = (asked[0], answer) if asked else answer
-    return _with_value(invocation, asked), invoked, ok and _with_value(ok, answered), responded
-
-
-def _with_value(event: JepsenEvent, value: Any) -> JepsenEvent:
-    return (*event[:4], value, *event[5:])
+    ok = ok and replace(ok, value=answered)
+    return replace(call, invocation=replace(invocation, value=asked), ok=ok)

@@ -80,23 +80,24 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
     Raises:
         InputError: if one is of no known model.
     """
-    functions = {f for call in calls if type(f := call[0][2]) is str}
+    functions = {f for call in calls if type(f := call.invocation.f) is str}
     names = {each: function_of(each) for each in functions}
     has_appends = "append" in names.values()
-    oks = (ok for _, _, ok, _ in calls if ok and function_of(ok[2]) == "read")
+    oks = (call.ok for call in calls if call.ok and function_of(call.ok.f) == "read")
     is_open = has_appends or "add" in names.values()
-    read = [_bare(ok[4], is_independent) for ok in oks] if is_open else []
+    read = [_bare(ok.value, is_independent) for ok in oks] if is_open else []
     has_lists = tuple in map(type, read)
     is_set = "add" in names.values() and _is_set(calls, read, is_independent)
     lines = []
-    for invocation, invoked, ok, responded in calls:
-        client, _, f, key, value, _, _, _ = invocation
-        name, answer = names[f] if type(f) is str else None, ok and ok[4]
+    for call in calls:
+        invocation, ok = call.invocation, call.ok
+        client, f, key, value = invocation.process, invocation.f, invocation.key, invocation.value
+        name, answer = names[f] if type(f) is str else None, ok and ok.value
         try:
             if is_independent:
                 key, value, answer = _without_key(name, value, answer)
-            elif ok and ok[3] != key:
-                key = _only_key(key, ok[3])
+            elif ok and ok.key != key:
+                key = _only_key(key, ok.key)
             if answer == "false" and name in _REFUSABLE and value != answer:
                 continue  # like a :fail
             if name in ("add", "increment", "decrement") and not is_set:
@@ -108,7 +109,9 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
             client = client if type(client) is int else as_text(client).strip("\"'") or '""'
             key = key if key is None or type(key) is int else _name(key)
             lines.append(
-                (_set_line if is_set else _line)(name, client, key, value, invoked, responded)
+                (_set_line if is_set else _line)(
+                    name, client, key, value, call.invoked, call.responded
+                )
             )
         except _Unfit as error:
             raise event_error(invocation, *error.args) from None
@@ -123,8 +126,8 @@ def _is_set(calls: Sequence[JepsenCall], read: Sequence[Any], is_independent: bo
     """Whether additions go to a set, and not to a counter. The first answer of a read shows it."""
     if answers := [each for each in read if each is not None]:
         return type(answers[0]) is tuple or str(answers[0]).startswith("#{")
-    for event in (call[0] for call in calls if function_of(call[0][2]) == "add"):
-        if type(value := _bare(event[4], is_independent)) is not int:
+    for event in (call.invocation for call in calls if function_of(call.invocation.f) == "add"):
+        if type(value := _bare(event.value, is_independent)) is not int:
             return True
         if value <= 0 and read:  # otherwise both models give the same verdict
             cause = "the model is ambiguous: all reads get nil, from a counter or a set"
@@ -165,12 +168,13 @@ def _without_key(name: str | None, value: Any, answer: Any) -> tuple[Any, Any, A
         value = answer if answer is not None else (None, None)
     if not is_pair(value):
         raise _Unfit("its value is not [key value]", "add the key, or give --no-independent")
-    if is_pair(answer) and answer[0] == value[0]:
-        return value[0], value[1], answer[1]
+    key, asked = value
+    if is_pair(answer) and answer[0] == key:
+        return key, asked, answer[1]
     if answer is not None and name in ("read", "txn"):
         remedy = "correct the completion, or give --no-independent for one register"
         raise _Unfit("it is not completed with its key and a value", remedy)
-    return value[0], value[1], answer if answer == "false" and name in _REFUSABLE else None
+    return key, asked, answer if answer == "false" and name in _REFUSABLE else None
 
 
 def _only_key(invoked: Any, completed: Any) -> Any:
@@ -271,8 +275,9 @@ def _line(
 
 
 def _step(step: tuple[Any, Any, Any]) -> Any:
-    name = function_of(step[0])
+    f, key, value = step
+    name = function_of(f)
     if name not in ("read", "write"):
-        cause = f"a transaction can read and write registers, but has {step[0]}"
+        cause = f"a transaction can read and write registers, but has {f}"
         raise _Unfit(cause, "check this history with Elle")
-    return name[0], _name(step[1]), _plain(step[2])
+    return name[0], _name(key), _plain(value)

@@ -191,11 +191,12 @@ def _failed_write_hint(judged: JudgedHistory, refuted: RefutedLines) -> str:
     if not isinstance(read, GetLine) or read.result is None:
         return ""
     for failed in failed_writes(judged.history, refuted.wrong_answer_time):
-        _, _, function, _, _, _, file, line = failed.invocation
         could_succeed = failed.expected in ((), (impasse.state,))
         if could_succeed and (failed.key, failed.value) == (read.key, read.result):
+            asked = failed.invocation
+            function = abridged(str(asked.f).lstrip(":"), 40)
             return (
-                f"the {abridged(str(function).lstrip(':'), 40)} in {file.name}, line {line} has "
+                f"the {function} in {asked.source.name}, line {asked.line} has "
                 "this value, but is recorded as failed. Record an unknown outcome as info"
             )
     return ""
