@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from raft_ref.entry import OURS
 from tests.stepped.test_campaign import RUNS as MUTANT_RUNS
 from tests.support.paths import ROOT
 from tests.support.tutorials import second_part, shell, write
@@ -40,7 +41,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     home = tmp_path_factory.mktemp("installed")
     venv.create(home, symlinks=True)
     (site,) = home.glob("lib/python*/site-packages")
-    for package in project["tool"]["hatch"]["build"]["targets"]["wheel"]["packages"]:
+    for package in OURS:
         (site / package).symlink_to(ROOT / package)
     needed = [entry for entry in sys.path if Path(entry).name == "site-packages"]
     (site / "needed.pth").write_text("\n".join(needed))

@@ -13,6 +13,6 @@ __all__ = ["explored"]  # fixtures
 def test_a_browser_without_network_draws_the_run_and_the_violation(
     explored: Judgement, tmp_path: Path
 ) -> None:
-    colours = ("follower", "candidate", "leader", "alarm")
+    colours = ("t1", "t2", "alarm")  # the run has two terms
     for name, pixels in drawn_in(explored.path, colours, tmp_path):
         assert pixels > 300, f"the browser drew {pixels} pixels in the colour {name}"
