@@ -12,6 +12,7 @@ FORMS = (
     *(f"--lang {language}" for language in SKELETONS),
     *(f"--lang {language} --no-kit" for language in CHECKOUTS),
     "--lang go --threads",
+    "--program",
 )
 _SOURCES = CHECKOUTS | {
     "go": {"go.mod": "module example.com/mine\n\ngo 1.22\n", "mine.go": "package mine\n"}
@@ -23,5 +24,6 @@ def new_project(form, directory, **variables):
     words = shlex.split(form)
     with chdir(directory):
         git("init")
-        write(_SOURCES.get(words[words.index("--lang") + 1], {}))
+        if "--lang" in words:
+            write(_SOURCES.get(words[words.index("--lang") + 1], {}))
     succeed(f"raft-ref adapter new {form}", directory, **variables)

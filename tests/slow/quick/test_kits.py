@@ -11,9 +11,11 @@ from tests.support.peers import PEERS
 QUICK = [sys.executable, "-m", "model_check", "conform", "--depth=quick", "--workers=1"]
 
 
-@pytest.mark.parametrize("language", ["go", "go --threads", "python", "rust"])
-def test_the_example_of_adapter_new_conforms(language, tmp_path):
-    new_project(f"--lang {language}", tmp_path)
+@pytest.mark.parametrize(
+    "form", ["--lang go", "--lang go --threads", "--lang python", "--lang rust", "--program"]
+)
+def test_the_example_of_adapter_new_conforms(form, tmp_path):
+    new_project(form, tmp_path)
     assert succeed(QUICK, tmp_path).startswith("conforms")
 
 
