@@ -32,10 +32,11 @@ class History:
         old, new = StateFacts(step.before), StateFacts(step.after)
         led = {(step.node, new.term, step.after.log)} if new.leads else set()
         entries = _compacted(step, old, new) | new.entries
+        known = _known_commits(step, old)
         committed = {
             (index, entry, new.term)
             for index, entry in entries.items()
-            if index <= new.commit and (index > old.commit or old.entries.get(index) != entry)
+            if index <= new.commit and known.get(index) != entry
         }
         applied = {(it.index, it.entry) for it in step.outputs if isinstance(it, Apply)}
         return History(
@@ -62,6 +63,16 @@ class History:
             "SnapshotsAreCommitted": any(each.log.base not in positions for each in self.now),
         }
         return {name for name, is_violated in found.items() if is_violated}
+
+
+def _known_commits(step, old):
+    """The entries that a server already considers committed. A crash keeps only those on its disk,
+    so a restart that shows another entry as committed makes a new claim, in its new term."""
+    known = {index: entry for index, entry in old.entries.items() if index <= old.commit}
+    if isinstance(step.event, Restart) and step.before.disk:
+        stored = step.before.disk.durable.log
+        return {index: entry for index, entry in known.items() if not _lacks(stored, index, entry)}
+    return known
 
 
 def _compacted(step, old, new):

@@ -17,6 +17,7 @@ from spec.observation.evidence import (
     UNREAD_EVIDENCE,
     initial_evidence,
 )
+from spec.observation.held import held_after, merged_arrival
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rule_forms import Mismatch
@@ -72,8 +73,10 @@ def unabridged(checker, steps):
     wanted = checker.evidence | EXPIRING_EVIDENCE | READ_EVIDENCE | UNREAD_EVIDENCE
     evidence = initial_evidence(first).recording(wanted)
     server = MonitorState(1, Members.all_voting((1, 2, 3)), first, evidence, first.disk)
+    held = frozenset()
     for step in steps:
-        seen = observe(server, step.event, step.after, step.outputs, step.after.disk)
+        event, held = merged_arrival(held, step) or step.event, held_after(held, step)
+        seen = observe(server, event, step.after, step.outputs, step.after.disk)
         parts, server = [*atomic_steps(seen)], seen.after
         verdicts = ((rule, checker.check(rule, parts)) for rule in checker.rules + TIMER_RULES)
         yield [(rule.id, found) for rule, found in verdicts if isinstance(found, Mismatch)]
