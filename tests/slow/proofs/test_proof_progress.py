@@ -97,7 +97,7 @@ def test_a_mutant_of_another_feature_is_unknown(prove, mutant, obstacle):
 
 
 def test_an_unsafe_core_is_not_proved_although_it_meets_the_lemmas(prove):
-    report = prove("--mutant", "vote-not-persisted")
+    report = prove("--mutant", "commit-old-term-by-counting")
     assert (report["verdict"], report["core"]["verdict"]) == ("unknown", "violated")
     assert not report["progress"]["open"]
 
