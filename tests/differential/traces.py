@@ -17,9 +17,11 @@ from model_check.raft.mutants.node import MutantNode
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
 from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.play.player import Played, Player
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.setup import AdapterSetup
+from spec.extensions.disk.evidence import Acknowledged
 from spec.monitor.profiles import PAPER
 from tests.differential.harness import Comparison, assert_equal
 from tests.differential.local_adapter import LocalAdapter
@@ -124,10 +126,19 @@ def completed_steps(played: Played) -> AdapterReplay:
     return played.run
 
 
+def first_lost_write(run: AdapterReplay) -> int | None:
+    """The first restart, counted from 1, that loses a write on which nothing has depended."""
+    for number, step in enumerate(monitored_steps(run), start=1):
+        if step and any(isinstance(each, Acknowledged) for each in step.outputs):
+            return number
+    return None
+
+
 def compare(case: TraceCase) -> Counter[str]:
     """Both accuse the same step of breaking the same rule, or none; neither accuses the core.
 
-    A partial trace may hide a fault, but must not accuse a step that play allows.
+    A partial trace may hide a fault, but must not accuse a step that play allows. Only play allows
+    a `first_lost_write`, since these traces claim that each step's writes are durable.
     """
     played = play(case)
     assert case.mutant is not None or played.finding is None, f"play accuses the core: {played}"
@@ -137,7 +148,12 @@ def compare(case: TraceCase) -> Counter[str]:
     features, servers = case.bounds.needed_features, case.bounds.servers
     lines = [*trace_of(run, frozenset(), features)]
     whole = verdict_on(lines)
-    assert_equal(play=expected, trace=by_trace(whole, servers))
+    accused = by_trace(whole, servers)
+    if lost := first_lost_write(run):
+        assert accused is not None, "a synchronous trace may not lose a write"
+        assert_equal(lost_write=lost, trace=accused.step)
+        expected = accused
+    assert_equal(play=expected, trace=accused)
     assert whole.verdict != "inconclusive", f"a complete trace is inconclusive {whole.reason}"
     if case.hidden:
         partial = [*trace_of(run, frozenset(case.hidden), features)]

@@ -30,7 +30,7 @@ from raft_ref.tracing import (
     start_line,
     state_part,
 )
-from spec.extensions.disk.evidence import reported_members
+from spec.extensions.disk.evidence import Acknowledged, reported_members
 from spec.observation.answers import ClientAnswer
 from spec.observation.shared_log import differences
 from spec.property_forms import Step
@@ -78,7 +78,7 @@ def _lines(
         for output in step.outputs:
             if isinstance(output, AdapterSend):
                 yield send_line(step.node, _message_part(output.message))
-            elif not isinstance(output, ClientAnswer):
+            elif not isinstance(output, ClientAnswer | Acknowledged):  # no server logs these
                 yield from output_lines(step.node, output)
 
 
