@@ -115,6 +115,16 @@ def test_damage_takes_entries_or_everything_but_invents_nothing():
     assert left_by_damage(before, stored(2, None, 1)) == stored(2, 2, 1)
 
 
+def test_damage_may_cut_the_log_before_a_snapshot_whose_entries_were_still_stored():
+    before = PersistentState(3, 2, stored(3, 2, 1, 2, 2, 3).log.compacted(3))
+    for legal in (stored(3, 2, 1), stored(3, 2, 1, 2), stored(3, 2, 1, 2, 2)):
+        assert left_by_damage(before, legal) == legal
+    for replaced in (stored(3, 2, 1, 3), stored(3, 2, 1, 1, 1)):
+        assert left_by_damage(before, replaced) == before
+        assert left_by_damage(before, replaced, may_uncover=True) == replaced
+    assert left_by_damage(before, stored(3, 2, 1, 2, 2, 3, 3), may_uncover=True) == before
+
+
 def test_a_start_may_discard_only_the_entries_that_its_state_machine_holds():
     before, storage = stored(2, 2, 1, 1, 1), StorageReport(resumed_at=4)
 

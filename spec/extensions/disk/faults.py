@@ -83,11 +83,19 @@ def left_by_damage(
     It may cut its log anywhere, or discard everything. Whether that is safe depends on its later
     votes. It may not invent an entry, or keep its log and forget its term or vote. If it shows no
     disk, the cut of a file that only grows ``may_uncover`` replaced entries, of another term.
+
+    The cut may lie before the last snapshot, if the server had not yet deleted the entries that
+    the snapshot covers. Only their terms can then be compared.
     """
     if recovered == PersistentState():
         return recovered
-    after = last_common_index(stored.log, recovered.log) + 1
-    terms = {stored.log.term_at(after), recovered.log.term_at(after)}
-    is_prefix = recovered.log.last_index < after or (may_uncover and len(terms - {None}) == 2)
-    is_prefix &= recovered.log.snapshot_index <= stored.log.snapshot_index
-    return replace(stored, log=recovered.log) if is_prefix else stored
+    old, new = stored.log, recovered.log
+    after = last_common_index(old, new) + 1
+    is_cut = new.last_index < after or (
+        new.last_index < old.snapshot_index and new.last_term <= old.snapshot_term
+    )
+    terms = {old.term_at(after), new.term_at(after)}
+    is_uncovered = len(terms - {None}) == 2 or not holds_base(new, old)
+    is_left = is_cut or (may_uncover and is_uncovered)
+    is_left &= new.snapshot_index <= old.snapshot_index
+    return replace(stored, log=new) if is_left else stored
