@@ -143,7 +143,7 @@ def long_wait(process: Process) -> None:
     loop.advance(loop.now + max(silence, loop.wall_clock_lag()))
     process.settle(on_timer=True)
     if silence == _LONGEST_SILENCE:
-        streams.full_waits.update({*stuck.values()})
+        streams.full_waits.update(set().union(*stuck.values()))
     elif stuck and not any(each.is_closing() for each in stuck):
         streams.fruitless_waits += 1
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.aio.driver import AdapterError, driving, driving_source
 from tests.aio.test_clients import STORE, driving_store
+from tests.support.peers import PEERS
 
 pytestmark = pytest.mark.expensive
 
@@ -65,6 +66,24 @@ def test_only_the_raft_itself_replaces_a_dead_connection(tmp_path, name, redials
         driver.custom(1, "raft.long_wait")
         driver.event("heartbeat_timeout", 1)
         assert bool(driver.in_flight) == redials
+
+
+def test_the_waits_for_a_call_without_a_timeout_end_although_other_calls_are_answered(tmp_path):
+    """Each wait brings an election, so endless waits would stall a working cluster."""
+    with driving(tmp_path, PEERS / "threaded_raft/adapter.py", "XmlRpc") as driver:
+        driver.init()
+        driver.custom(1, "raft.dead_connections")
+        driver.event("election_timeout", 1)
+        driver.take(1, to=3)  # the request is lost, and its call hangs for ever
+        driver.settle()
+        waits = 0
+        while "raft.long_wait" in offers(driver, 1) and waits < 20:
+            driver.custom(1, "raft.long_wait")
+            driver.settle()
+            driver.event("election_timeout", 2)
+            driver.settle()
+            waits += 1
+    assert 0 < waits < 20
 
 
 def test_a_request_may_leave_after_its_entries_are_compacted(tmp_path):

@@ -148,12 +148,21 @@ class Connection(StreamTransport):
             self._last.packet["end"] = True
         self._last = None
 
+    def wait_keys(self) -> tuple[object, ...]:
+        """The keys under which `Streams.full_waits` counts a wait for this connection.
+
+        Its kind of request bounds the waits if new calls keep hanging. Its own key bounds them if
+        it hangs for ever while other calls of that kind are answered.
+        """
+        return (self,) if self.is_dead else (self, self.asked)
+
     def receive(self, message: Message) -> None:
         """Pass a frame to the protocol."""
         packet, call_soon = message.packet, self._outbox.loop.call_soon
         if self.is_dead:
             return
-        self._streams.full_waits.pop(self.asked, None)
+        for key in self.wait_keys():
+            self._streams.full_waits.pop(key, None)
         greeting = [] if self._received else packet["greeting"]
         self._has_gap |= packet["number"] != self._received + len(greeting) + 1
         self._received = packet["number"]
@@ -244,7 +253,7 @@ class Streams:
         """The kinds of requests that the Raft has given up by itself since then."""
         self.fruitless_waits = 0
         self.full_waits = Counter[object]()
-        """The longest waits so far, for each dead connection and each kind of request."""
+        """The longest waits so far, for each connection and each kind of request."""
 
     def note_opened(self, connection: Connection, link: Link) -> None:
         """Note a connection to another server."""
@@ -314,8 +323,11 @@ class Streams:
             return connection.has_swallowed or connection.awaits_reply()
         return self.is_silent and connection.awaits_reply() and connection.asked not in self.timed
 
-    def stuck(self) -> dict[Connection, object]:
-        """The connections that more time may still end, each with its key in `full_waits`."""
+    def stuck(self) -> dict[Connection, tuple[object, ...]]:
+        """The connections that more time may still end, each with its keys in `full_waits`."""
         stuck = filter(self._is_stuck, self.dialed()) if self.is_silent else ()
-        keys = {each: each if each.is_dead else each.asked for each in stuck}
-        return {each: key for each, key in keys.items() if self.full_waits[key] < _MOST_FULL_WAITS}
+        return {
+            each: each.wait_keys()
+            for each in stuck
+            if all(self.full_waits[key] < _MOST_FULL_WAITS for key in each.wait_keys())
+        }
