@@ -47,7 +47,8 @@ def test_the_workflow_of_a_core_fails_only_for_a_bug(is_broken, tmp_path, monkey
     if is_broken:
         artifact = tmp_path / re.findall(r"path: ~/(\S+)", workflow.read_text())[0]
         (of_check,), (of_proof,) = artifact.glob("*/1.json"), artifact.glob("*/1.py")
-        assert run(["check", "replay", str(of_check)]) == 1
+        # In a new process, since this one has cached the other test's mine.py.
+        assert attempt(["raft-ref", "check", "replay", of_check], project).returncode == 1
         assert "RESTART-VOTE" in attempt([sys.executable, of_proof], project).stdout
 
 
