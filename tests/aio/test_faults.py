@@ -68,7 +68,10 @@ def test_only_the_raft_itself_replaces_a_dead_connection(tmp_path, name, redials
         assert bool(driver.in_flight) == redials
 
 
-def test_the_waits_for_a_call_without_a_timeout_end_although_other_calls_are_answered(tmp_path):
+@pytest.mark.parametrize("stays_silent", [False, True], ids=["one lost request", "a silent peer"])
+def test_the_waits_for_calls_without_a_timeout_end_although_others_are_answered(
+    tmp_path, stays_silent
+):
     """Each wait brings an election, so endless waits would stall a working cluster."""
     with driving(tmp_path, PEERS / "threaded_raft/adapter.py", "XmlRpc") as driver:
         driver.init()
@@ -79,6 +82,8 @@ def test_the_waits_for_a_call_without_a_timeout_end_although_other_calls_are_ans
         waits = 0
         while "raft.long_wait" in offers(driver, 1) and waits < 20:
             driver.custom(1, "raft.long_wait")
+            if stays_silent:
+                driver.take(1, to=3)
             driver.settle()
             driver.event("election_timeout", 2)
             driver.settle()

@@ -151,10 +151,10 @@ class Connection(StreamTransport):
     def wait_keys(self) -> tuple[object, ...]:
         """The keys under which `Streams.full_waits` counts a wait for this connection.
 
-        Its kind of request bounds the waits if new calls keep hanging. Its own key bounds them if
-        it hangs for ever while other calls of that kind are answered.
+        Its peer and kind of request bound the waits if each new call to that peer hangs. Its own
+        key bounds them if it hangs for ever while such calls are answered.
         """
-        return (self,) if self.is_dead else (self, self.asked)
+        return (self,) if self.is_dead else (self, (self.peer, self.asked))
 
     def receive(self, message: Message) -> None:
         """Pass a frame to the protocol."""
@@ -253,7 +253,7 @@ class Streams:
         """The kinds of requests that the Raft has given up by itself since then."""
         self.fruitless_waits = 0
         self.full_waits = Counter[object]()
-        """The longest waits so far, for each connection and each kind of request."""
+        """The longest waits so far, by the `Connection.wait_keys`."""
 
     def note_opened(self, connection: Connection, link: Link) -> None:
         """Note a connection to another server."""
