@@ -154,6 +154,28 @@ def test_a_finding_behind_a_long_run_is_not_lost(world, tmp_path):
     assert [cause.worst.run.seed for cause in result.causes] == [SEEDS[1]]
 
 
+def test_a_run_that_is_killed_at_an_early_stop_is_no_longer_named(world, tmp_path):
+    program = world(forgetting().given())
+    # The second run hangs, and the first waits until it has begun.
+    which, begun = "$RAFT_REF_LAB_CALM/$RAFT_REF_LAB_SEED", f"$TMPDIR/seed-{SEEDS[1]}.txt"
+    prefix(program, f"[ {which} = 0/{SEEDS[1]} ] && echo hangs && exec sleep 600")
+    waits = f"until [ -s {begun} ]; do sleep 0.1; done"
+    prefix(program, f'[ {which} = 0/{SEEDS[0]} -a -z "$RAFT_REF_LAB_SCHEDULE" ] && {waits}')
+    named = []
+    wanted = search.ThreadedSearch(
+        harness=Harness((str(program), "--", "adapter"), is_world=True),
+        unusual=frozenset(),
+        runs=2,
+        seed=9,
+        workers=2,
+        keep=tmp_path,
+        stop_at_first=True,
+        before_shortening=lambda _: named.append([*tmp_path.rglob("*.activity")]),
+    )
+    search.search_runs(wanted, Deadline())
+    assert named == [[]]
+
+
 @pytest.mark.parametrize(("of_base", "code", "runs"), [(healthy, 1, 1), (forgetting, 0, 3)])
 def test_a_finding_is_compared_while_there_is_time(
     of_base, code, runs, world, base, report, monkeypatch

@@ -52,5 +52,11 @@ def naming_long_runs(
         watcher.join()
 
 
+def forget_runs(directory: Path) -> None:
+    """Stop naming the runs below ``directory``. A killed worker cannot remove its run's file."""
+    for file in [*directory.rglob(f"*.{ACTIVITY}")]:
+        file.unlink(missing_ok=True)
+
+
 def _described(file: Path) -> str:
     return f"{file.stem.replace('-', ' ')} {file.read_text().strip() or 'is running'}"

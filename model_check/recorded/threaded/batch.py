@@ -15,6 +15,7 @@ from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline, enforced, interrupts_deferred
 from model_check.kernel.worker_processes import workers
+from model_check.recorded.runner.activity import forget_runs
 from model_check.recorded.runner.series import RunProgress
 from model_check.recorded.threaded.against import FrequencyComparison
 from model_check.recorded.threaded.calm import long_value_doubt
@@ -69,6 +70,7 @@ class Batch:
         untaken: dict[int, Future[HarnessRun]] = {}
         try:
             with enforced(deadline), ExitStack() as stack:
+                stack.callback(forget_runs, self._directory)
                 pool = stack.enter_context(workers(search.workers)) if search.workers > 1 else None
                 runner = Runner(search, self._directory, pool, deadline)
                 if search.base:
