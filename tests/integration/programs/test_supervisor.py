@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -11,9 +12,11 @@ from dataclasses import replace
 import psutil
 import pytest
 
-from model_check.recorded.threaded.runs import RefusedSettings, run_and_check
+from model_check.recorded.threaded.runs import RefusedSettings, RunManner, run_and_check
+from model_check.recorded.threaded.world.notes import RunSchedule
 from tests.support.linux_programs import python
 
+SECOND = 10**9
 SURROUNDINGS = python("""
     import os, random, socket, threading, time, uuid
     order = []
@@ -36,6 +39,30 @@ def test_a_seed_repeats_threads_clocks_and_random_numbers(supervised):
     first, again, other = (supervised(*SURROUNDINGS, seed=seed).lines for seed in (1, 1, 2))
     assert first == again
     assert all(own != foreign for own, foreign in zip(first[1:], other[1:], strict=True))
+
+
+def test_real_time_does_not_change_the_random_pauses(harness, tmp_path):
+    """In each real second, the supervisor looks at the thread that computes."""
+    program = python("""
+        import select, socket, sys, time
+        server = socket.create_server(("", 8000))
+        time.sleep(1)
+        for _ in range(200):
+            sum(range(int(sys.argv[1])))
+            select.select([], [], [], 0)
+            print("step at", time.monotonic())
+        time.sleep(9999)
+        """)
+    pauses = {"Sleep": 0.5, "Longest": SECOND // 1000}
+    fault = {"at": SECOND // 2, "kind": "pauses", "lasts": 2 * SECOND, "pauses": pauses}
+    manner = RunManner(RunSchedule(3 * SECOND, (fault,)), is_detailed=True)
+
+    def times_with(size):
+        options = {"command": json.dumps([*program, size])}
+        run = run_and_check(harness, 0, tmp_path, frozenset(), options, manner)
+        return re.findall("step at (.*)", run.files["harness"].read_text())
+
+    assert times_with("0001000") == times_with("2000000") != []
 
 
 @pytest.mark.skipif(not shutil.which("g++"), reason="needs g++")
@@ -155,6 +182,11 @@ def test_a_program_cannot_reach_a_real_socket(supervised):
             "ends after its system call openat has failed, which is not modelled in that form",
         ),
         ("while True: pass", "computes for 5s without a system call: the loop is endless"),
+        (  # the supervisor itself has been busy before
+            "import os\nfor _ in range(50_000): os.getpid()\nwhile True: pass",
+            "computes for 5s without a system call",
+        ),
+        ("kept = b'x' * (2100 << 20)\nwhile True: pass", "uses more than 2 GiB of memory"),
     ],
 )
 def test_what_is_not_modelled_is_no_finding(supervised, code, reason):

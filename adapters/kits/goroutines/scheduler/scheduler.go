@@ -69,6 +69,9 @@ func Limit(settings Settings) {
 	limitGrowth(cmp.Or(settings.Memory, 256<<20))
 }
 
+// IgnoreSpins stops the watch for loops, which takes the process's timer of real time; see setitimer(2).
+func IgnoreSpins() { limitSpin(0) }
+
 var (
 	inMain      bool
 	mainSeed    uint64

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"runtime"
+	"slices"
+	"strconv"
 	"syscall"
 	"time"
 	"unsafe"
@@ -57,7 +59,8 @@ func (r *registers) load(number uint64, given ...uint64) {
 var (
 	order = binary.LittleEndian
 	// earlyStops has the new threads that have stopped before their parents have reported them.
-	earlyStops = map[int]bool{}
+	// Removing them from a map would draw from the seed.
+	earlyStops = make([]int, 0, 64)
 	// running is the thread that has run last.
 	running *thread
 	// ownProcessor is the mask with the processor of the supervisor and all its threads.
@@ -103,6 +106,7 @@ func prepareTracing() {
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), 0, uintptr(unsafe.Pointer(&action)), 8)
 	action.flags &^= restartsCalls
 	raw(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGALRM), uintptr(unsafe.Pointer(&action)), 0, 8)
+	scheduler.IgnoreSpins()
 	eachSecond := [2]syscall.Timeval{{Sec: 1}, {Sec: 1}}
 	raw(syscall.SYS_SETITIMER, 0, uintptr(unsafe.Pointer(&eachSecond)))
 }
@@ -138,9 +142,11 @@ func (t *thread) resume(request int) (isEvent bool) {
 }
 
 // awaitStop waits for the running thread. If that has ended, it does not return.
+//
+// Real time decides which branches run, so they must neither allocate nor pass a point of the scheduler.
 func (t *thread) awaitStop() (status syscall.WaitStatus) {
 	var began time.Duration
-	for !earlyStops[t.tid] {
+	for !slices.Contains(earlyStops, t.tid) {
 		tid, _, errno := syscall.RawSyscall6(syscall.SYS_WAIT4, ^uintptr(0), uintptr(unsafe.Pointer(&status)), syscall.WALL, 0, 0, 0)
 		switch {
 		case errno == syscall.EINTR && t.residentBytes() > memoryLimit:
@@ -163,23 +169,34 @@ func (t *thread) awaitStop() (status syscall.WaitStatus) {
 		case int(tid) == t.tid:
 			return status
 		default:
-			earlyStops[int(tid)] = true
+			earlyStops = append(earlyStops, int(tid))
 		}
 	}
-	delete(earlyStops, t.tid)
+	earlyStops = slices.DeleteFunc(earlyStops, func(tid int) bool { return tid == t.tid })
 	return status
 }
 
+// residentBytes returns the memory that the thread's process uses; see proc_pid_statm(5).
+// Packages os and fmt would take locks, at which the scheduler draws from the seed.
 func (t *thread) residentBytes() int {
-	var mapped, resident int
-	fmt.Sscan(t.proc("statm"), &mapped, &resident)
-	return resident * page
+	var name, text [128]byte
+	_ = append(strconv.AppendInt(append(name[:0], "/proc/"...), int64(t.tid), 10), "/statm"...)
+	file, _, errno := syscall.RawSyscall6(syscall.SYS_OPENAT, 0, uintptr(unsafe.Pointer(&name)), syscall.O_RDONLY, 0, 0, 0)
+	if errno != 0 {
+		return 0
+	}
+	syscall.RawSyscall6(syscall.SYS_READ, file, uintptr(unsafe.Pointer(&text)), uintptr(len(text)), 0, 0, 0)
+	syscall.RawSyscall6(syscall.SYS_CLOSE, file, 0, 0, 0, 0, 0)
+	_, afterMapped, _ := bytes.Cut(text[:], []byte(" "))
+	resident, _, _ := bytes.Cut(afterMapped, []byte(" "))
+	pages, _ := strconv.Atoi(string(resident))
+	return pages * page
 }
 
 func (p *process) processorTime() time.Duration {
 	const scheduled = 2 // CPUCLOCK_SCHED
 	var used syscall.Timespec
-	raw(syscall.SYS_CLOCK_GETTIME, uintptr(^p.pid<<3|scheduled), uintptr(unsafe.Pointer(&used)))
+	syscall.RawSyscall6(syscall.SYS_CLOCK_GETTIME, uintptr(^p.pid<<3|scheduled), uintptr(unsafe.Pointer(&used)), 0, 0, 0, 0)
 	return time.Duration(used.Nano())
 }
 

@@ -45,11 +45,14 @@ var (
 )
 
 // RaftrefLimitSpin ends the process once it computes for so many nanoseconds without a break.
+// A limit of 0 stops the ticks and the samples.
 func RaftrefLimitSpin(limit int64) {
-	raftrefSpin.limit = limit/(1000*raftrefTick) + 1
 	var timer itimerval
-	timer.it_interval.set_usec(raftrefTick)
-	timer.it_value = timer.it_interval
+	if raftrefSpin.limit = 0; limit > 0 {
+		raftrefSpin.limit = limit/(1000*raftrefTick) + 1
+		timer.it_interval.set_usec(raftrefTick)
+		timer.it_value = timer.it_interval
+	}
 	setitimer(_ITIMER_VIRTUAL, &timer, nil)
 }
 
