@@ -54,6 +54,15 @@ def test_a_message_a_variable_and_a_text_are_no_state(statement):
     assert named("TERM-MONOTONIC", {"a": statement}, (1, "a")) == []
 
 
+@pytest.mark.parametrize(
+    "condition", ["if reply.VoteGranted {}", "switch kind { case RequestVoteResponse: }"]
+)
+def test_the_condition_on_the_last_vote_is_named_after_the_win(condition):
+    code = {"wins": "r.role = Leader", "counts": condition, "earlier": "if granted {}"}
+    assert named("ELECT-QUORUM", code, (1, "earlier"), (1, "counts wins")) == ["wins", "counts"]
+    assert named("ELECT-QUORUM", code, (1, "earlier"), (1, "wins")) == ["wins"]
+
+
 def test_the_last_writer_at_the_guilty_server_is_named():
     code = dict.fromkeys(("early", "late", "other"), "r.commitIndex = min(a, b)")
     assert named("COMMIT-CLAIMED", code, (1, "early"), (1, "late"), (2, "other")) == ["late"]

@@ -86,6 +86,11 @@ _VOTES = [it._replace(window="any server") for it in (_COMPARES, _GRANTS._replac
 _TAKES_OFFICE = r"[._]\w*(?:become|to)_?leader\(", _assigns("state|role", r"(?=[\w.:'\"]*leader)")
 _WINS = [Effect("makes the server leader", it) for it in _TAKES_OFFICE]
 _WINS_ALONE = [it._replace(window="any server", alone=_assigns(_VOTE)) for it in _WINS]
+_TALLIES = Effect(
+    "decides whether a vote counts",
+    "(?:if|case).*(?:grant|vote_?re[ps])",
+    along="|".join(_TAKES_OFFICE),
+)
 # Replication.
 _SPLICES = _assigns(_LOG, r"(?=.*[\[(+])") + rf"|(?:{_LOG})(?:\[.*\]|\+)=(?!=)"
 _CHANGES_LOG = (
@@ -139,7 +144,7 @@ _TOPICS = (
     Topic("COMMIT-.*", _COMMITTING, [_COMMITS]),
     Topic("LeaderCompleteness", f"{_COMMITTING}|vote", [*_ALONE, *_VOTES]),
     Topic("StateMachineSafety", f"{_COMMITTING}|append|restor", [*_ALONE, _OBEYS, *_VOTES]),
-    Topic("ELECT-.*", _ELECTING, _WINS),
+    Topic("ELECT-.*", _ELECTING, [*_WINS, _TALLIES]),
     Topic("ElectionSafety", _ELECTING, [*_WINS_ALONE, _VOTES[1], *_WINS]),
     Topic("VOTE-ONCE", "vote|append", [_CLEARS, _GRANTS]),
     Topic(".*VOTE-UP-TO-DATE", "vote|append", [_COMPARES, _GRANTS]),
