@@ -111,6 +111,10 @@ def test_a_call_survives_a_move_of_the_stack(said):
     assert said("deep") == [None, None]
 
 
+def test_a_signal_does_not_change_the_order_of_a_listing(said):
+    assert said("often") == [["0"], ["0"]]
+
+
 def test_devices_stay_writable(said):
     assert said("print")[0] == ["<nil>"]
 

@@ -84,6 +84,10 @@ func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	}
 	batch := c.Buffer()
 	if count > 0 {
+		// A signal ends the kernel's batch early, and real time must not decide where.
+		for more := 1; more > 0; count += uintptr(max(more, 0)) {
+			more, _ = syscall.ReadDirent(c.Descriptor(), batch[count:])
+		}
 		copy(batch, bytes.Join(sortedEntries(batch[:count]), nil))
 		if d.isPrivate && !settings.IsFirstModel {
 			d.realEntries = realEntries(d.path)

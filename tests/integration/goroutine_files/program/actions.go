@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -81,6 +82,7 @@ var actions = map[string]func(arguments []string){
 		}
 	},
 	"tour":  tour,
+	"often": listOften,
 	"deep":  func([]string) { descend(3000) },
 	"print": func([]string) { say(fmt.Sprint(os.WriteFile("/dev/null", []byte("x"), 0))) },
 
@@ -145,6 +147,22 @@ func tour([]string) {
 		say(fmt.Sprint(name, " ", info.ModTime().UnixNano()))
 		return err
 	}))
+}
+
+// listOften says how many listings of a directory are out of order. It takes so long that the runtime's signals begin.
+func listOften([]string) {
+	dir, unsorted := must(os.MkdirTemp("", "")), 0
+	for number := range 200 {
+		write(fmt.Sprint(dir, "/", number*7%200), "")
+	}
+	for range 2000 {
+		file := must(os.Open(dir))
+		if !slices.IsSorted(must(file.Readdirnames(0))) {
+			unsorted++
+		}
+		check(file.Close())
+	}
+	say(strconv.Itoa(unsorted))
 }
 
 // descend makes calls with buffers on the stack at every depth, so that it moves during some.
