@@ -12,7 +12,7 @@ from tests.regenerate.findings import library_recording_of, replayed_by
 
 def without_lines(recording):
     """A panic names a line of the adapter, which a new comment moves."""
-    return re.sub(rb"adapter\.rs:\d+", b"adapter.rs", recording)
+    return re.sub(rb"(adapter|ready)\.rs:\d+", rb"\1.rs", recording)
 
 
 @pytest.mark.parametrize("name", [*filter(replayed_by, finding_files())])
