@@ -29,11 +29,14 @@ def test_no_correct_run_is_accused(batch):
     assert reached["inconclusive"] < RUNS // 5, reached
 
 
-@pytest.mark.parametrize(("is_one_way", "least"), [(False, 128), (True, 127)])
+@pytest.mark.parametrize(("is_one_way", "least"), [(False, 126), (True, 127)])
 def test_most_bugs_are_found_also_with_noise(is_one_way, least):
     wires = {bug: found for bug in BUGS if (found := wire_of(bug, is_one_way=is_one_way))}
     assert [it for it, each in wires.items() if verdicts_with_noise(each, 20) != {"violates"}] == []
     assert len(wires) >= least
+    # A correct candidate with an asynchronous disk also asks for votes before its term is stored.
+    look_legal = {"vote-requested-before-own-is-durable", "votes-requested-with-earlier-write"}
+    assert look_legal <= {*BUGS} - wires.keys()
 
 
 @pytest.mark.parametrize("seed", [0, 2, 4, 10])
