@@ -177,7 +177,7 @@ def entries_acknowledged_before_durable(
     breaks="ACK-DURABLE",
     bounds=_script("write 3, write 3, write 1, timeout 1, write 1, write 3, write 5"),
     eager=True,
-    beam=Beam(width=150, seed=4),
+    beam=Beam(width=2000),
 )
 def entries_stored_before_their_term(
     disk: AsyncDisk, persistent: PersistentState, messages: tuple[Message, ...]
@@ -202,7 +202,7 @@ def entries_stored_before_their_term(
     seen_in="etcd-io/raft: why stableTo compares the term as well as the index",
     bounds=_script("write 1, timeout 1, write 1, write 3, write 5"),
     eager=True,
-    beam=Beam(width=60, seed=1),
+    beam=Beam(width=1000),
 )
 def acknowledged_once_index_is_durable(
     disk: AsyncDisk,

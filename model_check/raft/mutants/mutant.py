@@ -95,7 +95,7 @@ class Mutant:
     eager: bool = False
     """Whether finding it in time needs eager sends; the run may then not be the shortest."""
     beam: Beam | None = None
-    """The beam search that finds it, if a complete search takes too long."""
+    """If a complete search takes too long: a beam so wide that it needs no lucky seed."""
     substitutions: tuple[Substitution, ...] = ()
     crash_leaves: CrashLeaves | None = None
     after_write: AfterWrite | None = None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -31,6 +32,13 @@ WIDER = {"snapshot-acknowledged-before-write": MUTANTS["replies-bypass-snapshot-
 @pytest.mark.parametrize("name", MUTANTS)
 def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     assert_expected_verdict(MUTANTS[name])
+
+
+@pytest.mark.parametrize("name", [name for name, each in MUTANTS.items() if each.beam])
+def test_a_beam_finds_its_mutant_with_another_seed(name):
+    """Any change to the numbering of states acts as a new seed, so the seed must not matter."""
+    mutant = MUTANTS[name]
+    assert_expected_verdict(replace(mutant, beam=replace(mutant.beam, seed=mutant.beam.seed + 1)))
 
 
 ALONE = {
@@ -81,11 +89,11 @@ def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
     bounds: Bounds, beam: Beam | None
 ) -> None:
     """If a beam search finds the mutant, the same search finds nothing on the core."""
-    means = Means(eager=True, forget=True)
-    if beam is not None:
-        means = Means(eager=True, beam=beam, workers=WORKERS_OF_BEAM)
-    found = check(Setup(bounds=bounds), Budget(max_states=MOST_STATES), means).exploration
-    is_cut = MOST_STATES is not None and found.orbits >= MOST_STATES
+    means, most_states = Means(eager=True, forget=True), MOST_STATES
+    if beam is not None:  # a limit could end the beam above the depth of the bug
+        means, most_states = Means(eager=True, beam=beam, workers=WORKERS_OF_BEAM), None
+    found = check(Setup(bounds=bounds), Budget(max_states=most_states), means).exploration
+    is_cut = most_states is not None and found.orbits >= most_states
     assert found.verdict == ("inconclusive" if is_cut or beam is not None else "holds")
 
 
