@@ -7,6 +7,7 @@ if a mutant is neither killed nor explained here, or if an explanation applies t
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -108,6 +109,8 @@ def main() -> int:
     """Run mutmut, and print the score and the mutants that were not killed."""
     with TemporaryDirectory() as directory, chdir(directory):
         copy_for_mutmut(Path(directory))
+        # Each of the many runs of pytest cleans its temporary root, so no other run may share it.
+        os.environ["PYTEST_DEBUG_TEMPROOT"] = directory
         return _score()
 
 
