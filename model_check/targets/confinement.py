@@ -21,6 +21,7 @@ from functools import cached_property
 from pathlib import Path
 
 from model_check.targets.errors import WriteDenied
+from model_check.targets.go_settings import go_settings
 from model_check.targets.processes import run_tool
 from raft_ref.files import landlock
 from raft_ref.files.text import abridged
@@ -76,7 +77,7 @@ class Confinement:
         return [self.place, *caches]
 
     def _caches(self) -> Iterator[Path]:
-        settings = _go_settings() | {name: value for name, value in os.environ.items() if value}
+        settings = go_settings()
         needed = {name for manifest in self.manifests for name in _MADE_FOR.get(manifest, ())}
         for (variable, default), names in _CACHES.items():
             folder = os.path.expanduser(settings.get(variable, default).partition(os.pathsep)[0])
@@ -132,12 +133,3 @@ def maven_repository() -> Path:
 
 def _shared_temporary() -> tuple[str, ...]:
     return tempfile.gettempdir(), "/tmp", "/var/tmp", landlock.SHARED_MEMORY  # noqa: S108
-
-
-def _go_settings() -> dict[str, str]:
-    """Return the settings that ``go env -w`` has stored."""
-    folder = os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")
-    with suppress(OSError):
-        text = os.fsdecode(Path(os.environ.get("GOENV") or f"{folder}/go/env").read_bytes())
-        return dict(re.findall(r"(?m)^(GO\w+)=(.+)", text))
-    return {}

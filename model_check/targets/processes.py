@@ -12,6 +12,7 @@ from pathlib import Path
 from threading import Thread, current_thread, main_thread
 
 from raft_ref.files import landlock
+from raft_ref.files.text import without_credentials
 
 
 def run_tool(
@@ -23,6 +24,7 @@ def run_tool(
 ) -> tuple[int, str]:
     """Run ``command`` in ``directory``, and return its exit code and all that it has printed.
 
+    The output lacks the credentials in URLs, since it may be shown or saved.
     Where there is Landlock, it can change only the ``writable`` paths, if any are given. An
     interrupt or a hangup kills the tool together with the compilers that it has started.
     """
@@ -58,7 +60,7 @@ def run_tool(
                 with starting.result() as process:
                     kill_group(process)
             raise
-    return starting.result().returncode, output.decode(errors="replace")
+    return starting.result().returncode, without_credentials(output.decode(errors="replace"))
 
 
 class _Hangup(BaseException):

@@ -1,36 +1,28 @@
 """Builds the world and the supervisor, which run a Raft that is a Linux program.
 
 Both are Go programs of the kit for goroutines, and are built once for all projects. The user needs
-no Go for that: unless a fitting release is installed, raft-ref downloads it from Go's module
-proxy, as the go command itself would.
+no Go for that: unless a fitting release is installed, `go_download` gets one.
 """
 
 from __future__ import annotations
 
 import hashlib
-import os
-import platform
-import re
 import shutil
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from io import BytesIO
 from pathlib import Path
-from urllib.request import urlopen
-from zipfile import ZipFile
 
 from model_check.adapters.kits import GOROUTINES, kit_files, update_file
 from model_check.targets.cache import BuildCache, writing_to_cache
 from model_check.targets.errors import TargetError
 from model_check.targets.go import GoInstallation, GoUnusable, find_go
-from model_check.targets.go_overlay import RELEASES, SUPPORTED, TESTED_TOOLCHAIN, make_overlay
+from model_check.targets.go_download import downloaded_go
+from model_check.targets.go_overlay import RELEASES, make_overlay
 from model_check.targets.toolchain import CompileError
 from raft_ref.files.text import abridged
 
 _PACKAGES = {"world": "./world", "supervisor": "./supervisor/main"}
-_TOOLCHAIN = f"v0.0.1-{TESTED_TOOLCHAIN}.linux-amd64"
-_TOOLCHAIN_SHA256 = "af4c06478303fdd1bfb335fab86c7ccb9b12e529044a946a16a1c4bcc779f8d7"
 
 
 def built_supervisor(say: Callable[[str], None]) -> Path:
@@ -74,36 +66,6 @@ def _compiled(go: GoInstallation, files: dict[str, str], work: Path) -> Path:
 def _fitting_go(work: Path, say: Callable[[str], None]) -> GoInstallation:
     """Return the installed Go if the kit's patches fit it, and else a downloaded one."""
     with suppress(GoUnusable):
-        if f"1.{(go := find_go(work, may_switch=False)).minor}" in RELEASES:
+        if f"1.{(go := find_go(work)).minor}" in RELEASES:
             return go
-    root = work / TESTED_TOOLCHAIN
-    if not root.exists():
-        say(f"downloading {TESTED_TOOLCHAIN} to build the supervisor (76 MB, once)")
-        partial = work / "download"
-        with ZipFile(BytesIO(_downloaded_toolchain())) as archive:
-            archive.extractall(partial)
-        unpacked = partial / f"golang.org/toolchain@{_TOOLCHAIN}"
-        for program in *unpacked.glob("bin/*"), *unpacked.glob("pkg/tool/*/*"):
-            program.chmod(0o755)
-        for manifest in unpacked.rglob("_go.mod"):  # a module's archive can have no other module
-            manifest.rename(manifest.with_name("go.mod"))
-        unpacked.rename(root)
-    return GoInstallation(root / "bin/go", root, TESTED_TOOLCHAIN, "linux", "amd64")
-
-
-def _downloaded_toolchain() -> bytes:
-    remedy = f"install Go {SUPPORTED}, with which raft-ref builds its supervisor"
-    proxies = re.findall(
-        r"https?://[^,|]+", os.environ.get("GOPROXY") or "https://proxy.golang.org"
-    )
-    if platform.machine() != "x86_64" or not proxies:
-        raise TargetError(f"there is no fitting Go, and none can be downloaded: {remedy}")
-    url = f"{proxies[0].rstrip('/')}/golang.org/toolchain/@v/{_TOOLCHAIN}.zip"
-    try:
-        with urlopen(url, timeout=60) as answer:  # noqa: S310 - only HTTP
-            data: bytes = answer.read()
-    except OSError as error:
-        raise TargetError(f"cannot download Go ({error}): check GOPROXY, or {remedy}") from None
-    if hashlib.sha256(data).hexdigest() != _TOOLCHAIN_SHA256:
-        raise TargetError(f"the download of Go has a wrong checksum: check GOPROXY, or {remedy}")
-    return data
+    return downloaded_go(work, say)

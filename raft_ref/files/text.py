@@ -10,6 +10,19 @@ from itertools import islice
 _COMMAND = re.compile(r"(?<!\S):(?=:[A-Za-z][\w-]*(?:::| ))|#(?=#(?:vso)?\[)")
 """The first character of what a CI runner takes for a command: ::error::, ##[error]. The first form
 counts at the beginning of a line, which any word may reach when the text is wrapped."""
+_CREDENTIALS = re.compile(r"(?<=://)(?:[^/\s]*|[^/\s:]+:(?!\d+/)[^\s,|@]*)@")
+"""A URL's user and password. The second form is a password with a slash, which is no port."""
+_UNPARSED_URL = re.compile(r'((?:parse|invalid port) \\?")(?:\w+://|:)[^"\\]*')
+"""What Go quotes of a URL that such a password has made invalid."""
+
+
+def without_credentials(text: str) -> str:
+    """``text`` without the user and password of any URL. A token may stand in place of either.
+
+    >>> without_credentials("GET https://me:p@ss@host:80/mod/@v/list, https://token@host")
+    'GET https://***@host:80/mod/@v/list, https://***@host'
+    """
+    return _UNPARSED_URL.sub(r"\1***", _CREDENTIALS.sub("***@", text))
 
 
 def printable(text: str) -> str:
