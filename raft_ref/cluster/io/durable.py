@@ -63,11 +63,11 @@ def sync_names(directory: Path) -> None:
             sync(parent)
 
 
-def write_durably(path: Path, content: str | bytes, mode: int = 0o644) -> None:
-    """Write a small file, whole or not at all. Raises `OSError`."""
+def write_durably(path: Path, content: str | bytes) -> None:
+    """Write a small, private file, whole or not at all. Raises `OSError`."""
     new = beside(path, ".new")
     new.unlink(missing_ok=True)
-    with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
+    with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
         file.write(content.encode() if isinstance(content, str) else content)
         file.flush()
         sync_open(file.fileno())

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import Self, TypeVar
@@ -25,7 +27,7 @@ from raft_ref.cluster.io.local_settings import (
 )
 from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.secret import read_password
-from raft_ref.cluster.io.server_process import ServiceError
+from raft_ref.cluster.io.server_process import PARENT, ServiceError
 from raft_ref.cluster.io.settings import (
     Address,
     Options,
@@ -90,14 +92,15 @@ class Member:
         return self.is_running and not self._is_suspended
 
     def start(self) -> None:
-        """Start the process, unless it runs."""
+        """Start the process, unless it runs. It stops when this process ends."""
         if self.is_running:
             return
         self._is_suspended = False
-        with (self.path.parent / LOG).open("ab") as log:
+        with open(self.path.parent / LOG, "ab", opener=partial(os.open, mode=0o600)) as log:
             # In a session of its own, it does not get Ctrl-C: this process does, and then stops it.
             self._process = self.launch(
                 [sys.executable, "-m", "raft_ref.cluster", str(self.path), *self._options],
+                env=os.environ | {PARENT: str(os.getpid())},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

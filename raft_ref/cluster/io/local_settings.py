@@ -53,7 +53,7 @@ def write_founder_settings(paths: list[Path], links: Links, trace: bool, more: s
     clients = addresses[len(paths) :]
     name, directory = secrets.token_hex(16), paths[0].parent.parent
     try:
-        directory.mkdir(parents=True, exist_ok=True)
+        directory.mkdir(0o700, parents=True, exist_ok=True)
     except OSError as error:
         raise SettingsError(
             f"cannot write {error.filename or directory}: {error.strerror}"
@@ -75,7 +75,7 @@ def write_founder_settings(paths: list[Path], links: Links, trace: bool, more: s
 def write_settings(path: Path, content: Mapping[str, object], more: str = "") -> None:
     """Write one server's settings, followed by the text ``more``. Raises `SettingsError`."""
     try:
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(0o700, exist_ok=True)
         write_durably(path, _as_toml(content) + more)
     except OSError as error:
         raise SettingsError(f"cannot write {error.filename or path}: {error.strerror}") from None

@@ -19,7 +19,7 @@ def make_secret(path: Path) -> None:
     """Write a new random secret, unless the file exists. Raises `SettingsError`."""
     try:
         if not path.exists():
-            write_durably(path, secrets.token_hex(32) + "\n", 0o600)
+            write_durably(path, secrets.token_hex(32) + "\n")
     except OSError as error:
         raise SettingsError(f"cannot write the secret {path}: {error.strerror}") from None
 

@@ -1,9 +1,14 @@
-"""Runs one server as a process, until it gets SIGTERM or SIGINT, or is removed."""
+"""Runs one server as a process, until it gets SIGTERM or SIGINT, or is removed.
+
+All that it writes is private to its user, since the files hold the clients' values.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import ctypes
 import gc
+import os
 import signal
 import sys
 from collections.abc import Mapping
@@ -16,12 +21,18 @@ from raft_ref.cluster.io.node import LiveNode
 from raft_ref.cluster.io.settings import Settings, SettingsError
 from raft_ref.cluster.io.startup import join
 from raft_ref.cluster.server.storage import StorageError
+from raft_ref.cluster.server.timers import Seconds
 
 RESERVED = 400
 """File descriptors reserved for other servers, files, and clients that are refused."""
 
 COLLECT_AFTER = 20_000
 """New objects between two garbage collections: more than the requests of one batch make."""
+
+PARENT = "RAFT_REF_PARENT"
+"""The environment variable with the ID of a parent process, whose end stops the server."""
+_PARENT_INTERVAL: Seconds = 0.2
+_PR_SET_PDEATHSIG = 1
 
 _log = EventLog("service")
 
@@ -36,6 +47,7 @@ def serve(settings: Settings) -> None:
     Raises:
         ServiceError: if it cannot start or continue.
     """
+    os.umask(0o077)
     with json_logs(settings.config.id, sys.stderr):
         for problem in settings.warnings:
             _log.warning("settings should be changed", problem=problem)
@@ -74,6 +86,8 @@ async def _serve(settings: Settings) -> None:
     loop.set_exception_handler(on_error)
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stop.set)
+    if parent := os.environ.get(PARENT):
+        _stop_with(int(parent), stop)
     await asyncio.to_thread(lambda: None)  # imports modules now, while there are file descriptors
     maxclients = _affordable_clients(settings.limits.maxclients)
     limits = replace(settings.limits, maxclients=maxclients)
@@ -84,6 +98,23 @@ async def _serve(settings: Settings) -> None:
         pass
     if failures:
         raise ServiceError(f"stopped by an internal error: {failures[0]}")
+
+
+def _stop_with(parent: int, stop: asyncio.Event) -> None:
+    """Set ``stop`` once this process has been handed to another parent."""
+    if sys.platform == "linux":
+        # A suspended server must wake to notice. The signal cannot be one that ends it, since it
+        # also comes when just the parent's thread ends that has started the server.
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGCONT))
+
+    def look() -> None:
+        if os.getppid() == parent:
+            asyncio.get_running_loop().call_later(_PARENT_INTERVAL, look)
+        else:
+            _log.info("stopping, since the parent process has ended")
+            stop.set()
+
+    look()
 
 
 def _affordable_clients(maxclients: int) -> int:

@@ -79,11 +79,26 @@ def open_directory(
     storage = SqliteStorage(settings.database_path, settings.identity, accept)
     try:
         tidy(snapshot[0] if snapshot else None, DirectoryFiles(settings.directory))
+        _make_private(settings)
         _begin_run(storage, chance)
     except BaseException:
         storage.close()
         raise
     return storage, snapshot
+
+
+def _make_private(settings: Settings) -> None:
+    """Take other users' rights to the server's files, which a copy or an earlier release gave."""
+    directory = settings.directory
+    own = (
+        *directory.glob(f"{settings.database_path.name}*"),
+        *directory.glob(f"{settings.trace_path.name}*"),
+        *(directory / name for name in snapshot_names(DirectoryFiles(directory))),
+    )
+    for path in own:
+        with suppress(OSError):  # the file may be another user's, or on a disk without modes
+            if path.is_file() and (mode := path.stat().st_mode) & 0o077:
+                path.chmod(mode & 0o700)
 
 
 def _begin_run(storage: SqliteStorage, chance: Random) -> None:

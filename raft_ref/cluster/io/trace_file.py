@@ -54,7 +54,7 @@ class TraceFile:
         self._noted: tuple[Sequence[ServerStep], bytes] = ((), b"")
         """The steps of the latest note, and their lines, so that these are encoded once."""
         try:
-            self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o644)
+            self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600)
             self._size = _truncate_last_line(self._file)
         except OSError as error:
             raise self._failed(error) from None
@@ -124,7 +124,7 @@ class TraceFile:
         os.close(self._file)
         names = (beside(self._path, f".{n}.incomplete" if n else ".incomplete") for n in count())
         self._path.replace(next(each for each in names if not each.exists()))
-        self._file = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o644)
+        self._file = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600)
         self._size = 0
 
     def _failed(self, error: OSError) -> StorageError:

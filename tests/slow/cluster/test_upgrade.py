@@ -4,7 +4,6 @@ The release is taken from the history of this repository.
 """
 
 import io
-import os
 import subprocess
 import tarfile
 import threading
@@ -36,7 +35,12 @@ def release(request, tmp_path_factory):
     (directory / "sitecustomize.py").write_text(
         "import socket\nvars(socket).setdefault('TCP_NOTSENT_LOWAT', 25)\n"
     )
-    return partial(subprocess.Popen, cwd=directory, env=os.environ | {"PYTHONPATH": str(directory)})
+
+    def launch(command, env, **options):
+        env = env | {"PYTHONPATH": str(directory)}
+        return subprocess.Popen(command, cwd=directory, env=env, **options)  # noqa: S603
+
+    return launch
 
 
 @contextmanager
