@@ -8,7 +8,6 @@ import os
 import re
 import subprocess
 import sys
-import warnings
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import reduce
@@ -117,8 +116,8 @@ def _fresh_definitions(
 
 
 def _refuse_patches(server: type, command: Sequence[str], fresh: Definitions) -> None:
-    """Raise if the test has replaced code in this process only: a pass would be about other code.
-    A changed constant is a warning, since an import may compute it."""
+    """Raise if the test has replaced a definition, which changes this process only. A pass would
+    be about other code."""
     here = definitions(server)
     values, expected = here.code | here.constants, fresh.code | fresh.constants
     if not (names := [name for name in expected if values.get(name) not in (None, expected[name])]):
@@ -130,13 +129,10 @@ def _refuse_patches(server: type, command: Sequence[str], fresh: Definitions) ->
         again = _fresh_definitions(server, command, os.environ)
     for name in names:
         if (again.code | again.constants).get(name) == expected[name]:
-            text = (
+            raise ValueError(
                 f"{name} was changed after its import. That does not reach {server.__name__}, "
                 f"which runs in a process of its own. {_USE_OPTIONS}"
             )
-            if name in fresh.code:
-                raise ValueError(text)
-            warnings.warn(text, stacklevel=4)
 
 
 def _variables_of_test(files: Sequence[str]) -> list[str]:

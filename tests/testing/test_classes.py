@@ -149,7 +149,7 @@ def test_a_class_of_a_function_needs_a_name_in_its_module(project):
 def test_a_patch_is_not_ignored_in_silence(project, monkeypatch):
     server = project().MyRaft
     monkeypatch.setattr(sys.modules["raft"], "MAJORITY", 1)
-    with pytest.warns(UserWarning, match="raft.MAJORITY was changed"):
+    with pytest.raises(ValueError, match=r"raft\.MAJORITY was changed"):
         class_command(server)
     monkeypatch.setattr(sys.modules["raft"], "is_up_to_date", lambda *_: True)
     with pytest.raises(ValueError, match=r"raft\.is_up_to_date was changed"):
