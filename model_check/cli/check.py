@@ -1,10 +1,8 @@
 """``raft-ref check``: explore a core of Raft, by default the reference core.
 
-`check_command` takes one of two paths. By default it runs the *plan*, a fixed list of searches
-(``_check_by_plan``). Any option on bounds, network or search chooses one exhaustive exploration
-instead (``_check_once``). So does a catalogued ``--mutant``, unless ``--budget``, ``--seed`` or an
-option of the plan is given: it is parsed first, and sets the other options' defaults to bounds that
-show its bug.
+`check_command` runs the *plan*, a fixed list of searches. Options that describe an exploration, or
+the bounds of a catalogued mutant, add that exploration in front, where it can only fail the check.
+Only ``--max-term`` narrows the check to the exploration, so no pass rests on a default of one term.
 """
 
 from __future__ import annotations
@@ -35,7 +33,7 @@ from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
-from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress, uses_plan
+from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
@@ -44,7 +42,7 @@ from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
 from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
-from model_check.plan.features import ALL_FEATURES
+from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.plan.junit import as_junit
 from model_check.plan.report import core_plan_report
 from model_check.plan.text import answer_of_core_plan, describe_core_finding, summary_of_core_plan
@@ -54,7 +52,7 @@ from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import report
 from model_check.present.text.check_answer import check_answer, core_name
 from model_check.present.text.runs import Rendering
-from model_check.present.text.summary import as_rows, describe_bounds, summary
+from model_check.present.text.summary import as_rows, count, describe_bounds, summary
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import check_with_fallbacks
@@ -65,16 +63,16 @@ from model_check.stepped.schedules.writer import core_schedule_text
 from raft_ref.features import NEEDS
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
+from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 _EXPLORATION_PARAMETERS = (
-    *options_of(Bounds),
-    *options_of(Setup),
+    *(name for name in options_of(Bounds) if name != "servers"),
     *(name for name in options_of(Means) if name not in ("workers", "engine", "address")),
     *("search", "width", "max_states", "max_memory", "spill", "graph_path"),
     *names_in(CheckpointOptions),
 )
-"""The parameters that choose a single exploration."""
+"""The parameters that describe an exploration, and mean nothing to the plan's own searches."""
 _PLAN_PARAMETERS = (*PLAN_OPTIONS, "features", "excluded")
 
 
@@ -132,9 +130,10 @@ class CheckOptions:
         callback=_apply_mutant_defaults,
         is_eager=True,  # before the options whose defaults it changes
         metavar="ID|FILE.py:FUNCTION",
-        help="Explore the core with a bug. An ID from raft-ref mutants list sets bounds that show "
-        "the bug, unless --depth is given. Your own FUNCTION replaces the core's function of that "
-        "name; raft-ref rules names the function for each rule.",
+        help="Check the core with a bug. An ID from raft-ref mutants list has bounds that show "
+        "the bug quickly; they are explored first, unless the plan gets an option such as --depth. "
+        "Your own FUNCTION replaces the core's function of that name; raft-ref rules names the "
+        "function for each rule.",
     )
     without: str | None = option_field(
         "--without",
@@ -199,9 +198,9 @@ class CheckOptions:
 def check_command(options: CheckOptions, /) -> int:
     """Check the reference core, by a fixed plan of searches or exhaustively within bounds.
 
-    Without bounds, it runs a fixed plan of random runs and small explorations, with all features,
-    properties and rules. It says holds only if the whole plan was done. Any option on bounds,
-    network, search or properties chooses a single exploration.
+    It runs a fixed plan of random runs and small explorations, with all features, properties and
+    rules. It says holds only if the whole plan was done. With --max-term, it explores only within
+    the bounds instead. Without it, other bounds add an exploration before the plan.
 
     An exploration tries every order of events and messages within its bounds, and checks every
     step. A counterexample is as short as possible, and is replayed on the core before it is
@@ -216,29 +215,53 @@ def check_command(options: CheckOptions, /) -> int:
     setup, budget = options.setup(), options.budget.for_engine(options.means.engine)
     refuse_to_share_stdout(options.show, options.json_path)
     require_writable(options.graph_path, options.schedule_path)
-    plan_seed = ["seed"] if options.beam.search == "bfs" else []
-    wants_plan = given("max_seconds", *_PLAN_PARAMETERS, *plan_seed)
-    has_own_bounds = setup.mutant in ALL_MUTANTS and not wants_plan
-    local_engine = [] if options.means.engine == "ray" else ["engine"]
-    by_hand = (*_EXPLORATION_PARAMETERS, *local_engine)
     with watchdog():
-        if uses_plan(by_hand, _PLAN_PARAMETERS) and not has_own_bounds:
-            return _check_by_plan(options, setup)
-        return _check_once(options, setup, budget)
+        if _is_bounded(options):
+            refuse(given(*_PLAN_PARAMETERS), "is for the plan, but --max-term leaves that out")
+            if options.beam.search == "bfs":
+                refuse(given("seed"), "needs --search beam, since --max-term leaves out the plan")
+            return _conclude(_explore(options, setup, budget), options)
+        subject = _subject(options, setup)
+        if _explores_first(options, setup):
+            refuse(given("junit_path", "fail_on"), "is for the plan alone: leave out the bounds")
+            result = _explore(options, setup, budget)
+            if result.exploration.verdict != "holds":
+                return _conclude(result, options)
+            click.echo(
+                f"note: no violation in {count(result.exploration.states, 'state')} within the "
+                "bounds; the plan follows, unless you give --max-term",
+                err=True,
+            )
+        return _check_by_plan(options, subject)
 
 
-def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
+def _is_bounded(options: CheckOptions) -> bool:
+    """Return whether the user has limited the terms, now or in the search that is resumed."""
+    return bool(given("max_term")) or options.checkpoints.resumes_whole_check
+
+
+def _explores_first(options: CheckOptions, setup: Setup) -> bool:
+    """Return whether an exploration precedes the plan."""
+    if given(*_EXPLORATION_PARAMETERS) or (given("engine") and options.means.engine != "ray"):
+        return True
+    # A mutant's bounds are only a short way to its bug, and would ignore what the plan was asked.
+    return setup.mutant in ALL_MUTANTS and not given(*_PLAN_PARAMETERS, "seed", "servers")
+
+
+def _explore(options: CheckOptions, setup: Setup, budget: Budget) -> CheckResult:
     means = completed_means(options.means, options.beam, setup.bounds.servers)
-    means = replace(means, checkpoints=options.checkpoints.for_engine(means.engine))
+    is_bounded = _is_bounded(options)
+    checkpoints = options.checkpoints.for_engine(means.engine, is_preliminary=not is_bounded)
+    means = replace(means, checkpoints=checkpoints)
     require_explorable(setup.properties if given("properties") else ())
     lacking = set(setup.properties) - set(setup.applicable_properties)
     if lacking and given("properties"):
         raise click.UsageError(
             f"{min(lacking)} is about a feature that is off: add --snapshots or --reads"
         )
-    if not setup.rules:
+    if not setup.rules and is_bounded:
         refuse(given("profile"), "is about the rules: add --rules")
-    elif options.profile is not None:
+    elif setup.rules and options.profile is not None:
         setup = replace(setup, profile=options.profile.name)
     if options.graph_path is not None:
         _write_graph(setup, options.graph_path, budget)
@@ -248,13 +271,17 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
     fallbacks = () if shows_rule else fallbacks_for(options.profile)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
         try:
-            result = check_with_fallbacks(
+            return check_with_fallbacks(
                 lambda each: check(each, budget, means, on_progress), setup, fallbacks
             )
         except AsymmetryError as error:
             raise click.UsageError(f"--symmetry is not possible: {error}") from None
         except UnsoundReductionError as error:
             raise click.UsageError(f"--eager is not possible: {error}") from None
+
+
+def _conclude(result: CheckResult, options: CheckOptions) -> int:
+    """Write all outputs for an exploration that ends the check, and return the exit code."""
     _downgrade_if_never_called(result)
     annotate(partial(check_answer, result))
     if write_json(report(result), options.json_path):
@@ -278,13 +305,22 @@ def _save(result: CheckResult, path: Path | None) -> None:
             path.write_text(core_schedule_text(result.setup, result.counterexample), "utf-8")
 
 
-def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
+def _subject(options: CheckOptions, setup: Setup) -> CoreSubject:
+    """Return the core as the plan checks it, narrowed only by what the command line names."""
     declared, excluded = frozenset(options.features), frozenset(options.excluded)
-    profile, show = options.profile or PAPER, options.show
+    profile = options.profile or PAPER
     if both := declared & excluded:
         raise click.UsageError(f"--feature and --no-feature both name {min(both)}: choose one")
+    if setup.mutant not in ALL_MUTANTS:  # a catalogued mutant brings its own features
+        declared |= features_in(setup.bounds) - excluded
+    unchecked = {*PROPERTY_NAMES} - {*setup.properties} if given("properties") else set()
+    if given("properties", "rules") and not setup.rules:
+        unchecked |= RULES_BY_ID.keys()
     seed = options.beam.seed if given("seed") else 0  # not the default of a --mutant
-    subject = CoreSubject(setup.core, setup.mutant, profile, declared, excluded, seed)
+    space = replace(setup, ignored=frozenset(unchecked))
+    subject = CoreSubject(setup.core, setup.mutant, profile, declared, excluded, seed, space)
+    if given("servers"):
+        subject.fixed_servers = setup.bounds.servers
     profile.require(declared)
     if unusable := declared - subject.features:
         name = min(unusable)
@@ -292,14 +328,19 @@ def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
         raise click.UsageError(
             f"--feature {name} needs {needed}: add that, and check --no-feature and --profile"
         )
+    return subject
+
+
+def _check_by_plan(options: CheckOptions, subject: CoreSubject) -> int:
     require_writable(options.plan.junit_path)
     deadline = deadline_of(options.budget.max_seconds)
     settings = options.plan.settings(options.means)
     result = check_by_plan(subject, settings, deadline, plan_progress(), limit=options.profile)
     options.plan.write_junit(as_junit(result, describe_core_finding))
-    annotate(answer := partial(answer_of_core_plan, result, core_name(setup.core, setup.mutant)))
+    name = core_name(subject.core, subject.mutant)
+    annotate(answer := partial(answer_of_core_plan, result, name))
     if write_json(core_plan_report(result), options.json_path):
-        show_answer(answer, partial(_show_plan, result, show))
+        show_answer(answer, partial(_show_plan, result, options.show))
     if result.search_findings:
         _save(result.findings[0].counterexample, options.schedule_path)
     return plan_exit_code(result)

@@ -1,9 +1,7 @@
 """``raft-ref conform``: check an implementation of Raft behind an adapter.
 
-By default, `conform_command` turns its options into `CheckOptions`, lets
-`model_check.conform.check` run the *plan* (the fixed list of searches), and writes the outcome.
-Some options, such as ``--walks``, make it act as ``conform play``, a single search;
-``_chooses_plan`` decides.
+`conform_command` turns its options into `CheckOptions`, lets `model_check.conform.check` run the
+*plan* (the fixed list of searches), and writes the outcome.
 """
 
 from __future__ import annotations
@@ -21,15 +19,15 @@ import click
 
 from model_check.cli.against import AgainstOptions
 from model_check.cli.command import LongCommand
-from model_check.cli.conform_play import PlayOptions, play_runs
+from model_check.cli.conform_play import PlayOptions
 from model_check.cli.coverage import require_coverage
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import group_field, option_field, pass_options
-from model_check.cli.options.project import chosen, project_use
+from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import completed_setup
 from model_check.cli.output import explain_slowness, require_writable
-from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, uses_plan
+from model_check.cli.plan import PlanOptions
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.check import check
@@ -38,7 +36,9 @@ from model_check.conform.options import CheckOptions
 from model_check.conform.output.junit import junit_of
 from model_check.kernel.user_cache import user_cache
 from model_check.plan.junit import error_as_junit
+from model_check.plan.search import PlayedSchedules
 from model_check.present.text.commands import replay_command
+from model_check.stepped.play.selection import DEFAULT_KINDS
 from model_check.targets.target import Target
 from raft_ref.entry import FINDINGS_DIRECTORY
 
@@ -63,9 +63,8 @@ class _ConformOptions(PlayOptions):
 @click.command(
     "conform",
     cls=LongCommand,
-    epilog="With --schedules, --walks, --voters, --property or --no-rules, with --servers but no "
-    "--depth, and with --seed but no --depth or --library, this is raft-ref conform play instead. "
-    "With --depth, --servers N keeps every search at N servers.",
+    epilog="--servers N keeps every search at N servers. --schedules, --walks and --voters add "
+    "runs to the plan; raft-ref conform play plays only those.",
 )
 @verbose_option
 @pass_options(_ConformOptions)
@@ -89,29 +88,7 @@ def conform_command(options: _ConformOptions, /) -> int:
         from model_check.cli.conform_threads import prepare_threaded_check  # few checks need it
 
         prepare_threaded_check(target, options.play.seed, options.recordings)
-    if target.has_threads or _chooses_plan(options):
-        return _conform(target, options)
-    for ignored in chosen("against", "fail_on"):
-        click.echo(f"warning: {ignored} does not apply to a single search", err=True)
-    return play_runs(options)
-
-
-def _chooses_plan(options: _ConformOptions) -> bool:
-    """Return whether the options choose the fixed plan, and not a single search.
-
-    ``--seed`` and ``--servers`` suit both. Alone they choose a single search, but not beside an
-    option that implies the plan, such as ``--depth``, or with a project file that starts the
-    adapter.
-    """
-    plan_only = [*PLAN_OPTIONS, "coverage_path", "against"]
-    play_only = ["schedules", "walks", "voters", "properties", "rules"]
-    if not (project_use().starts_adapter or chosen("library_name", *PLAN_OPTIONS)):
-        play_only.append("seed")
-    if not (project_use().starts_adapter or chosen(*plan_only)):
-        play_only.append("servers")
-    if options.play.engine != "ray":
-        play_only.append("engine")
-    return uses_plan(play_only, plan_only)
+    return _conform(target, options)
 
 
 def _conform(target: Target, options: _ConformOptions) -> int:
@@ -150,6 +127,22 @@ def _first_sightings(saved_runs: Path | None) -> FirstSightings:
     return FirstSightings(directory, replay_command, is_quiet=of_test is not None)
 
 
+def _added_searches(options: _ConformOptions) -> tuple[PlayedSchedules, ...]:
+    """Return the search that the options of ``conform play`` describe, if one is given."""
+    if not chosen("schedules", "walks", "voters"):
+        return ()
+    search = PlayedSchedules(
+        "chosen-runs",
+        "what the options name",
+        options.bounds,
+        depth="quick",
+        is_resized=True,
+        kinds=options.schedules or DEFAULT_KINDS,
+        walks=options.play.walks,
+    )
+    return (search,)
+
+
 def _check_options(target: Target, options: _ConformOptions, against: str | None) -> CheckOptions:
     """Return the options that the check itself needs, and refuse those that cannot work."""
     baseline = options.given_baseline(options.plan.junit_path, options.coverage_path)
@@ -158,7 +151,8 @@ def _check_options(target: Target, options: _ConformOptions, against: str | None
     return CheckOptions(
         settings=options.adapter.unbuilt(options.bounds.servers),
         keeps_servers=bool(chosen("servers")),
-        space=completed_setup(options.space, options.bounds),
+        space=completed_setup(options.space, replace(options.bounds, voters=None)),
+        added=_added_searches(options),
         profile=options.profile,
         plan=options.plan.settings(options.play),
         seed=options.play.seed,

@@ -13,6 +13,7 @@ from model_check.cli.options.budget import BudgetOptions
 from model_check.cli.options.groups import group_field, option_field, pass_options
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import require_explorable, settings_field
+from model_check.cli.options.usage import given, refuse
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.single_search import explore
@@ -51,6 +52,8 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     or failed on a step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     require_explorable(options.space.properties)
+    if options.beam.search == "bfs":
+        refuse(given("seed"), "needs --search beam")
     means = completed_means(options.means, options.beam, options.bounds.servers)
     setup, table = options.prepared_setup(), options.table_path
     budget = options.budget.for_engine(means.engine)

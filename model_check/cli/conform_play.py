@@ -71,11 +71,6 @@ def conform_play_command(options: PlayOptions, /) -> int:
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    return play_runs(options)
-
-
-def play_runs(options: PlayOptions) -> int:
-    """Play the runs, write the results, and return the exit code."""
     baseline, setup = options.given_baseline(), options.prepared_setup()
     runs = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
     deadline = deadline_of(options.max_seconds)

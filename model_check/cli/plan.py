@@ -1,14 +1,14 @@
 """The command line of the *plan*, the fixed list of searches that ``check`` and ``conform`` run.
 
-Both commands share its options (`PlanOptions`), the choice between it and a single search
-(`uses_plan`), and its progress bar. Two commands are about the plan itself: ``check rungs`` lists
-its searches, and ``mutants detection`` measures which of them first finds each mutant.
+Both commands share its options (`PlanOptions`) and its progress bar. Two commands are about the
+plan itself: ``check rungs`` lists its searches, and ``mutants detection`` measures which of them
+first finds each mutant.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -22,7 +22,6 @@ import msgspec
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.options.groups import names_in, option_field, pass_options
 from model_check.cli.options.project import chosen
-from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import (
     WithSpeed,
     described_bar,
@@ -97,19 +96,6 @@ class PlanOptions:
 
 
 PLAN_OPTIONS = names_in(PlanOptions)
-
-
-def uses_plan(by_hand: Iterable[str], of_plan: Iterable[str]) -> bool:
-    """Return whether the plan runs: no parameter of ``by_hand``, each of which chooses a single
-    search, is given.
-
-    Raises:
-        click.UsageError: if parameters of both ``by_hand`` and ``of_plan`` are given.
-    """
-    flags = given(*by_hand)
-    if flags:
-        refuse(given(*of_plan), f"is for the default plan, but {flags[0]} chooses a single search")
-    return not flags
 
 
 class _Status:

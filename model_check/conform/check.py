@@ -135,7 +135,7 @@ def _run_plan(
                 subject.fixed_servers = setup.adapter.servers
             else:
                 subject.refuse_undeclared_size()
-            subject.known_bugs = known_bugs
+            subject.known_bugs, subject.added = known_bugs, options.added
 
             def place_of_first(found: PlanResult[Finding], on_phase: Callable[[str], None]) -> str:
                 seconds = sum(search.seconds for search in found.results)

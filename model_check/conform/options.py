@@ -10,6 +10,7 @@ from model_check.conform.baseline import GivenBaseline
 from model_check.conform.first_sight import FirstSightings
 from model_check.kernel.deadline import Deadline
 from model_check.plan.checking import PlanSettings
+from model_check.plan.search import PlannedSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
@@ -32,6 +33,8 @@ class CheckOptions:
     profile: Profile | None = None
     """The allowed deviations; by default, those of the target."""
     plan: PlanSettings = field(default_factory=PlanSettings)
+    added: tuple[PlannedSearch, ...] = ()
+    """The searches that the user adds to the plan."""
     seed: int = 0
     baseline: GivenBaseline = field(default_factory=GivenBaseline)
     against: str | None = None

@@ -57,6 +57,8 @@ class Checkpoints:
     Names that begin as one of `OF_CODE` identify the code, not a setting."""
     restart: bool = False
     """Whether a search that is not resumed replaces the checkpoint in ``directory``."""
+    is_preliminary: bool = False
+    """Whether further searches must follow this one before a verdict, also after it is resumed."""
 
 
 class Extent(NamedTuple):
@@ -75,6 +77,8 @@ class Manifest:
     position: dict[str, Any] | None = None
     """Where the search stood; None at its beginning."""
     logs: dict[str, Extent] = field(default_factory=dict)
+    is_preliminary: bool = False
+    """See `Checkpoints.is_preliminary`."""
 
 
 def append_log(path: Path, valid: Extent, chunks: Iterable[bytes]) -> Extent:
@@ -190,7 +194,7 @@ def opened(checkpoints: Checkpoints, more: Mapping[str, object]) -> Iterator[Che
                 raise CheckpointError(f"another search is using {path}") from None
             if not (checkpoints.resume or checkpoints.restart) and (path / MANIFEST).exists():
                 raise CheckpointError(f"{path} already has a checkpoint: resume it, or remove it")
-            fresh = Manifest(subject, checkpoints.every)
+            fresh = Manifest(subject, checkpoints.every, is_preliminary=checkpoints.is_preliminary)
             saved = read_manifest(path) if checkpoints.resume else fresh
             _require_same(path, saved.subject, subject)
             directory = CheckpointDirectory(path, fresh, descriptor)

@@ -15,7 +15,7 @@ Much of the file decides which optional Raft features, such as snapshots, are on
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Self, cast
 
 from model_check.kernel.contracts import ContractError
@@ -24,6 +24,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget, Exploration
 from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.stop_reason import limit_of
 from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.results import SearchFinding, SearchResult
@@ -50,6 +51,8 @@ from spec.rules import RULES_BY_ID
 
 SHORTEST_WITHIN = 500_000
 """The maximum number of states that the search for a shortest counterexample stores."""
+_MOST_STATES = 50_000
+"""The limit on an exploration with a network for which its bounds were not chosen."""
 
 
 @dataclass
@@ -64,11 +67,14 @@ class CoreSubject(Subject[CheckResult]):
     excluded: frozenset[str] = frozenset()
     """The features that the user turns off."""
     seed: int = 0
+    space: Setup = field(default_factory=lambda: Setup(bounds=Bounds()))
+    """Has the network, and the properties and rules that the user leaves out (``ignored``)."""
     kind = "core"
 
     def __post_init__(self) -> None:
         self._was_called = False
         """Whether a step has called the function that the user has replaced."""
+        self.network = self.space.network
         self.features = self._features_to_check()
 
     @property
@@ -222,11 +228,12 @@ class CoreSubject(Subject[CheckResult]):
             self._was_called |= self.mutant in CALLED
 
     def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> Setup:
-        return Setup(
+        return replace(
+            self.space,
             bounds=bounds,
             properties=PROPERTY_NAMES,
             rules=True,
-            ignored=ignored,
+            ignored=ignored | self.space.ignored,
             profile=self.profile.name,
             core=self.core,
             mutant=self.mutant,
@@ -243,9 +250,12 @@ class CoreSubject(Subject[CheckResult]):
         is_on_append = search.bounds.membership != "none" and search.bounds.effective == "append"
         if is_on_append and ON_APPLY in self._swarm.required:
             return SearchResult.skipped(search, "this core changes members on apply")
-        means = Means(workers=1, eager=True) if search.is_compiled else Means(engine="reference")
-        result = check(setup, Budget(deadline=deadline), means)
+        is_usual = self.network == "replayable"
+        compiled = Means(workers=1, eager=is_usual)
+        budget = Budget(max_states=None if is_usual else _MOST_STATES, deadline=deadline)
+        result = check(setup, budget, compiled if search.is_compiled else Means(engine="reference"))
         found, violation = result.exploration, result.exploration.violation
+        is_cut = limit_of(found.stopped_by) == "states"
         return SearchResult(
             search=search,
             findings=()
@@ -253,7 +263,8 @@ class CoreSubject(Subject[CheckResult]):
             else (
                 SearchFinding((violation.property,), found.depth, result, deadline.ended is None),
             ),
-            incomplete=found.stopped_by and f"stopped by {found.stopped_by}",
+            incomplete=None if is_cut else found.stopped_by and f"stopped by {found.stopped_by}",
+            remark=f"only the first {_MOST_STATES:,} states" if is_cut else None,
             size=found.states,
             reached=found.reached,
             source=result,

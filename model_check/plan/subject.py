@@ -81,6 +81,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     """The labels of its library's promises whose breach risks no data."""
     fixed_servers: int | None = None
     """The only number of servers with which it may be started; None for any."""
+    added: tuple[PlannedSearch, ...] = ()
+    """The searches that the user adds. They come first."""
     is_unit_test: bool = False
     """Whether a failure should come soon: ``stop_at_first`` also ends the check at a finding that
     risks no data, and ``quick`` searches only briefly for consequences."""
@@ -180,7 +182,9 @@ class Subject(ABC, Generic[CounterexampleT]):
         if self.why_unsearchable:
             return ()
         searches = plan_of(self.kind, depth, self.features, simulates=self.simulates)
-        return with_servers(searches, self.fixed_servers) if self.fixed_servers else searches
+        if self.fixed_servers:
+            searches = with_servers(searches, self.fixed_servers)
+        return (*self.added, *searches)
 
     # --- what a verdict needs ------------------------------------------------------------------
 

@@ -26,6 +26,7 @@ from model_check.findings.controls import describe_noticed
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.adapter.subject import AdapterSubject
+from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.notes import implementation_notes, plan_notes
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
@@ -37,6 +38,7 @@ from model_check.plan.search import (
     SceneRuns,
     SimulatedRuns,
 )
+from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
@@ -290,7 +292,7 @@ def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnsw
     answer = ShortAnswer(
         headline=f"{CORE_VERDICTS[result.outcome]}: {_reason_without_findings(result)}",
         is_pass=is_pass,
-        checked=f"{name}: --depth {result.depth}",
+        checked=", ".join([f"{name}: --depth {result.depth}", *_narrowing(result.subject)]),
         effort=_describe_effort(result),
         caveats=[
             *_limit_caveats(result),
@@ -303,6 +305,16 @@ def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnsw
     worst = [(cause.worst.counterexample, cause.consequence) for cause in result.causes]
     answer = with_core_causes(answer, worst)
     return replace(answer, headline=_describe_tolerance(result) or answer.headline)
+
+
+def _narrowing(subject: Subject[CheckResult]) -> Iterator[str]:
+    """Yield the ways in which the user has narrowed the plan of ``check``."""
+    if subject.fixed_servers:
+        yield f"only {count(subject.fixed_servers, 'server')}"
+    if subject.network != "replayable":
+        yield NETWORK_FAULTS[subject.network]
+    if isinstance(subject, CoreSubject) and subject.space.ignored:
+        yield "only the chosen properties and rules"
 
 
 def _describe_tolerance(result: PlanResult[CounterexampleT]) -> str:

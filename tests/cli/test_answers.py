@@ -51,7 +51,7 @@ def _adapters_without_processes(monkeypatch):
 
 
 def test_a_pass_of_check_has_its_bounds_and_what_they_miss(answer):
-    text = flat(printed := answer(0, "check --servers 2 --engine reference"))
+    text = flat(printed := answer(0, "check --max-term 1 --servers 2 --engine reference"))
     assert text.startswith("holds: ")
     assert "bounds 2 servers" in text
     assert "not tested no run got far enough to test LeaderCompleteness" in text
@@ -84,7 +84,9 @@ def test_a_stopped_exploration_has_its_bounds_and_a_next_step(answer):
         ("states", "let it explore every state"),
     ],
 )
-@pytest.mark.parametrize(("command", "adapter"), [("check", ()), ("conform explore", TOY)])
+@pytest.mark.parametrize(
+    ("command", "adapter"), [("check --max-term 1", ()), ("conform explore", TOY)]
+)
 @each_value_once
 def test_the_advice_follows_the_limit_and_not_its_words(
     answer, monkeypatch, command, adapter, limit, advice
@@ -124,7 +126,7 @@ def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer,
     plan = search, replace(search, name="again")
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
-    alone = answer(0, "check --servers 2 --rules --engine reference")
+    alone = answer(0, "check --max-term 1 --servers 2 --rules --engine reference")
     states = re.search(r"in (\d+) states", alone)[1]
     headline = f"holds: no violation found in 2 exhaustive searches of {2 * int(states)} states\n"
     assert answer(0, "check --workers 1").startswith(headline)
@@ -139,12 +141,12 @@ def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer,
     ],
 )
 def test_an_exploration_names_the_properties_that_it_checked(answer, options, expected):
-    text = flat(answer(0, f"check --servers 2 --engine reference {options}"))
+    text = flat(answer(0, f"check --max-term 1 --servers 2 --engine reference {options}"))
     assert re.search(f"states properties {expected}", text)
 
 
 def test_a_failure_of_conform_is_replayed_as_printed(answer):
-    text = answer(1, "conform --schedules mutants --workers 1 --option bug=votes-twice", *TOY)
+    text = answer(1, "conform play --schedules mutants --workers 1 --option bug=votes-twice", *TOY)
     assert "[1] SAFETY BUG: " in text
     assert "S3 votes for S2 in term 1" in text
     assert "if this is intended" not in text
@@ -153,7 +155,7 @@ def test_a_failure_of_conform_is_replayed_as_printed(answer):
 
 @pytest.mark.expensive
 def test_a_forgotten_vote_that_nobody_sees_is_no_safety_bug(answer):
-    text = answer(1, "conform --schedules mutants --workers 1 --option bug=forgets-vote", *TOY)
+    text = answer(1, "conform play --schedules mutants --workers 1 --option bug=forgets-vote", *TOY)
     assert text.startswith("violates: VoteOncePerTerm")
     assert "[1] BROKEN RULE: " in text
     assert "in this run no message shows a second vote" in flat(text)
@@ -183,7 +185,7 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     runs = {each: recorded_runs()[each] for each in bugs}
     monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
     (tmp_path / "known.toml").write_text(KNOWN)
-    words = "conform --schedules mutants --workers 1 --option bug=votes-twice --baseline"
+    words = "conform play --schedules mutants --workers 1 --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)
     assert text.startswith("passed: nothing new")
     assert "the baseline accepts" in text

@@ -327,7 +327,7 @@ TRACE, HISTORY = "tests/traces/raftos.ndjson", "tests/client_histories/stale_rea
     "arguments",
     [
         ["check"],
-        ["check", "--engine", "reference"],
+        ["check", "--max-term=1", "--engine", "reference"],
         ["conform", "--budget", "100", "--", *TOY],
         ["conform", "explore", "--budget", "100", "--", *TOY],
         ["trace", TRACE],

@@ -44,7 +44,7 @@ def report_of(code: int, *arguments: str) -> dict[str, object]:
     ],
 )
 def test_the_directory_is_enough_to_resume(options: str, code: int) -> None:
-    arguments = ["--servers", "2", *shlex.split(options)]
+    arguments = ["--max-term=1", "--servers", "2", *shlex.split(options)]
     assert run([*SAVE, *arguments]) == 4
     expected = report_of(code, *arguments)
     assert report_of(code, "--resume", "saved") == expected

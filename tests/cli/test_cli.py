@@ -19,10 +19,20 @@ from spec import formats
 from tests.support import broken_cores
 from tests.support.deadlines import out_of_time_when, use_deadline
 
-SMALL = ["check", "--servers", "2", "--restarts"]
+SMALL = ["check", "--max-term=1", "--servers", "2", "--restarts"]
 QUICK = [*SMALL, "--engine", "reference"]
 """For tests that are not about the engine: in so few states, this one is faster."""
-LARGER = ["check", "--restarts", "--max-log", "0", "--max-restarts", "1", "--engine", "reference"]
+LARGER = [
+    "check",
+    "--max-term=1",
+    "--restarts",
+    "--max-log",
+    "0",
+    "--max-restarts",
+    "1",
+    "--engine",
+    "reference",
+]
 
 
 class Outcome:
@@ -223,7 +233,7 @@ def test_the_report_says_how_it_was_explored(
 def test_progress_is_not_shown_where_there_is_no_terminal(
     capfd: pytest.CaptureFixture[str],
 ) -> None:
-    assert run(["check", "--servers", "1"]) == 0
+    assert run(["check", "--max-term=1", "--servers", "1"]) == 0
     # Compiling is announced, piped or not; whether it is needed depends on what ran before.
     assert [line for line in capfd.readouterr().err.splitlines() if line != COMPILING] == []
 
@@ -394,7 +404,10 @@ def test_the_state_graph_is_written_as_dot(
 ) -> None:
     path = tmp_path / "graph.dot"
     assert (
-        Outcome(["check", "--servers", "1", "--restarts", "--graph", str(path)], capsys).code == 0
+        Outcome(
+            ["check", "--max-term=1", "--servers", "1", "--restarts", "--graph", str(path)], capsys
+        ).code
+        == 0
     )
     graph = nx.nx_pydot.read_dot(path)
     # By hand: follower; leader with nothing, v1 or v2; these three restarted. Edges: 2 (timeout,

@@ -44,7 +44,13 @@ def test_a_fault_after_a_deviation_is_still_found(tmp_path: Path, capsys) -> Non
 @pytest.mark.expensive
 def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
     command = ["check", "--mutant", "candidate-retries-without-pre-vote", "--rules", "--json", "-"]
-    command += ["--servers=2", "--only-timeout=1", "--no-heartbeats", "--engine=reference"]
+    command += [
+        "--max-term=2",
+        "--servers=2",
+        "--only-timeout=1",
+        "--no-heartbeats",
+        "--engine=reference",
+    ]
     for options, profile in (
         ([], ""),
         (["--profile=paper"], ""),

@@ -25,7 +25,7 @@ def fail(*_: object, **__: object) -> None:
 @pytest.mark.parametrize(
     ("arguments", "function"),
     [
-        (["check", "--servers", "1"], "model_check.cli.check.check"),
+        (["check", "--max-term=1", "--servers", "1"], "model_check.cli.check.check"),
         (
             ["conform", "play", "--", "an", "adapter"],
             "model_check.conform.single_search.run_campaign",

@@ -90,7 +90,7 @@ def test_a_core_without_a_rule_loses_what_was_committed(
 
 
 def test_a_core_of_ones_own_is_explored(capsys: pytest.CaptureFixture[str]) -> None:
-    smaller = ["--servers", "2", "--engine", "reference"]
+    smaller = ["--max-term=1", "--servers", "2", "--engine", "reference"]
     assert run([*shlex.split(CHECK_MY_RAFT)[1:], *smaller, "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
     assert (report["core"], report["mutant"]) == ("my_raft:step", None)
@@ -104,7 +104,7 @@ def test_a_leader_without_next_indexes_skips_none_by_a_hint(
 ) -> None:
     Path("no_indexes.py").write_text(WITHOUT_NEXT_INDEX)
     options = "--core no_indexes.py:step --conflict-hints --servers 2 --engine reference --json -"
-    assert run(["check", *options.split()]) == 0
+    assert run(["check", "--max-term=1", *options.split()]) == 0
     reached = json.loads(capsys.readouterr().out)["reached"]
     assert reached["election"] is not None
     assert reached["skipped_by_hint"] is None

@@ -18,7 +18,18 @@ def answer(capsys, monkeypatch):
     monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
 
     def of(options):
-        run(["check", "--values", "1", "--reduce", "--engine", "reference", *options.split()])
+        run(
+            [
+                "check",
+                "--max-term=1",
+                "--values",
+                "1",
+                "--reduce",
+                "--engine",
+                "reference",
+                *options.split(),
+            ]
+        )
         return " ".join(capsys.readouterr().out.split())
 
     return of
@@ -46,7 +57,7 @@ def test_every_milestone_of_figure_2_has_bounds():
 @pytest.mark.expensive
 @pytest.mark.parametrize("options", ["--restarts", "--max-term 2"])
 def test_the_named_bounds_reach_their_milestones(options, capsys):
-    run(["check", "--values", "1", "--reduce", *options.split(), "--json", "-"])
+    run(["check", "--max-term=1", "--values", "1", "--reduce", *options.split(), "--json", "-"])
     reached = json.loads(capsys.readouterr().out)["reached"]
     named = unreached(Bounds(), reached=())[options]
     assert named

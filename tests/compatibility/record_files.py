@@ -50,7 +50,7 @@ OPENING = [
 WRITING_SINCE_2B9D725 = [
     "check --mutant vote-not-persisted --workers 1 --stop-at-first --json ladder.report",
     f"{PLAY} --option bug=forgets-vote --save-schedule played.schedule {ADAPTER}",
-    "check --servers 2 --restarts --workers 1 --checkpoint checkpoint --max-states 50",
+    "check --max-term 1 --servers 2 --restarts --workers 1 --checkpoint checkpoint --max-states 50",
 ]
 OPENING_SINCE_2B9D725 = [
     "check replay ladder.report",

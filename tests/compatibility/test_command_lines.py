@@ -25,7 +25,6 @@ from model_check.raft.mutants import MUTANTS
 from spec.proof.invariants import INVARIANTS
 
 RELEASES = Path(__file__).parent / "releases"
-OLD_SCHEDULES = "--schedules mutants --schedules cover --schedules random"
 
 
 def documented():
@@ -89,24 +88,23 @@ def test_a_documented_command_line(old, present, capsys):
 @pytest.mark.parametrize(
     ("old", "present"),
     [
-        # The plan came later, so an old form is a single search.
-        ("check --max-seconds 5", "check --budget 5 --engine compiled"),
+        ("check --max-seconds 5", "check --budget 5"),
         ("check --engine auto", "check --engine compiled"),
         ("check --max-seconds=5 --engine=reference", "check --engine reference --budget 5"),
         (
             "check --mutant leader-gives-in-to-rejection --max-seconds 5",
-            "check --mutant leader-truncates-on-rejection --budget 5 --engine compiled",
+            "check --mutant leader-truncates-on-rejection --budget 5",
         ),
         ("check --max-seconds 5 --junit out", "check --junit out --budget 5"),
-        ("conform --max-seconds 5 -- x", f"conform play --budget 5 {OLD_SCHEDULES} -- x"),
-        ("conform --profile pysyncobj -- x", f"conform play --profile paper {OLD_SCHEDULES} -- x"),
+        ("conform --max-seconds 5 -- x", "conform --budget 5 -- x"),
+        ("conform --profile pysyncobj -- x", "conform --profile paper -- x"),
         (
             "conform --profile pysyncobj --depth quick -- x",
             "conform --profile paper --depth quick -- x",
         ),
         (
             "conform --schedules cover --max-seconds 5 -- x",
-            "conform play --schedules cover --budget 5 -- x",
+            "conform --schedules cover --budget 5 -- x",
         ),
         # Any order and spelling; the last value counts.
         ("check --show pytest --replay=a --replay b", "check replay b --show pytest"),
@@ -143,7 +141,7 @@ def test_a_documented_command_line(old, present, capsys):
         ("conform --explore --table --replay -- x", "conform explore --table --replay -- x"),
         ("mutants --html list --max-seconds 5", "mutants --html list --budget 5"),
         # These were ignored.
-        ("check --json - --show mermaid", "check --json - --engine compiled"),
+        ("check --json - --show mermaid", "check --json -"),
         ("conform --replay a --show pytest --json - -- x", "conform replay a --json - -- x"),
         ("bench --clients 2 --seconds 1 --size small", "bench --size small"),
         (

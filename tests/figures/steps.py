@@ -120,7 +120,7 @@ def engines(_: Record) -> Values:
 
 
 def core(arguments: str, _: Record) -> Values:
-    _prepare("check --servers 2 --engine compiled")  # compiles the engine
+    _prepare("check --max-term 1 --servers 2 --engine compiled")  # compiles the engine
     return _cost(arguments)
 
 

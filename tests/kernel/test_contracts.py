@@ -290,7 +290,7 @@ def test_an_impure_core_is_reported_in_one_line(
         return replace(transition, state=replace(transition.state, role=role))
 
     monkeypatch.setattr(core, "step", step)
-    assert run(["check", "--servers", "2", "--no-symmetry"]) == 2
+    assert run(["check", "--max-term=1", "--servers", "2", "--no-symmetry"]) == 2
     captured = capsys.readouterr()
     assert captured.out == ""
     assert "cannot be explored: node" in captured.err

@@ -92,7 +92,7 @@ def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None
     ("arguments", "complaint"),
     [
         (["--width", "3"], "--width needs --search beam"),
-        (["--seed", "3", "--servers", "2"], "--seed needs --search beam"),
+        (["--seed", "3", "--max-term", "1"], "--seed needs --search beam"),
         (["--search", "beam", "--engine", "reference"], "--search beam needs --engine compiled"),
         (["--script", "timeout 4"], "script: there is no server 4"),
         (["--script", "timeout 01"], "script: there is no server 01"),
@@ -119,7 +119,7 @@ def test_a_usage_error_is_one_line(
 def test_a_script_restricts_the_environment(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    script = ["--script", " timeout 2,  request 2 ", "--values", "1"]
+    script = ["--max-term=1", "--script", " timeout 2,  request 2 ", "--values", "1"]
     assert run(["check", *script, "--json", "-"]) == 0
     report = json.loads(capsys.readouterr().out)
     assert report["bounds"]["script"] == ["timeout 2", "request 2"]

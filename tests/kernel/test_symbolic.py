@@ -205,7 +205,21 @@ def test_systems_that_it_cannot_explore_are_refused() -> None:
 def test_reduce_says_what_it_chose(
     options: str, engine: str, choice: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(["check", "--servers", "2", "--max-log", "0", "--reduce", *options.split()]) == 0
+    assert (
+        run(
+            [
+                "check",
+                "--max-term=1",
+                "--servers",
+                "2",
+                "--max-log",
+                "0",
+                "--reduce",
+                *options.split(),
+            ]
+        )
+        == 0
+    )
     out = capsys.readouterr().out
     assert f"--reduce chose {choice}" in out
     assert f"{engine} engine" in out

@@ -60,7 +60,8 @@ def conform(monkeypatch, capsys, known, shared_self_tests):
     def check(bug, *options):
         words = ["--workers=1", f"--baseline={known}", *options]
         words += [f"--option=bug={bug}"] if bug else []
-        code = run(["conform", *words, "--", sys.executable, str(TOY)])
+        command = ["conform", "play"] if "--schedules=mutants" in options else ["conform"]
+        code = run([*command, *words, "--", sys.executable, str(TOY)])
         return code, "".join(capsys.readouterr())
 
     return check

@@ -55,6 +55,7 @@ def test_usage_errors(options: str, error: str, capsys: pytest.CaptureFixture[st
 def test_bounds_without_room_for_a_change_get_a_warning(
     entries: str, warns: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    small = "--servers 2 --values 1 --only-timeout 1 --no-heartbeats --engine reference"
+    small = "--max-term 1 --servers 2 --values 1 --only-timeout 1 --no-heartbeats"
+    small += " --engine reference"
     assert run(["check", "--membership", "single", *small.split(), "--max-log", entries]) == 0
     assert ("never committed a change" in capsys.readouterr().out) == warns

@@ -359,7 +359,8 @@ def test_check_uses_the_bounds_of_a_mutant_by_default(
     assert (report["mutant"], report["bounds"]["servers"]) == ("quorum-is-half", 4)
     assert report["bounds"]["only_timeout"] == [1, 2]
     assert report["properties"] == list(FIGURE_3)
-    assert run(["check", "--mutant", "quorum-is-half", "--servers", "3", "--json", "-"]) == 0
+    narrowed = ["--servers=3", f"--max-term={report['bounds']['max_term']}"]
+    assert run(["check", "--mutant", "quorum-is-half", *narrowed, "--json", "-"]) == 0
     assert json.loads(capsys.readouterr().out)["bounds"]["servers"] == 3
 
 

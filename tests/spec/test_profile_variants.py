@@ -102,7 +102,12 @@ def test_a_deviation_must_be_used_among_changing_members() -> None:
 def test_another_variant_is_refused(
     options: str, code: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(f"check --servers 1 --engine reference --rules --profile {options}".split()) == code
+    assert (
+        run(
+            f"check --max-term 1 --servers 1 --engine reference --rules --profile {options}".split()
+        )
+        == code
+    )
     assert ("is only for" in capsys.readouterr().err) == bool(code)
 
 

@@ -79,7 +79,17 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
         ('{**view(node), "answers": [answer], "redirect": None}', "view(node)"),
     )
     report = tmp_path / "report.json"
-    played = ["conform", "--schedules", "mutants", "--workers", "1", "--json", str(report), "--"]
+    played = [
+        "conform",
+        "play",
+        "--schedules",
+        "mutants",
+        "--workers",
+        "1",
+        "--json",
+        str(report),
+        "--",
+    ]
     assert run([*played, *toy(tmp_path, nothing, *silent)]) == 0
     data = json.loads(report.read_text())
     assert data["verdict"] == "conforms"

@@ -288,7 +288,18 @@ def test_a_worker_reports_a_protocol_violation() -> None:
 
 
 def test_an_adapter_that_exits_on_a_reset_is_at_fault(capsys: pytest.CaptureFixture[str]) -> None:
-    some = ["conform", "--schedules", "random", "--walks", "2", "--workers", "1", "--json", "-"]
+    some = [
+        "conform",
+        "play",
+        "--schedules",
+        "random",
+        "--walks",
+        "2",
+        "--workers",
+        "1",
+        "--json",
+        "-",
+    ]
     assert run([*some, "--", *MISBEHAVING, "ends-on-reset"]) == 3
     report = json.loads(capsys.readouterr().out)
     assert report["reason"] == "the process ended with exit code 3, at a reset of server 1"
@@ -363,7 +374,7 @@ def test_a_budget_that_runs_out_is_inconclusive() -> None:
 def test_the_command_plays_runs_and_replays_a_finding(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    some = ["conform", "--schedules", "mutants", "--workers", "1"]
+    some = ["conform", "play", "--schedules", "mutants", "--workers", "1"]
     assert run([*some, "--", *TOY]) == 0
     out = capsys.readouterr().out
     assert out.startswith("conforms: no violation found in the runs that were played")
@@ -381,7 +392,7 @@ def test_the_command_plays_runs_and_replays_a_finding(
 
 
 def test_findings_are_printed_as_annotations_for_github(capsys: pytest.CaptureFixture[str]) -> None:
-    some = ["conform", "--schedules", "mutants", "--workers", "1", "--github"]
+    some = ["conform", "play", "--schedules", "mutants", "--workers", "1", "--github"]
     assert run([*some, "--", *TOY]) == 0
     assert "::" not in capsys.readouterr().out
     assert run([*some, "--option", "bug=forgets-vote", "--", *TOY]) == 1

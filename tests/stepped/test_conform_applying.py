@@ -99,7 +99,7 @@ def test_a_client_sends_a_command_to_non_leaders_at_the_end_of_a_run(
     options = ["--schedules", "mutants", "--workers", "1", "--json", str(report)]
     options += ["--profile", "paper"]  # a built-in deviation tolerates a former leader
     options += ["--option", f"fault={fault}", "--", sys.executable, str(adapter)]
-    assert run(["conform", *options]) == (verdict == "violates")
+    assert run(["conform", "play", *options]) == (verdict == "violates")
     data = json.loads(report.read_text())
     assert data["verdict"] == verdict
     assert data["reached"]["redirect"] is not None

@@ -23,7 +23,7 @@ from tests.support.paths import ROOT, SUPPORT, TESTS
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
 
-PLAYED = ("--schedules", "mutants", "--workers", "1")
+PLAYED = ("play", "--schedules", "mutants", "--workers", "1")
 EXPLORE = ("explore", "--eager", "--workers", "1")
 EXPLORED = (*EXPLORE, "--max-log", "0", "--script", "timeout 1, timeout 2")
 TWO_TERMS = (*EXPLORE, "--values", "1", "--max-term", "2")

@@ -42,7 +42,7 @@ VACUOUS = (sys.executable, str(SUPPORT / "vacuous.py"))
 PREVOTE = (sys.executable, str(TESTS / "peers/toy_prevote/adapter.py"))
 UNSUPPORTED = (*VACUOUS, "lacks-restart")
 """It lists restarts in ``unsupported``, and fails if it is asked for one."""
-PLAYED = ("conform", "--schedules", "mutants", "--workers", "1")
+PLAYED = ("conform", "play", "--schedules", "mutants", "--workers", "1")
 
 EXPLORED = ["conform", "explore", "--servers", "2", "--max-log", "0", "--workers", "1"]
 NO_LEADER, NO_COMMIT = "no leader was elected", "no entry was committed"

@@ -70,7 +70,15 @@ class CheckpointOptions:
         "saving it there.",
     )
 
-    def for_engine(self, engine: EngineName) -> Checkpoints | None:
+    @property
+    def resumes_whole_check(self) -> bool:
+        """Whether a search is resumed that was to give the verdict by itself."""
+        try:
+            return self.resume is not None and not read_manifest(self.resume).is_preliminary
+        except UntrustedCheckpoint:
+            return False
+
+    def for_engine(self, engine: EngineName, *, is_preliminary: bool) -> Checkpoints | None:
         """The checkpoints that the options ask for.
 
         Raises:
@@ -86,7 +94,9 @@ class CheckpointOptions:
             refuse(["--resume"], "keeps saving in its own directory: leave out --checkpoint")
         if self.resume is not None:
             _require_bounds(self.resume)
-        return Checkpoints(directory, self.every, resume=self.resume is not None)
+        return Checkpoints(
+            directory, self.every, resume=self.resume is not None, is_preliminary=is_preliminary
+        )
 
 
 def _require_bounds(directory: Path) -> None:

@@ -51,7 +51,7 @@ def completed_means(chosen: Means, beam: BeamOptions, servers: int) -> Means:
     if chosen.engine == "symbolic" and servers > MOST_SYMBOLIC_NODES:
         raise click.UsageError(f"--engine symbolic takes at most {MOST_SYMBOLIC_NODES} servers")
     if beam.search == "bfs":
-        refuse(given("width", "seed"), "needs --search beam")
+        refuse(given("width"), "needs --search beam")
         return chosen
     if chosen.engine not in COMPILED_ENGINES:
         raise click.UsageError("--search beam needs --engine compiled or ray")

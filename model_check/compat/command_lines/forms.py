@@ -57,12 +57,6 @@ def _checked(line: CommandLine, option: OldOption) -> str:
     return value
 
 
-def _switch(line: CommandLine, command: str) -> None:
-    """Let ``line`` run another command, which writes its files as the old one did."""
-    line.command = command
-    line.adjustments = replace(line.adjustments, report=in_old_terms, has_exact_schedules=True)
-
-
 @dataclass(frozen=True)
 class NowSubcommand(OldForm):
     """An option that has become a subcommand."""
@@ -102,7 +96,9 @@ class NowSubcommand(OldForm):
             path = _checked(line, self._declared)
             line.words.insert(0, Token(f"./{path}" if path.startswith("-") else path))
         line.remove(self.option)
-        _switch(line, self.command)
+        line.command = self.command
+        # The subcommand writes its files as the option did.
+        line.adjustments = replace(line.adjustments, report=in_old_terms, has_exact_schedules=True)
         line.outdated.append(self.option)
         line.remarks += [self.remark] if self.remark else []
 
@@ -181,26 +177,6 @@ class WithoutEffect(OldForm):
             line.remove(self.option)
             line.outdated.append(self.option)
             line.remarks.append(f"{self.option} has no effect {self.remark}")
-
-
-@dataclass(frozen=True)
-class OldDefault(OldForm):
-    """A default that has changed. It holds where an earlier row has found an old form: every other
-    command line has its present meaning."""
-
-    of: str
-    """The command to which it applies."""
-    unless: Sequence[str]
-    """Options that ask for something else."""
-    command: str | None = None
-    words: Sequence[Token] = ()
-
-    def rewrite(self, line: CommandLine) -> None:
-        """Spell out the old default."""
-        if line.outdated and line.command == self.of and line.given.isdisjoint(self.unless):
-            line.words += self.words
-            if self.command is not None:
-                _switch(line, self.command)
 
 
 class PlotOption(OldForm):

@@ -10,13 +10,11 @@ from model_check.compat.command_lines.forms import (
     FILE,
     MaxSeconds,
     NowSubcommand,
-    OldDefault,
     OldForm,
     PlotOption,
     RenamedValues,
     WithoutEffect,
 )
-from model_check.compat.command_lines.line import Token
 from model_check.compat.command_lines.moved_schedules import MovedSchedule
 from model_check.compat.renamed_ids import RENAMED_INVARIANTS, RENAMED_MUTANTS
 
@@ -38,7 +36,6 @@ _SHOW = WithoutEffect(
     ),
     "with --json -",
 )
-_OF_PLAN = ("--budget", "--depth", "--stop-at-first", "--junit", "--feature")
 _OF_EXPLORATION = (
     *("--max-term", "--max-log", "--values", "--restarts", "--heartbeats", "--only-timeout"),
     *("--max-election-timeouts", "--max-heartbeats", "--max-client-requests", "--max-restarts"),
@@ -50,8 +47,6 @@ OLD_FORMS: Mapping[str, Sequence[OldForm]] = {
         NowSubcommand("--replay", "check replay", FILE),
         MaxSeconds(),
         _SHOW,
-        # Naming the engine chooses a single exploration instead of the plan.
-        OldDefault("check", ("--engine", *_OF_PLAN), words=[Token("--engine", "compiled")]),
         _ENGINE,
         _MUTANT,
         _PROFILE,
@@ -64,12 +59,6 @@ OLD_FORMS: Mapping[str, Sequence[OldForm]] = {
         _SHOW,
         _ENGINE,
         _PROFILE_CHOICES,
-        OldDefault("conform", _OF_PLAN, command="conform play"),
-        OldDefault(
-            "conform play",
-            ("--schedules",),
-            words=[Token("--schedules", kind) for kind in ("mutants", "cover", "random")],
-        ),
     ),
     "conform play": (_PROFILE,),
     "conform explore": (_PROFILE,),

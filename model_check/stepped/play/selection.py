@@ -49,11 +49,7 @@ class RunSelection:
 
     kinds: tuple[ScheduleKind, ...] = DEFAULT_KINDS
     walks: int = option(WALKS, least=1, help="Number of runs of each random kind.")
-    seed: int = option(
-        0,
-        least=0,
-        help="Seed of the random runs. Without --depth or --library, it selects conform play.",
-    )
+    seed: int = option(0, least=0, help="Seed of the random runs.")
     workers: int | None = option(
         None,
         least=1,

@@ -124,7 +124,8 @@ def raft_ref(clone: Path, words: str) -> str:
 
 
 def test_check_explores_it_and_says_so(clone: Path) -> None:
-    text = raft_ref(clone, "check --lazy-append --servers 2 --values 1 --rules --engine reference")
+    bounds = "--max-term 1 --servers 2 --values 1"
+    text = raft_ref(clone, f"check --lazy-append {bounds} --rules --engine reference")
     assert "lazy appends" in text
     assert "appended_lazily (" in text
 

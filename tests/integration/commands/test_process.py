@@ -10,7 +10,9 @@ from pathlib import Path
 import pytest
 
 
-@pytest.mark.parametrize("words", ["check --servers 1 --engine reference", "rules", "--help"])
+@pytest.mark.parametrize(
+    "words", ["check --max-term 1 --servers 1 --engine reference", "rules", "--help"]
+)
 def test_a_closed_pipe_is_no_violation(words: str) -> None:
     reader, writer = os.pipe()
     os.close(reader)

@@ -133,8 +133,8 @@ def _own_checkpoint(enter):
     """The search of the fixture, saved by this version."""
     enter("2b9d725")
     MANIFEST.unlink()
-    line = "check --servers 2 --restarts --workers 1 --checkpoint checkpoint --max-states 50"
-    assert run(line.split()) == 4
+    line = "check --max-term 1 --servers 2 --restarts --workers 1 --checkpoint checkpoint"
+    assert run([*line.split(), "--max-states=50"]) == 4
 
 
 @pytest.mark.usefixtures("_own_checkpoint")

@@ -34,7 +34,6 @@ SCHEMAS = {
     "bench --cluster": "bench_cluster_report",
 }
 """Where the schema is not named after the command."""
-FEW_WALKS = "--schedules random --walks 20 --workers 1"
 
 
 @pytest.fixture
@@ -57,21 +56,19 @@ def old(tmp_path, monkeypatch, capsys):
 
 
 CASES = [
-    ("check --max-seconds 600", 0, {"command": "check", "verdict": "holds", "states": 40_373}),
-    (f"check {TWO} --engine auto", 0, {"engine": "compiled"}),
+    (
+        "check --max-term 1 --max-seconds 600",
+        0,
+        {"command": "check", "verdict": "holds", "states": 40_373},
+    ),
+    (f"check --max-term 1 {TWO} --engine auto", 0, {"engine": "compiled"}),
     ("check --max-term 3 --max-log 3 --max-seconds 0.2", 4, {"verdict": "inconclusive"}),
     ("check --mutant leader-takes-its-office-along", 1, {"command": "check"}),
     (f"conform --explore {TWO} -- {TOY}", 0, {"command": "conform --explore"}),
-    (
-        f"conform --max-seconds 600 {FEW_WALKS} -- {TOY}",
-        0,
-        {"command": "conform --schedules", "runs": {"random": 20}},
-    ),
     ("conform --explore -- ./none", 3, {"command": "conform --explore"}),
     (f"trace --max-seconds 600 {TRACE}", 1, {"verdict": "violates"}),
     # The limit does not count the work before the search, so there is a report.
     (f"trace --max-seconds 1e-9 {TRACE}", 4, {"verdict": "inconclusive"}),
-    (f"conform --max-seconds 1e-9 {FEW_WALKS} -- {TOY}", 4, {"verdict": "inconclusive"}),
     (f"linearizable --max-seconds 1e-9 {HISTORY}", 1, {"command": "linearizable"}),
     ("rules --profiles", 0, {"command": "rules --profiles"}),
     ("rules --necessary --id ELECT-QUORUM --max-seconds 600", 0, {"command": "rules --necessary"}),

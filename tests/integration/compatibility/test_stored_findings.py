@@ -14,7 +14,9 @@ STORED = RELEASES / "ed56409/stored"
 
 def test_the_baseline_accepts_its_bug():
     options = "--schedules=mutants", "--option=bug=votes-twice", f"--baseline={STORED}/toy.toml"
-    assert run(["conform", *options, "--workers=1", "--", sys.executable, toy.__file__]) == 0
+    assert (
+        run(["conform", "play", *options, "--workers=1", "--", sys.executable, toy.__file__]) == 0
+    )
 
 
 def test_the_saved_run_shows_its_violation():

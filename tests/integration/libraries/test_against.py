@@ -202,7 +202,6 @@ def test_a_known_crash_does_not_hide_a_new_message_that_causes_it(conform):
         (["--against=2.0.0"], "cannot build the base: syntax error. Give --against"),
         ([AGAINST, "--baseline=b", "--update-baseline"], "would miss the old findings"),
         (["--against=2.0"], "write one such as 1.0.0"),
-        ([AGAINST, "--walks=1"], "--against is for the default plan"),
     ],
 )
 def test_a_base_that_cannot_be_used_is_refused(conform, options, complaint):

@@ -166,7 +166,7 @@ def test_a_library_is_built_from_the_wheel_and_from_a_git_url(environment, tool,
 
 def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project):
     path = {"PATH": on_path(environment / "bin")}
-    check = "raft-ref check --servers 2 --max-log 0 --engine reference --json -"
+    check = "raft-ref check --max-term 1 --servers 2 --max-log 0 --engine reference --json -"
     assert json.loads(succeed(check, project, **path, PYTHONPATH="."))["verdict"] == "holds"
     (project / "run.txt").write_text("timeout 1\n")
     assert succeed("raft-ref schedule run.txt", project, **path).startswith("played")

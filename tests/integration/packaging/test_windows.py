@@ -20,7 +20,7 @@ WINDOWS = {"PYTHONPATH": Path(__file__).parent / "windows", "PYTHONIOENCODING": 
 """Redirected output has a legacy encoding there."""
 
 WORK = {
-    "check --servers 2 --workers 2 --budget 10m --json report.json": 0,
+    "check --max-term 1 --servers 2 --workers 2 --budget 10m --json report.json": 0,
     "check --mutant vote-not-recorded --max-log 0 --save-schedule run.txt --json found.json": 1,
     "check replay found.json": 1,
     "check rungs": 0,
@@ -68,9 +68,9 @@ REFUSED = {
     "cluster transfer --dir cluster": "cluster",
     "cluster status --dir cluster": "cluster",
     "bench cluster": "cluster",
-    "check --servers 2 --checkpoint saved": "checkpoints",
-    "check --servers 2 --spill .": "spill",
-    "check --servers 2 --engine ray": "ray",
+    "check --max-term 1 --servers 2 --checkpoint saved": "checkpoints",
+    "check --max-term 1 --servers 2 --spill .": "spill",
+    "check --max-term 1 --servers 2 --engine ray": "ray",
     "mutants --engine ray": "ray",
     "bench ray": "ray",
     "lab": "lab",

@@ -108,7 +108,7 @@ def test_pytest_plays_runs_beside_tests_of_packages_with_our_names(
     assert (code, out.splitlines()[-1].split(" in ")[0]) == (0, passed), out
 
 
-PLAY = ["conform", "--schedules", "mutants", "--workers", "1", "--"]
+PLAY = ["conform", "play", "--schedules", "mutants", "--workers", "1", "--"]
 
 
 @pytest.mark.parametrize(

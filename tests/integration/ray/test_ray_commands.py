@@ -74,7 +74,7 @@ def test_the_modules_that_need_ray_import() -> None:
 
 
 def test_a_small_search() -> None:
-    words = "check --servers 2 --restarts --workers 2"
+    words = "check --max-term 1 --servers 2 --restarts --workers 2"
     assert report_of(f"{words} --engine ray") == (0, report_of(words)[1])
 
 

@@ -18,7 +18,8 @@ START = 20_000
 
 
 def report_of(command, capsys):
-    code = run([*shlex.split(command), "--workers", "1", "--json", "-"])
+    name, *options = shlex.split(command)
+    code = run([name, "--max-term=1", *options, "--workers", "1", "--json", "-"])
     return code, json.loads(capsys.readouterr().out)
 
 

@@ -15,7 +15,7 @@ from model_check.raft.mutants import MUTANTS
 from tests.spec.test_mutants_pairs import BUGS, extensions_of
 from tests.support.recorded_searches import PAIRS
 
-CHECK = shlex.split("check --rules --eager --values 1 --workers 1 --json -")
+CHECK = shlex.split("check --max-term 1 --rules --eager --values 1 --workers 1 --json -")
 
 
 @pytest.mark.parametrize("name", PAIRS)
