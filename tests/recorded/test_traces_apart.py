@@ -20,6 +20,7 @@ from tests.support.paths import CASES, TRACES
 from tests.support.recorded_runs import CALM, random_trace
 from tests.support.trace_lines import (
     BEAT,
+    HAS_SENDS,
     RESTART,
     SPARSE,
     START,
@@ -290,6 +291,16 @@ def test_a_server_keeps_what_it_has_promised(lines: list[Json], rule: str) -> No
     found = verdict_on(encoded([HEADER, START, *lines])).violation
     assert found is not None
     assert found.name == rule
+
+
+@pytest.mark.parametrize("claims", [{}, HAS_SENDS], ids=["unclaimed", "complete"])
+def test_the_loss_of_an_entry_that_was_committed_when_it_arrived_proves_nothing(claims):
+    fields = FILLED["message"]["fields"] | {"leader_commit": 1}
+    lines = receives("AppendEntries", **fields), ACKNOWLEDGES
+    restart = showing(RESTART, current_term=1, **LOST)
+    found = verdict_on(encoded([HEADER | claims, START, *lines, restart]))
+    assert found.violation is None
+    assert [each.name for each in found.potential_violations] == ["RESTART-LOG"]
 
 
 @pytest.mark.expensive

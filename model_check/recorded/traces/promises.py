@@ -43,15 +43,20 @@ class Promises:
     term: Term = 0
     voted_for: NodeId | None = None
     acknowledged: Index = 0
-    """The highest index that the server has acknowledged to the term's leader."""
+    """The highest index that the server has acknowledged to the term's leader, for a commit."""
+    maybe_unwritten: Index = 0
+    """The highest index that it has acknowledged when that entry was committed already."""
     shown_vote: Term = 0
     """The last term in which a state has shown a vote."""
     changed_votes: frozenset[NodeId | None] = frozenset()
     """The votes that a deviation has put in place of the promised vote. A crash may keep any."""
 
-    def add(self, message: ObservedMessage, *, counts_itself: bool) -> None:
+    def add(self, message: ObservedMessage, *, counts_itself: bool, committed: Index) -> None:
         """Record the promise that a ``message`` of the server makes, if any. A request promises the
-        server's own vote only if the server ``counts_itself`` in the election."""
+        server's own vote only if the server ``counts_itself`` in the election.
+
+        An acknowledgement of ``committed`` entries may leave before they are written (ACK-DURABLE).
+        """
         match message:
             case RequestVote() | AppendEntries() | ElidedEntries() | InstallSnapshot():
                 request = message.request if isinstance(message, ElidedEntries) else message
@@ -64,8 +69,10 @@ class Promises:
                     self.voted_for, self.changed_votes = message.destination, frozenset()
             case AppendEntriesReply(success=True) if message.match_index:
                 self._begin(message.term)
-                if message.term == self.term:
+                if message.term == self.term and message.match_index > committed:
                     self.acknowledged = max(self.acknowledged, message.match_index)
+                elif message.term == self.term:
+                    self.maybe_unwritten = max(self.maybe_unwritten, message.match_index)
             case _:
                 pass  # a rejection promises nothing, nor does an answer that acknowledges nothing
 
@@ -86,6 +93,7 @@ class Promises:
     def _begin(self, term: Term) -> None:
         if term > self.term:
             self.term, self.voted_for, self.acknowledged = term, None, 0
+            self.maybe_unwritten = 0
             self.changed_votes = frozenset()
 
     def broken_by(self, step: TraceStep) -> tuple[Rule, Mismatch] | None:

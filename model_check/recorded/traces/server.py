@@ -245,6 +245,9 @@ class TracedServer:
             return False
         if not self.is_certain or self.claims.is_synchronous:
             return self.is_certain
+        end, promises = step.after.state.log.last_index, self.promises
+        if rule is restart_log and promises.acknowledged <= end < promises.maybe_unwritten:
+            return False
         may_be_late = rule in WHOLE_STEP_RULES or may_only_be_late(rule, step)
         return not (may_be_late or self._past.doubtful_term)
 
@@ -400,7 +403,22 @@ class TracedServer:
         counts_itself = MEMBERSHIP.isdisjoint(self.checker.features) or (
             self.is_certain and self.estimated.stands_as_voter(term_of(message))
         )
-        self.promises.add(message, counts_itself=counts_itself)
+        self.promises.add(message, counts_itself=counts_itself, committed=self._committed(message))
+
+    def _committed(self, message: ObservedMessage) -> Index:
+        """The index up to which the server may acknowledge entries that it has not yet written. A
+        snapshot must be stored first, since the leader may discard the entries that it covers."""
+        if self.claims.is_synchronous or not isinstance(message, AppendEntriesReply):
+            return 0
+        return max(
+            (
+                each.evidence.leader_commit
+                for each in self.estimated.beliefs
+                if each.current_term == message.term
+                and each.log.beginning.last_index < message.match_index
+            ),
+            default=0,
+        )
 
     def go_on_from(self, context: StepContext) -> None:
         """Continue from the state that a step shows, without checking it. The server's state is
