@@ -168,7 +168,7 @@ def test_a_broken_rule_without_a_consequence_may_be_intended(answer, only, tmp_p
     text = flat(answer(1, "conform --profile paper --workers 1 --", sys.executable, toy))
     assert "[1] BROKEN RULE: " in text
     assert "no consequence found" in text
-    assert "next if this is intended, describe it as a deviation in raft-ref.toml" in text
+    assert "next fix the step that breaks the rule; if this is intended, describe it" in text
     assert "or accept it with --baseline FILE --update-baseline" in text
 
 

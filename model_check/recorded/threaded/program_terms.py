@@ -10,7 +10,7 @@ NOT_LISTENED = "has not listened on a socket"
 _LACKING = (  # advice on parts that a program lacks
     r"give Applied, or call Apply|give a State with Log\b.*|(?<=Role), Log(?:, Commit)?"
     r"|call Restore when .*? snapshot|: name its types in Config\.MessageTypes|, or call TryWrite.*"
-    r"|, or call s\.ApplyAt.*|(?<=Read) or Applied|reconnect in the adapter, or "
+    r"|, or call s\.ApplyAt.*|(?<=Read) or Applied"
     r"|\.\nStack: main\.main \(main\.go:\d+\)$|(?<=Config\.Address) to the host and port"
 )
 _PHRASES = {

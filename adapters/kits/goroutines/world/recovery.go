@@ -339,9 +339,9 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	}
 	if id, peer, keepsDead := r.network.KeptDead(); keepsDead {
 		text += fmt.Sprintf("; server %d keeps a dead connection to server %d, although a new one would work: "+
-			"close a connection that does not answer, or add DeadConnections to Config.Without", id, peer)
+			"close a connection that does not answer", id, peer)
 	} else if pairs := r.network.NotRedialled(); mayLackLinks && len(pairs) > 0 {
-		text += "; no server dials again after a connection breaks (" + strings.Join(pairs, ", ") + "): reconnect in the adapter, or set Config.Without"
+		text += "; no server dials again after a connection breaks (" + strings.Join(pairs, ", ") + "): retry after an error, on a new connection"
 	} else if mayLackLinks {
 		text += r.silentRoute(concerned)
 	}

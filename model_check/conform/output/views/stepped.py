@@ -45,8 +45,8 @@ _COMMITS_BY_VOTE = (
     "and the check needs --profile tikv"
 )
 _IF_INTENDED = (
-    "if this is intended, describe it as a deviation in raft-ref.toml and have its safety checked, "
-    "or accept it with --baseline FILE --update-baseline"
+    "fix the step that breaks the rule; if this is intended, describe it as a deviation in "
+    "raft-ref.toml and have its safety checked"
 )
 _TERM_OF_HARMLESS = (
     "TERM-ADOPT reads the field term of harmless_kinds, unless they start an election"

@@ -92,7 +92,7 @@ class ThreadedView:
             return _advice_without_failure(self._outcome)
         if self._outcome.replay or self._outcome.against or self._outcome.result.search.wanted:
             return ""
-        return "to fail only on new findings, add --against REVISION, or --baseline FILE"
+        return "fix it; until then, --against REVISION or --baseline FILE fails only on new ones"
 
     def replay(self, cause: Cause[FindingGroup], file: str | None = None) -> list[str]:
         """Return the command that shows the example of ``cause`` again."""

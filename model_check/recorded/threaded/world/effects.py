@@ -43,7 +43,7 @@ def loss(
 
 def repetition(proof: Moment, *earlier: Moment) -> RunFinding:
     """Return the finding that a write takes effect twice."""
-    advice = "if the Raft promises only that, set Config.AtLeastOnce"
+    advice = "skip a repeated command; only if the Raft promises no more, set Config.AtLeastOnce"
     last = proof._replace(text=f"a write takes effect twice: {proof.text} ({advice})")
     return observed_finding(CLIENT_ANSWERS, REPEATED_WRITE, *earlier, last)
 
