@@ -24,9 +24,8 @@ const (
 	SyncErrors = protocol.SyncErrors
 	// ReadErrors let a call fail that opens, stats or reads a file, or lists a directory.
 	ReadErrors = protocol.ReadErrors
-	// ReorderedWrites lets a power loss undo a creation, rename or removal, until the directory is synced,
-	// or the file under its new name. A rename then does not make the content durable. Without it, too, a
-	// power loss treats the unsynced data of each file on its own. See also Config.BarePOSIX.
+	// ReorderedWrites lets a power loss undo an unsynced creation, rename or removal even if later changes
+	// of other names survive, which ext4 and XFS do not do. See also Config.BarePOSIX.
 	ReorderedWrites = protocol.ReorderedWrites
 	// ReorderedCompletions need not be set: concurrent syncs always complete in any order.
 	ReorderedCompletions = protocol.ReorderedCompletions

@@ -61,8 +61,8 @@ class Harness:
     """Whether only packets limit the work of a run, as when a stall is repeated."""
     date: datetime = field(default_factory=coming_date)
     """The servers' date at the start of each run."""
-    disk_model: Literal[1, 2] = 2
-    """1 for the disk of 0.7.0, on which its saved runs are repeated."""
+    disk_model: Literal[1, 2, 3] = 3
+    """1 for the disk of 0.7.0, and 2 for that of 0.8.0, on which their saved runs are repeated."""
     base_adapter: tuple[str, ...] = ()
     """The command on which the servers of an upgrade start; by default, the same adapter."""
     base_revision: str = ""

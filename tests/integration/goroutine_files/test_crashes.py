@@ -12,6 +12,7 @@ CORRECT = [
 ]
 CARELESS = {
     "rename without sync": "lost",
+    "rename, only the file": "lost",
     "overwrite": "torn",
     "log without sync": "lost",
     "log with a torn tail": "torn",
@@ -44,7 +45,8 @@ def test_the_world_learns_what_is_lost_and_the_same_each_time(program, tmp_path)
     first, second = (run(program, tmp_path, "crash", "log without sync", "power", 40) for _ in "12")
     assert first == second
     before = first["Lives"][-2]
-    assert re.fullmatch(r"\d+ unsynced bytes of log( \(a torn write\))?", before["Lost"])
+    data, name = r"\d+ unsynced bytes of log( \(a torn write\))?", r"the creation of log \(its .*\)"
+    assert re.fullmatch(f"{data}|{name}", before["Lost"])
 
 
 @pytest.mark.parametrize(

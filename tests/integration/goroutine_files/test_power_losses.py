@@ -3,27 +3,28 @@
 import pytest
 
 from tests.integration.goroutine_files.programs import run
-from tests.support.power_losses import MODES, PROGRAMS, TWO_PAGES, as_seen
+from tests.support.power_losses import MODES, OLD, PROGRAMS, TWO_PAGES
 
 
 @pytest.mark.parametrize("steps", PROGRAMS)
 @pytest.mark.parametrize("mode", MODES)
 def test_a_power_loss_leaves_the_outcomes_of_the_model(program, tmp_path, mode, steps):
     found, allowed = run(program, tmp_path, "power", mode, steps), PROGRAMS[steps]
-    assert {*as_seen(found, mode)} == {*allowed.of(mode)}
+    assert {*found} == {*allowed.of(mode)}
     only_bare = {*allowed.of("posix")} - {*allowed.of("reordered")} if mode == "posix" else set()
     assert only_bare <= {outcome for outcome, is_marked in found.items() if is_marked}
     assert mode == "posix" or not any(found.values())
 
 
-def test_an_msync_keeps_only_its_pages(program, tmp_path):
-    steps = f"{TWO_PAGES}; put a 0 3; msync a 1 4"
-    assert {*run(program, tmp_path, "power", "plain", steps)} == {"14,-", "34,-"}
-
-
 @pytest.mark.parametrize(
-    ("steps", "outcomes"),
-    [("add a 1; sync a", {"-,-", "1,-"}), (f"{TWO_PAGES}; put a 0 3; dsync a 1 4", {"34,-"})],
+    ("model", "steps", "outcomes"),
+    [
+        ("first", "add a 1; sync a", {"-,-", "1,-"}),
+        ("first", f"{TWO_PAGES}; put a 0 3; dsync a 1 4", {"34,-"}),
+        ("second", "add a 1; kill", {"1,-"}),
+        ("second", f"{OLD}; rename a b", {"-,1"}),
+        ("second", f"{OLD}; add b 2; rename b a", {"1,-", "2,-"}),
+    ],
 )
-def test_the_runs_of_the_first_release_keep_their_disk(program, tmp_path, steps, outcomes):
-    assert {*run(program, tmp_path, "power", "first", steps)} == outcomes
+def test_the_runs_of_earlier_releases_keep_their_disk(program, tmp_path, model, steps, outcomes):
+    assert {*run(program, tmp_path, "power", model, steps)} == outcomes

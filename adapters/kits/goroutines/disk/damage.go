@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,7 +22,7 @@ const mostSearched = 16 << 20
 func (d *Disk) TearRecord(seed uint64) (losses Losses, err error) {
 	defer onIOError(func(problem error) { err = problem })
 	random, isTorn := rand.New(rand.NewPCG(seed, 1)), false
-	return d.changeUnsynced(func(name string, live, synced content, h header) (loss Loss) {
+	losses = d.changeUnsynced(func(name string, live, synced content, h header) (loss Loss) {
 		if !h.IsResized {
 			h.Kept, h.Allocated = synced.size(), synced.size()
 		}
@@ -37,14 +38,19 @@ func (d *Disk) TearRecord(seed uint64) (losses Losses, err error) {
 		live.resize(size)
 		isTorn = true
 		return Loss{Bytes: to - cut, IsTorn: true}
-	}), nil
+	})
+	if isTorn && !d.control.ReordersNames { // a part of the append has reached the journal, after the names
+		err = os.RemoveAll(filepath.Join(d.root, namesFile))
+	}
+	return losses, err
 }
 
 // Corrupt makes a few bytes of one file bad: those of a text, if some file has it. It returns them in
 // words, or "" if no file has data. The last byte and the ends of lines stay, since no store could tell
-// their loss from a torn write. All files must be durable.
+// their loss from a torn write. All files become durable.
 func (d *Disk) Corrupt(seed uint64, text string) (words string, err error) {
 	defer onIOError(func(problem error) { err = problem })
+	check(d.KeepAll())
 	type candidate struct {
 		path, name string
 		info       os.FileInfo

@@ -146,7 +146,10 @@ func fsync(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		pause()
 		return 0, f.sync(d, everything)
 	}
-	if (settings.ReordersNames || mayFail(Syncs)) && status(c.Descriptor()).Mode&syscall.S_IFMT == syscall.S_IFDIR {
+	if d.isPrivate && !settings.IsLenient && isRegular(c.Descriptor()) { // only its name can be unsynced
+		keepNamesOf(status(c.Descriptor()).Ino)
+	}
+	if (settings.losesNames() || mayFail(Syncs)) && status(c.Descriptor()).Mode&syscall.S_IFMT == syscall.S_IFDIR {
 		return 0, syncDir(d.path)
 	}
 	return 0, 0
@@ -154,7 +157,7 @@ func fsync(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 
 func syncDir(name string) syscall.Errno {
 	errno := failure(Syncs, "a sync of the directory", name)
-	if inode := inodeOf(private(name)); errno == 0 && settings.ReordersNames {
+	if inode := inodeOf(private(name)); errno == 0 && settings.losesNames() {
 		syncing(name, func() { keepDir(inode) })
 	}
 	return errno

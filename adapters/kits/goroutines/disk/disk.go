@@ -4,7 +4,7 @@
 // directory of its Disk, which holds:
 //
 //	files/    each path that the server has written, such as files/tmp/raft-1/log
-//	synced/   for each file that this life may have changed, its content at the last sync
+//	synced/   for each file that may have unsynced changes, its content at the last sync
 //	removed   the real paths that the server believes it has removed
 //
 // The model of a power loss is that of all kits: see docs/reference/power-loss.md. An adapter may ask
@@ -38,9 +38,12 @@ type Settings struct {
 	Seed uint64
 	// Sync is the mean duration of a sync.
 	Sync time.Duration
-	// ReordersNames makes a name durable only by a sync of its file or its directory. With IsBarePOSIX,
-	// only the latter counts.
+	// ReordersNames makes a name durable only by a sync of its file or its directory, and not with a later
+	// change. With IsBarePOSIX, only the directory counts.
 	ReordersNames, IsBarePOSIX bool
+	// IsLenient repeats the runs that 0.7.0 and 0.8.0 have saved: a kill makes all durable, a directory
+	// needs no sync, and without ReordersNames no name does.
+	IsLenient bool
 	// IsFirstModel repeats the runs that 0.7.0 has saved: it implies IsBarePOSIX, a sync of some pages
 	// holds for all writes, a Unix socket has no file, and a listing has real files or private ones.
 	IsFirstModel bool
@@ -105,6 +108,7 @@ type Disk struct {
 	faults       int // so far
 	// hasDropped is set if a sync has failed in this life.
 	hasDropped bool
+	inherits   bool
 }
 
 // New makes an empty disk, below $RAFT_REF_LAB_SCRATCH or else in the temporary directory.
@@ -174,13 +178,6 @@ func (d *Disk) Files() (count int) {
 		return nil
 	})
 	return count
-}
-
-// Kill makes all files durable, after a life has ended without a power loss.
-func (d *Disk) Kill() error {
-	d.hasDropped = false
-	synced := filepath.Join(d.root, syncedDir)
-	return errors.Join(os.RemoveAll(synced), os.Mkdir(synced, 0o700))
 }
 
 // walk visits each regular file in the order of the paths, with its real path and its name.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// A file is a private regular file that this life has opened for writing.
+// A file is a private regular file that this life has opened for writing, or has inherited.
 type file struct {
 	inode uint64
 	// live is the kit's own descriptor. It is open while the file has users.
@@ -24,6 +24,8 @@ type file struct {
 	isLog, isSynced bool
 	// failedAt is the value of failedSyncs after its last sync that has dropped data.
 	failedAt int
+	// namesBefore is the value of lastNameChange at its last change.
+	namesBefore int
 }
 
 var failedSyncs int
@@ -73,6 +75,7 @@ func (f *file) openSynced() content {
 }
 
 func (f *file) wrote(s span) {
+	f.namesBefore = lastNameChange
 	if last := len(f.unsynced) - 1; last >= 0 && f.unsynced[last].from <= s.from && s.from <= f.unsynced[last].to {
 		f.unsynced[last].to = max(f.unsynced[last].to, s.to)
 	} else {
@@ -86,6 +89,7 @@ func (f *file) resized(from, to int64) {
 	synced := f.openSynced()
 	defer synced.close()
 	h := &f.header
+	f.namesBefore = lastNameChange
 	if !h.IsResized {
 		h.IsResized, h.Kept, h.Allocated = true, synced.size(), synced.size()
 	}
@@ -97,8 +101,8 @@ func (f *file) resized(from, to int64) {
 	touch(f.live.descriptor)
 }
 
-// replaces records that this new file was renamed over the one of a descriptor. Common file systems
-// write its content before the rename, so a power loss leaves the old content or the new.
+// replaces records that this new file was renamed over the one of a descriptor. In the lenient
+// model, a power loss then leaves the old content or the new.
 func (f *file) replaces(descriptor int) {
 	old := content{descriptor, 0}
 	if replaced := files[status(descriptor).Ino]; replaced != nil {
@@ -122,6 +126,9 @@ func (f *file) keep(pages span) {
 	synced, size := f.openSynced(), f.live.size()
 	defer synced.close()
 	allocated := synced.size()
+	if size != allocated || f.header.IsResized {
+		keepNamesUpTo(f.namesBefore)
+	}
 	if f.header.IsResized {
 		allocated = f.header.Allocated
 		synced.resize(f.header.Kept)

@@ -189,11 +189,11 @@ func truncate(c wall.Call, name string) (uintptr, syscall.Errno) {
 	return 0, d.resize(number, length)
 }
 
-// makeNode makes a directory or a special file, which is durable at once.
+// makeNode makes a directory or a special file.
 func makeNode(c wall.Call, name string) (uintptr, syscall.Errno) {
 	firstAt.set(&c, toCreate(name))
 	_, errno := c.Kernel()
-	beginNameChange(Create, name).durable().end(errno == 0)
+	beginNameChange(Create, name).durableIfLenient().end(errno == 0)
 	return 0, errno
 }
 
@@ -248,7 +248,7 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 	syscall.Lstat(located, &replaced)
 	isExchange := c.Trap == sysRenameat2 && flags&exchange != 0
 	if isExchange {
-		change.durable()
+		change.exchanges()
 	}
 	old, err := syscall.Open(private(target), syscall.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err == nil {
@@ -262,7 +262,7 @@ func rename(c wall.Call, name string) (uintptr, syscall.Errno) {
 		return 0, errno
 	}
 	if !isExchange {
-		if f := files[moved.Ino]; f != nil && f.isNew && err == nil && !settings.ReordersNames {
+		if f := files[moved.Ino]; f != nil && f.isNew && err == nil && !settings.losesNames() {
 			f.replaces(old)
 		}
 		forget(&replaced)

@@ -52,8 +52,10 @@ func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses L
 	defer onIOError(func(problem error) { err = problem })
 	random := rand.New(rand.NewPCG(seed, 0))
 	losses = d.loseNames(random, isSpared)
+	// The journal has the sizes of files too, so no append or truncation may outlast an earlier rename.
+	losesAll := d.LosesAll || len(losses) > 0 && !d.control.ReordersNames
 	losses = append(losses, d.changeUnsynced(func(name string, live, synced content, h header) Loss {
-		h.HasDropped = h.HasDropped || d.LosesAll
+		h.HasDropped = h.HasDropped || losesAll
 		if isSpared == nil || !isSpared(name) {
 			return loseUnsynced(live, synced, h, random)
 		}
@@ -64,7 +66,7 @@ func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses L
 		live.write(data, 0)
 		return Loss{}
 	})...)
-	return losses, d.Kill()
+	return losses, d.KeepAll()
 }
 
 // Evict takes the data that failed syncs have dropped, with the later unsynced changes of those files.
@@ -87,15 +89,11 @@ func (d *Disk) changeUnsynced(lose func(name string, live, synced content, h hea
 	var seen []string
 	check(d.walk(func(path, name string, info os.FileInfo) (err error) {
 		copied := filepath.Join(d.root, syncedPath(info.Sys().(*syscall.Stat_t).Ino))
-		if _, err := os.Stat(copied); err != nil || slices.Contains(seen, copied) { // unchanged, or a further link
+		if slices.Contains(seen, copied) { // a further link
 			return nil
 		}
 		seen = append(seen, copied)
-		editing(path, info, func(live content) {
-			synced := openContent(copied, syscall.O_RDWR, contentOffset)
-			defer synced.close()
-			var h header
-			content{synced.descriptor, 0}.read(h.bytes(), 0)
+		d.withSynced(path, info, func(live, synced content, h header) {
 			if loss := lose(name, live, synced, h); loss.Bytes > 0 {
 				loss.File = name
 				losses, err = append(losses, loss), os.Remove(copied)
@@ -104,6 +102,21 @@ func (d *Disk) changeUnsynced(lose func(name string, live, synced content, h hea
 		return err
 	}))
 	return losses
+}
+
+// withSynced calls edit with a file and its synced copy, unless it has none and so is durable.
+func (d *Disk) withSynced(path string, info os.FileInfo, edit func(live, synced content, h header)) {
+	copied := filepath.Join(d.root, syncedPath(info.Sys().(*syscall.Stat_t).Ino))
+	if _, err := os.Stat(copied); err != nil {
+		return
+	}
+	editing(path, info, func(live content) {
+		synced := openContent(copied, syscall.O_RDWR, contentOffset)
+		defer synced.close()
+		var h header
+		content{synced.descriptor, 0}.read(h.bytes(), 0)
+		edit(live, synced, h)
+	})
 }
 
 func loseUnsynced(live, synced content, h header, random *rand.Rand) Loss {

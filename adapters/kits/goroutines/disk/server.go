@@ -41,6 +41,9 @@ func init() {
 		random = rand.New(rand.NewPCG(settings.Seed, 0))
 		workingDir = settings.WorkingDir
 		wall.Directly(loadRemoved)
+		if !settings.IsLenient {
+			wall.Directly(loadInherited)
+		}
 		interceptPaths()
 		interceptDescriptors()
 		interceptMappings()

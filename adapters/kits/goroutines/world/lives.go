@@ -207,6 +207,7 @@ func (w *world) start(s *server) {
 	s.disk.Connect(&options, disk.Settings{
 		Seed: seed, Sync: sync, ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
+		IsLenient: slices.Contains([]int64{1, 2}, steering.Number("DISK_MODEL")),
 	})
 	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true,"stored_until":%d`,
 		s.id, w.starts, slices.Contains(w.Members, s.id), s.storedUntil))
@@ -241,10 +242,12 @@ func (w *world) noteLife(s *server, event string) {
 func (w *world) stop(s *server, event string) {
 	w.warnOfLongLock(s.life)
 	s.life.process.Kill()
-	s.storedUntil = w.settledLine()
-	if s.life.hasDiskError {
+	switch {
+	case s.disk.Inherits(): // it may show a term that it has read, and need not sync that until it relies on it
+	case s.life.hasDiskError:
 		s.storedUntil = s.life.storedUntil
-	} else {
+	default:
+		s.storedUntil = w.settledLine()
 		note("settled", object{"server": s.id, "life": s.lives, "until": milliseconds(w.settledTime())})
 	}
 	s.life = nil

@@ -19,7 +19,7 @@
 //	SHORT_VALUES 1 if the adapter takes no Value with a padding
 //	SERVERS      the number of first members
 //	DATE         the servers' date at the start, in microseconds since 1970
-//	DISK_MODEL   1 for the disk of 0.7.0; see disk.Settings
+//	DISK_MODEL   1 for the disk of 0.7.0, and 2 for that of 0.8.0; see disk.Settings
 //	OPTIONS      a JSON object of texts, for the adapter
 //	SNAPSHOTS    1 if the Raft may take snapshots, for which some runs need many entries
 //	OUTPUT       0 drops what the servers print

@@ -48,7 +48,7 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     options: Mapping[str, str] = {}
     unchecked: Sequence[str] = ()
     date: Annotated[datetime, Meta(tz=True)] = FIRST_DATE
-    disk_model: Literal[1, 2] = 1
+    disk_model: Literal[1, 2, 3] = 1
     base: str | UnsetType = UNSET
     """For a rolling upgrade, the commit or the directory on which the servers start."""
     end: Annotated[int, Meta(ge=0, le=_LONGEST)]

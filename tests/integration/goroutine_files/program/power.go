@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"slices"
 	"strconv"
@@ -17,7 +18,10 @@ var mode disk.Settings
 // outcomes runs the steps of tests/support/power_losses.py, and cuts the power, on each of many disks.
 // For each outcome, it returns whether every run that has it is marked as one of bare POSIX.
 func outcomes(name, program string) map[string]bool {
-	mode = disk.Settings{ReordersNames: name != "plain", IsBarePOSIX: name == "posix", IsFirstModel: name == "first"}
+	mode = disk.Settings{
+		ReordersNames: name != "plain" && name != "second", IsBarePOSIX: name == "posix",
+		IsLenient: name == "first" || name == "second", IsFirstModel: name == "first",
+	}
 	found, command := map[string]bool{}, os.Args[0]
 	for seed := range uint64(outcomeSeeds) {
 		d := must(disk.New("1"))
@@ -52,16 +56,23 @@ func takeSteps(arguments []string) {
 		case "put", "dsync":
 			file, _ := openFile(name, map[string]int{"dsync": syscall.O_DSYNC}[verb])
 			must(file.WriteAt([]byte(words[3]), page*4096))
-		case "msync":
+		case "map", "msync":
 			file := must(os.OpenFile(name, os.O_RDWR, 0))
 			pages := must(syscall.Mmap(int(file.Fd()), page*4096, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED))
-			copy(pages, words[3])
-			msync(pages, syscall.MS_SYNC)
+			if copy(pages, words[3]); verb == "msync" {
+				msync(pages, syscall.MS_SYNC)
+			}
 		case "sync":
 			check(must(os.Open(name)).Sync())
 		case "rename":
 			check(os.Rename(name, words[2]))
-		case "remove":
+		case "link":
+			check(os.Link(name, words[2]))
+		case "symlink":
+			check(os.Symlink(name, words[2]))
+		case "mkdir":
+			check(os.Mkdir(name, 0o700))
+		case "remove", "rmdir":
 			check(os.Remove(name))
 		case "empty":
 			check(os.Truncate(name, 0))
@@ -73,7 +84,9 @@ func showFiles([]string) {
 	var texts [][]byte
 	for _, name := range []string{"a", "b"} {
 		data, err := os.ReadFile(name)
-		if err != nil {
+		if errors.Is(err, syscall.EISDIR) {
+			data = []byte("/")
+		} else if err != nil {
 			data = []byte("-")
 		}
 		texts = append(texts, bytes.ReplaceAll(data, []byte{0}, nil))

@@ -13,8 +13,9 @@ import (
 type store func() (save func(int), count int)
 
 var stores = map[string]store{
-	"rename":                  renaming(true),
-	"rename without sync":     renaming(false),
+	"rename":                  renaming(true, true),
+	"rename without sync":     renaming(false, true),
+	"rename, only the file":   renaming(true, false),
 	"overwrite":               overwriting,
 	"truncate and write":      truncating,
 	"log":                     appending(0, (*os.File).Sync, true),
@@ -55,17 +56,19 @@ func openFile(name string, flags int) (*os.File, []byte) {
 	return file, must(os.ReadFile(name))
 }
 
-func renaming(syncs bool) store {
+func renaming(syncsFile, syncsDir bool) store {
 	return func() (func(int), int) {
 		data, _ := os.ReadFile("state")
 		return func(count int) {
 			file := must(os.CreateTemp(".", "new"))
 			must(io.Copy(file, bytes.NewReader(bytes.Repeat(record(count), 3))))
-			if syncs {
+			if syncsFile {
 				check(file.Sync())
 			}
 			check(file.Close())
-			check(os.Rename(file.Name(), "state"))
+			if check(os.Rename(file.Name(), "state")); syncsDir {
+				check(must(os.Open(".")).Sync())
+			}
 		}, countIn(data)
 	}
 }
