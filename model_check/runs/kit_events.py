@@ -1,4 +1,4 @@
-"""The custom events of the Python kit that scenes and healing phases cause by name."""
+"""The custom events and settings of the Python kit that scenes and healing phases use by name."""
 
 CLOCK_JUMP = "raft.clock_jump"
 """With the argument 0, a server's wall clock steps far back."""
@@ -8,5 +8,9 @@ LONG_WAIT = "raft.long_wait"
 """Time passes at a server, for the timeouts that end the effects of those two faults."""
 CLIENT_WAIT = "raft.client_wait"
 """Time passes at a server, for a client that waits before it tries again."""
-COMMANDS = {"raft.large_command": "large commands", "raft.compare_and_set": "compare-and-set"}
+LARGE_COMMAND = "raft.large_command"
+COMMANDS = {LARGE_COMMAND: "large commands", "raft.compare_and_set": "compare-and-set"}
 """The events that are like a command, each with the name of its scene."""
+DIRECTORY_ORDER, SHORT_READS = "raft.directory_order", "raft.short_reads"
+SEND_BUFFER = "raft.send_buffer"
+"""These three are the options of the settings for what Linux leaves open."""

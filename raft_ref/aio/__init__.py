@@ -12,6 +12,7 @@ Importing this package patches nothing. From the top down:
   which becomes a `snapshot`.
 - `sandbox` replaces clocks, randomness and files, and walls off the real ones.
 - `disk_faults` lets their calls fail, and `unsynced` and `damage` say what a crash leaves.
+- `choices` settles what Linux leaves open, such as the order of a directory.
 - `loop` is the event loop, and `server` the class that the user writes.
 """
 

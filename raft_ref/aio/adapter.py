@@ -12,6 +12,7 @@ from typing import Any
 
 from raft_ref.adapter import Json, event, sent
 from raft_ref.aio import client_events, damage, disk_faults, election_timer, timers
+from raft_ref.aio.choices import Choices
 from raft_ref.aio.client_reports import ClientReports
 from raft_ref.aio.declarations import (
     CALL_TIMEOUT,
@@ -53,9 +54,9 @@ _REQUESTS_OF_CLIENTS = (
 class AsyncioAdapter(Declarations):
     """One server. If an event causes several steps, the due event ``NextTask`` shows the others."""
 
-    def __init__(self, setup: Setup, node: int, threshold: int) -> None:
+    def __init__(self, setup: Setup, node: int, threshold: int, choices: Choices) -> None:
         super().__init__(setup, node)
-        self._machine = Machine(setup, node, threshold=threshold)
+        self._machine = Machine(setup, node, threshold=threshold, choices=choices)
         self._history: election_timer.History | None = ()
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)

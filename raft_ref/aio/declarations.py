@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from raft_ref.adapter import AdapterServer, Json, Unsupported
-from raft_ref.aio import election_timer
+from raft_ref.aio import choices, election_timer
 from raft_ref.aio.client_reports import left_out_of_clients
 from raft_ref.aio.clients import compares, shows_clients
 from raft_ref.aio.disk_faults import left_out_of_disk
@@ -80,7 +80,7 @@ CLOCK_JUMP, DEAD_CONNECTIONS = "raft.clock_jump", "raft.dead_connections"
 LONG_WAIT = "raft.long_wait"
 CLOCK_STEPS = -30.0, 30.0, -1.0, 1.0
 """In seconds, by the argument of `CLOCK_JUMP`."""
-_SWITCHES = "clock_jumps", "large_commands", "dead_connections"
+_SWITCHES = "clock_jumps", "large_commands", "dead_connections", *choices.SWITCHES
 _FOR_COMPACTIONS = ["last_included", "take_snapshot"]
 
 
@@ -167,13 +167,11 @@ class Declarations(AdapterServer):
 
     def left_out(self) -> list[str]:
         setup, restarts = self._setup, self.provides("restart")
-        has_whole_frames = setup.traits.uses_streams and not setup.server_type.split_frames
         crashes_in_writes = "reordered_writes" in setup.server_type.disk_faults
         faults = {
             "the terms in entries, as none is found (add entry)": setup.traits.lacks_terms,
             "crashes during a write": restarts and not crashes_in_writes,
             "a missing fsync": restarts and not self._loses_power(),
-            "frames that arrive in pieces": has_whole_frames,
             "a switch of threads between two plain lines": setup.traits.uses_threads,
         }
         return [

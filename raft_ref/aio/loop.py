@@ -14,6 +14,7 @@ from itertools import count
 from types import FrameType, ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
+from raft_ref.aio.choices import Choices
 from raft_ref.aio.errors import call_for, calling_place, is_ours, refuse_here
 from raft_ref.aio.sleeps import Sleeps
 
@@ -148,6 +149,9 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def __init__(self, now: float, sleeps: Sleeps) -> None:
         self.now, self._sleeps, self.wall_clock = now, sleeps, WallClock()
+        self.choices, self.is_starting = Choices(), True
+        self.notes: list[str] = []
+        """The effects of the `choices`, which the next step shows."""
         self.network: Any = None
         self.faults: Any = None
         """The server's `DiskFaults`, if it has any."""

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
 from raft_ref.aio import client_events, timers
+from raft_ref.aio.choices import Choices
 from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
@@ -27,6 +28,7 @@ _Result = TypeVar("_Result")
 DEFAULT_THRESHOLD = 2
 """The `Server.snapshot_threshold` of the trial, and of runs that draw none."""
 _UPTIME = 1000.0
+_UNCHOSEN = Choices()
 _UNFINISHED = "the crash comes before this work has ended"
 
 
@@ -47,11 +49,16 @@ class Machine:
     """The server ``node``, started on an empty disk."""
 
     def __init__(
-        self, setup: Setup, node: int, seed: int = 0, threshold: int = DEFAULT_THRESHOLD
+        self,
+        setup: Setup,
+        node: int,
+        seed: int = 0,
+        threshold: int = DEFAULT_THRESHOLD,
+        choices: Choices = _UNCHOSEN,
     ) -> None:
         self.setup, self.node, self._seed, self._threshold = setup, node, seed, threshold
         self.files, self._tokens = Files(), Counter[str]()
-        self._starts, self._wall_clock = 0, WallClock()
+        self._starts, self._wall_clock, self._choices = 0, WallClock(), choices
         if names := frozenset(setup.server_type.disk_faults):
             given = names, self.files, setup.traits.storage
             self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
@@ -69,7 +76,7 @@ class Machine:
         server.options, server.disk, server._threshold = setup.options, disk, self._threshold
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
-        self.process.loop.wall_clock = self._wall_clock
+        self.process.loop.wall_clock, self.process.loop.choices = self._wall_clock, self._choices
         if damage and self.faults:
             with self.process.entered():
                 self.faults.damage_record(server, before, damage)
@@ -121,7 +128,7 @@ class Machine:
         notes += (f"{writer}: a failed sync has dropped this write" for writer in writers)
         notes += lose(losses, kept)
         self._start(disk, process.loop.now + 1, process.state, damage)
-        return [*dict.fromkeys(notes)]
+        return [*dict.fromkeys(notes + self.process.notes_on_start)]
 
     def close(self) -> None:
         """Stop the server, and delete its files."""

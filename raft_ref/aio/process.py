@@ -95,6 +95,7 @@ class Process:
         self.faults = self.loop.faults = files.faults
         self.stopping = Stopping(self, files.faults) if files.faults else None
         self.has_stopped = self.has_failed_to_start = False
+        self.notes_on_start: list[str] = []
         self._is_writing_at_once = False
         """Whether the jobs of a handler run without a pause; see `Stopping.hides_write`."""
 
@@ -191,6 +192,7 @@ class Process:
         self.steps = StepRecorder(self.member.id, first, self.outbox.messages)
         self.steps.has_threads = self.traits.uses_threads
         self._has_started, self._uncaught.background = True, {*self.loop.tasks}
+        self.notes_on_start, self.loop.notes, self.loop.is_starting = self.loop.notes, [], False
 
     @property
     def longest_lease(self) -> float:
@@ -302,6 +304,8 @@ class Process:
             streams.flush()
         notes = self._uncaught.check() + self.threads.preemption.take_notes()
         notes += self.clients.take_notes() + self._notes_on_swallowed()
+        if self._has_started:
+            notes, self.loop.notes = notes + self.loop.notes, []
         if self.faults and self._has_started:
             notes = self.faults.take_notes() + notes
         if notes and self._has_started:

@@ -93,16 +93,16 @@ class Server(ABC):
     repairs_damage: ClassVar[bool] = False
     """Whether a server that has not stopped at damage must catch up."""
     split_frames: ClassVar[bool] = False
-    """Whether each frame of a connection arrives in two pieces, as a long one may in TCP, and
-    a blocking read returns all frames that have arrived."""
+    """Whether each frame of a connection arrives in two pieces in every run, and a blocking read
+    returns all frames that have arrived. By default, only some runs have such short reads."""
     at_least_once: ClassVar[bool] = False
     """Whether a write may take effect twice, as when the Raft retries it without a session."""
     clock_drift: ClassVar[float] = 0.0
     """The share by which one monotonic clock may run faster than another, such as 0.01. Leases
     must allow for it."""
     without: ClassVar[Collection[str]] = ()
-    """The faults to leave out: some of ``clock_jumps``, ``large_commands`` and
-    ``dead_connections``."""
+    """The faults to leave out: some of ``clock_jumps``, ``large_commands``, ``dead_connections``,
+    ``directory_order``, ``short_reads`` and ``small_buffers``."""
 
     start: Callable[..., Any]
     handle: Callable[..., Any]

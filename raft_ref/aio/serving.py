@@ -16,6 +16,7 @@ from functools import cache
 from raft_ref import adapter
 from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
+from raft_ref.aio.choices import OPTIONS, Choices, settings_for
 from raft_ref.aio.errors import Refused, begin_exit, raise_refusal
 from raft_ref.aio.files import Files, using
 from raft_ref.aio.machine import DEFAULT_THRESHOLD, Setup
@@ -127,18 +128,21 @@ class _Starter:
         threshold = options.get(_THRESHOLD["option"], str(DEFAULT_THRESHOLD))
         if not threshold.isdecimal() or not int(threshold):
             raise adapter.Unsupported(f"{_THRESHOLD['option']} is {threshold!r}: give 1 or more")
-        return AsyncioAdapter(self._setup(nodes, options), node, int(threshold))
+        choices = Choices.of(options)
+        return AsyncioAdapter(self._setup(nodes, options), node, int(threshold), choices)
 
     def settings(self, nodes: list[int], options: dict[str, str]) -> list[adapter.Json]:
-        """The settings that the Raft has read in the trial."""
-        return [_THRESHOLD] if self._setup(nodes, options).traits.reads_threshold else []
+        """The settings that the Raft has met in the trial."""
+        traits = self._setup(nodes, options).traits
+        return [*[_THRESHOLD] * traits.reads_threshold, *settings_for(traits, self._type.without)]
 
     def _setup(self, nodes: list[int], options: dict[str, str]) -> Setup:
         """The calibrated setup, which the runs with drawn settings share."""
+        drawn = {_THRESHOLD["option"], *OPTIONS}
         options = {
             name: value
             for name, value in options.items()
-            if name != _THRESHOLD["option"] and (name, value) != ("settings", "default")
+            if name not in drawn and (name, value) != ("settings", "default")
         }
         if not self._setups:
             with suppress(Refused):

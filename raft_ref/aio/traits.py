@@ -102,6 +102,8 @@ class Traits:
     listens: bool = False
     uses_streams: bool = False
     """Whether it reads frames from connections by itself, not through a library for HTTP."""
+    sends_without_waiting: bool = False
+    """Whether it calls ``send`` on a connection that has a timeout, or does not block."""
     uses_datagrams: bool = False
     dials: bool = False
     """Whether it sends its requests only on connections that it has opened, and awaits replies."""
@@ -112,6 +114,7 @@ class Traits:
     means_to_recover: bool = False
     """If restarts are off: whether it writes `Server.disk`, or finds its term again after one."""
     writes_files: bool = False
+    lists_directories: bool = False
     reads_threshold: bool = False
     compacts_unasked: bool = False
     agreeing_codes: set[tuple[str, int]] = field(default_factory=set)

@@ -19,6 +19,9 @@ FAULTS = (
     "clock_jumps",
     "large_commands",
     "dead_connections",
+    "directory_order",
+    "small_buffers",
+    "short_reads",
 )
 DISK_FAULTS = (
     "write_errors",

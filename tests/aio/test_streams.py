@@ -34,7 +34,7 @@ def test_split_frames_break_only_a_reader_that_expects_whole_ones(tmp_path):
             return await super().read(reader)
     """
     with driving_source(tmp_path, source) as driver:
-        assert "frames that arrive in pieces" not in driver.init()["left_out"]
+        driver.init()
         driver.commit()
         assert driver.states[3]["commit_index"] == 1
         driver.init(careless="yes")
@@ -50,7 +50,7 @@ def test_a_console_on_a_unix_socket_is_never_opened(tmp_path):
             await super().start()
     """
     with driving_source(tmp_path, source) as driver:
-        assert "frames that arrive in pieces" in driver.init()["left_out"]
+        assert [it["name"] for it in driver.init()["settings"]] == ["short_reads"]
     assert not (tmp_path / "console").exists()
 
 

@@ -83,6 +83,12 @@ const (
 	// DeadConnections swallow all data while new connections work, as behind a firewall that has
 	// lost its state. Without Resets, there are none.
 	DeadConnections = protocol.DeadConnections
+	// DirectoryOrder lists a directory in another order than by name, as File.ReadDir may on Linux.
+	DirectoryOrder = protocol.DirectoryOrder
+	// SmallBuffers make a write to a connection wait early if its peer does not read.
+	SmallBuffers = protocol.SmallBuffers
+	// ShortReads let a read of a connection return only a part of a short message.
+	ShortReads = protocol.ShortReads
 )
 
 // A Command sets a key. No two commands have the same Value, such as "v0017". raft-ref finds it in

@@ -107,6 +107,16 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         yield from self._do(Do.READ, new)
         yield from self._commit(new, Do.SYNC)
 
+    def many_lives(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
+        """All servers restart several times between commits, and so gather files of each life."""
+        for leader in order[:3]:
+            for _ in range(2):
+                yield from self._commit(self._most_recent(self._leaders() or order), Do.SYNC)
+            for node in order:
+                yield from self.run.moves_for(node, Restart())
+            yield from self._replace_by(leader)
+        self.is_reached = bool(self._leaders())
+
     def early_read(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """A new leader gets a read before it has heard of the last commit. Its followers lag, so
         they confirm its term before they store an entry of that term."""

@@ -14,7 +14,15 @@ from model_check.runs.choosers.scripted import ServerParts
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.search import NextRun
 from model_check.runs.healing.healed import RunHealer
-from model_check.runs.kit_events import CLOCK_JUMP, COMMANDS, DEAD_CONNECTIONS
+from model_check.runs.kit_events import (
+    CLOCK_JUMP,
+    COMMANDS,
+    DEAD_CONNECTIONS,
+    DIRECTORY_ORDER,
+    LARGE_COMMAND,
+    SEND_BUFFER,
+    SHORT_READS,
+)
 from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import NodeId, ReadRequest, Restart
@@ -30,6 +38,8 @@ class _Scene(NamedTuple):
     leader: NodeId = 1
     thresholds: tuple[int, int] | None = None
     """The values of `_THRESHOLD` at the leader, and at the other servers."""
+    choice: tuple[str, str] | None = None
+    """The option of a further setting, and its value at all servers."""
 
 
 class GuaranteeSearch(ContinuingSearch[MessageT]):
@@ -55,12 +65,15 @@ class GuaranteeSearch(ContinuingSearch[MessageT]):
 
     def _servers_for(self, scene: _Scene) -> Servers[MessageT]:
         servers = self._servers
-        setting = next((each for each in servers.settings if each.option == _THRESHOLD), None)
-        if setting is None or scene.thresholds is None:
-            return servers
-        own, others = map(str, scene.thresholds)
-        chosen = replace(setting, values=(own, *[others] * (len(servers.initial) - 1)))
-        return servers.with_settings([chosen]) or servers
+        chosen = []
+        for setting in servers.settings:
+            if setting.option == _THRESHOLD and scene.thresholds:
+                own, others = map(str, scene.thresholds)
+                values = own, *[others] * (len(servers.initial) - 1)
+                chosen.append(replace(setting, values=values))
+            elif scene.choice and setting.option == scene.choice[0]:
+                chosen.append(setting.everywhere(scene.choice[1]))
+        return (chosen and servers.with_settings(chosen)) or servers
 
     def _offer(self, run: Run[MessageT], healer: RunHealer[MessageT]) -> None:
         """Give each run a healing phase. Unless it succeeds, the scene has shown nothing."""
@@ -95,6 +108,21 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
         yield _Scene("a peer that never answers", partial(kind.dead_connections, down=1))
     if CLOCK_JUMP in own and ReadRequest in servers.events:
         yield _Scene("a wall clock that steps back", kind.clock_steps_back)
+    yield from _scenes_of_choices(servers)
+
+
+def _scenes_of_choices(servers: Servers[Any]) -> Iterator[_Scene]:
+    """Yield a scene for each thing that Linux leaves open, if it can matter to the servers."""
+    kind, options = GuaranteeEnvironment, {setting.option for setting in servers.settings}
+    if DIRECTORY_ORDER in options and Restart in servers.events:
+        for order in "reversed", "by-name":
+            choice = DIRECTORY_ORDER, order
+            yield _Scene("other orders of a directory", kind.many_lives, choice=choice)
+    if SHORT_READS in options:
+        yield _Scene("short reads", kind.each_leads, choice=(SHORT_READS, "true"))
+    if SEND_BUFFER in options and (large := servers.custom_events.get(LARGE_COMMAND)):
+        script = partial(kind.own_commands, kind=large)
+        yield _Scene("short sends", script, thresholds=(99, 99), choice=(SEND_BUFFER, "16384"))
 
 
 def _moves(environment: GuaranteeEnvironment[Any], scene: _Scene) -> ChosenMoves[Any]:

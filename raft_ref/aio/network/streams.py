@@ -73,6 +73,8 @@ class Connection(StreamTransport):
         self._last: Message | None = None
         """The last frame of this step, to which a trailer or the end of the stream is added."""
         self._has_gap = self._owes_response = False
+        self._is_short = False
+        """Whether the last write has taken only a part of its bytes."""
         self._count = ""
         """Names the number of its frames in `Outbox.tokens`, if it is accepted early."""
         if port:
@@ -93,10 +95,18 @@ class Connection(StreamTransport):
         if data and not self._has_ended:
             self._outbox.note_contact(self.peer)
             self.unsent += data
+            self._is_short = False
             self._ends.append(len(self.unsent))
             self._streams.written[self] = None
             while self.unsent and (frame := self._streams.decoder.first(self.unsent, self._ends)):
                 self._send(*frame)
+
+    def write_part(self, data: bytes) -> None:
+        """Take the bytes of a short send. They end no frame, since the writer knows of more."""
+        if not self._has_ended:
+            self._outbox.note_contact(self.peer)
+            self.unsent += data
+            self._is_short, self._streams.written[self] = True, None
 
     def _take(self, length: int) -> str:
         data, self.unsent = self.unsent[:length], self.unsent[length:]
@@ -138,7 +148,9 @@ class Connection(StreamTransport):
         is_silent = not (self._sent or self.unsent or self._has_ended)
         if self._port and is_silent and self._outbox.traits.is_learning:
             self._outbox.traits.silent.add(self._link)
-        if self._last and len(self.unsent) <= _LONGEST_TRAILER:
+        if self._is_short and not self._has_ended:
+            pass
+        elif self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
         elif self.unsent and (self._has_ended or self.is_awaited):
             self._send(len(self.unsent), self._streams.decoder.last(self.unsent))
@@ -174,15 +186,20 @@ class Connection(StreamTransport):
         self._outbox.messages.receive(message, self)
         frame, traits = packet["data"], self._outbox.traits
         self._owes_response = not self._port and " HTTP/1." in frame
-        if traits.is_learning:
-            traits.uses_streams |= bool(frame) and "HTTP/1." not in frame
-        elif traits.uses_streams and self._outbox.server.split_frames:
-            frame, rest = frame[: len(frame) // 2], frame[len(frame) // 2 :]
-            self._streams.following.append(partial(self._receive_data, rest))
-        for data in *greeting, frame:
+        traits.uses_streams |= traits.is_learning and bool(frame) and "HTTP/1." not in frame
+        first, *others = self._pieces(frame)
+        self._streams.following += (partial(self._receive_data, each) for each in others)
+        for data in *greeting, first:
             call_soon(self._receive_data, data)
         if "end" in packet:
             self._streams.following.append(self._receive_end)
+
+    def _pieces(self, frame: str) -> list[str]:
+        """The parts in which a frame arrives. The kit's stand-ins for HTTP need whole frames."""
+        traits = self._outbox.traits
+        if self._outbox.server.split_frames and traits.uses_streams and not traits.is_learning:
+            return [frame[: len(frame) // 2], frame[len(frame) // 2 :]]
+        return [frame] if "HTTP/1." in frame else self._outbox.loop.choices.pieces(frame)
 
     def _receive_data(self, data: str) -> None:
         if data and not self._is_closed:

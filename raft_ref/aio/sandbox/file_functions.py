@@ -20,7 +20,8 @@ from raft_ref.aio.errors import is_installed, is_ours
 from raft_ref.aio.files import WRITING, Files, absolute, using
 from raft_ref.aio.sandbox import databases, file_faults
 from raft_ref.aio.sandbox.file_faults import NOT_STORAGE
-from raft_ref.aio.sandbox.file_status import Listing, note_change, with_virtual_times
+from raft_ref.aio.sandbox.file_status import note_change, with_virtual_times
+from raft_ref.aio.sandbox.listings import Listing, in_chosen_order
 from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
 from raft_ref.aio.unsynced import regular_files
 
@@ -197,13 +198,14 @@ def _listed_directory(files: Files, path: Any) -> Any:
 
 
 def _list(files: Files, real: Any, path: Any = None) -> Any:
-    return real(_listed_directory(files, "." if path is None else path))
+    directory = _listed_directory(files, path := "." if path is None else path)
+    return in_chosen_order(files, directory, real(directory))
 
 
 def _scan(files: Files, real: Any, path: Any = None) -> Any:
     path = "." if path is None else path
     directory = _listed_directory(files, path)
-    return real(path) if directory is path else Listing(os.fspath(path), real(directory))
+    return Listing(path, directory, in_chosen_order(files, directory, real(directory)))
 
 
 def _change_directory(files: Files, real: Any, path: Any) -> None:

@@ -1,12 +1,10 @@
-"""Describes a server's private files as the server expects them: by its own paths, in its time."""
+"""Describes a server's private files as the server expects them: in its own time."""
 
 from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterable
 from functools import cache
-from typing import Any, Self
 
 from raft_ref.aio.files import Files, temporary_directory, using
 
@@ -33,46 +31,3 @@ def with_virtual_times(files: Files, status: os.stat_result) -> os.stat_result:
 def _device() -> int:
     with using(None):
         return os.stat(temporary_directory()).st_dev
-
-
-class _Entry:
-    """An `os.DirEntry` of a private directory, which the server calls ``directory``."""
-
-    def __init__(self, directory: Any, entry: os.DirEntry[Any]) -> None:
-        self.name, self.path = entry.name, os.path.join(directory, entry.name)
-        self._entry = entry
-
-    def __fspath__(self) -> Any:
-        return self.path
-
-    def __repr__(self) -> str:
-        return repr(self._entry)
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._entry, name)
-
-    def stat(self, *, follow_symlinks: bool = True) -> os.stat_result:
-        return os.stat(self.path, follow_symlinks=follow_symlinks)
-
-
-class Listing:
-    """The result of `os.scandir` for a private directory, which the server calls ``directory``."""
-
-    def __init__(self, directory: str | bytes, entries: Iterable[os.DirEntry[Any]]) -> None:
-        self._entries = iter([_Entry(directory, entry) for entry in entries])
-
-    def __iter__(self) -> Self:
-        return self
-
-    def __next__(self) -> _Entry:
-        return next(self._entries)
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def close(self) -> None:
-        """End the listing."""
-        self._entries = iter([])

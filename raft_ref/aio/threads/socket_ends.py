@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import socket
 from collections import deque
 from typing import Any
 
+from raft_ref.aio.choices import LARGEST_BUFFER
 from raft_ref.aio.network.streams import Connection
 from raft_ref.aio.threads.scheduler import notify, scheduler
 
+SEND_BUFFER = socket.SOL_SOCKET, socket.SO_SNDBUF
 _MOST_IDLE_CONNECTIONS = 3
 
 
@@ -32,12 +35,19 @@ class End:
         self.writer: object = None
         """The thread that has written last."""
         self.options: dict[tuple[int, int], Any] = {}
-        """The values of ``setsockopt``. Only ``SO_RCVTIMEO`` has an effect."""
+        """The values of ``setsockopt``. Only ``SO_RCVTIMEO`` and ``SO_SNDBUF`` have an effect."""
 
     def is_readable(self) -> bool:
         """Whether a read would return at once."""
         self.is_served = True
         return bool(self.received or self.has_ended)
+
+    def send_buffer(self) -> int:
+        """The most bytes that a send takes without waiting. Only another server is far enough for
+        the buffer to fill."""
+        if self.transport and not isinstance(self.transport, Connection):
+            return LARGEST_BUFFER
+        return int(self.threads.loop.choices.buffer_size(self.options.get(SEND_BUFFER)))
 
     def connection_made(self, transport: Any) -> None:
         """As in `asyncio.Protocol`."""
@@ -51,7 +61,8 @@ class End:
 
     def data_received(self, data: bytes) -> None:
         """As in `asyncio.Protocol`. Unread bytes are joined, unless frames are to stay whole."""
-        is_stream = not isinstance(self.transport, Connection) or self.threads.splits_frames
+        is_joined = self.threads.splits_frames or self.threads.loop.choices.has_short_reads
+        is_stream = is_joined or not isinstance(self.transport, Connection)
         if self.received and is_stream:
             data = self.received.pop()[0] + data
         self.datagram_received(data)
@@ -71,6 +82,7 @@ class End:
         """At a listener: the end of a new connection."""
         self.accepted = [each for each in self.accepted if not each.has_ended]
         self.accepted.append(end := End())
+        end.options |= {key: it for key, it in self.options.items() if key == SEND_BUFFER}
         self.datagram_received(end)
         self.threads.loop.network.streams.following.append(lambda: self._end_idle(end))
         return end

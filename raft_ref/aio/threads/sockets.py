@@ -1,7 +1,8 @@
 """Blocking and non-blocking sockets on the server's connections and datagram endpoints.
 
-Unless `Server.split_frames` is set, a read returns bytes of only one frame, as it does on a network
-that is not congested. A write never blocks. The sockets of one server reach each other directly.
+Unless the run has short reads, a read returns bytes of only one frame, as it does on a network that
+is not congested. A write never blocks, but may be short; see `raft_ref.aio.choices`. The sockets of
+one server reach each other directly.
 """
 
 from __future__ import annotations
@@ -13,15 +14,14 @@ import ssl
 import struct
 from typing import Any, NoReturn
 
-from raft_ref.aio.errors import CallFailed, refuse_here
+from raft_ref.aio.choices import LARGEST_BUFFER
+from raft_ref.aio.errors import CallFailed, calling_place, refuse_here
 from raft_ref.aio.loop import SOCKET_ADVICE, current, running
 from raft_ref.aio.network.streams import Connection
 from raft_ref.aio.sandbox.patching import in_server, replace_in_servers, replace_methods
 from raft_ref.aio.threads.scheduler import scheduler
 from raft_ref.aio.threads.socket_ends import End, link
 
-_BUFFER = 4 << 20
-"""The largest buffer of a socket on Linux. A longer send that may not block is always short."""
 _subclasses: dict[type, type] = {}
 
 
@@ -214,25 +214,31 @@ class Socket(socket.socket):
         return self.recvfrom_into(buffer, nbytes, flags)[0]
 
     def send(self, data: Any, flags: int = 0) -> int:
+        return self._send(data, waits=self.timeout is None and not flags & socket.MSG_DONTWAIT)
+
+    def _send(self, data: Any, *, waits: bool) -> int:
         end, data = self._open_end(), bytes(memoryview(data))
         if self.type == socket.SOCK_DGRAM and end.peer:
             return self.sendto(data, end.peer)
         if end.peer is None or self._is_shut or (end.has_ended and _is_broken(end)):
             raise _error(errno.EPIPE)
         end.writer = end.threads.loop.thread
-        if self.timeout is not None or flags & socket.MSG_DONTWAIT:
-            data = data[:_BUFFER]
-        if data:
-            end.transport.write(data)
-        return len(data)
+        if not waits and isinstance(end.transport, Connection):
+            end.threads.traits.sends_without_waiting |= end.threads.traits.is_learning
+        taken = data if waits else data[: end.send_buffer()]
+        if len(taken) < len(data) and end.send_buffer() < LARGEST_BUFFER:
+            end.transport.write_part(taken)
+            short = f"a send takes only {len(taken):,} bytes, as Linux allows"
+            end.threads.loop.notes.append(f"{calling_place()}: {short}")
+        elif taken:
+            end.transport.write(taken)
+        return len(taken)
 
     def sendall(self, data: Any, flags: int = 0) -> None:
-        rest = memoryview(bytes(memoryview(data)))
-        while rest := rest[self.send(rest) :]:
-            pass
+        self._send(data, waits=True)
 
-    def sendmsg(self, buffers: Any, *_: Any) -> int:
-        return self.send(b"".join(buffers))
+    def sendmsg(self, buffers: Any, ancdata: Any = (), flags: int = 0, *_: Any) -> int:
+        return self.send(b"".join(buffers), flags)
 
     def sendto(self, data: Any, *flags_and_address: Any) -> int:
         if self.type == socket.SOCK_STREAM:
@@ -301,7 +307,8 @@ class Socket(socket.socket):
         return bool(self.timeout != 0)
 
     def getsockopt(self, level: int, option: int, *_: Any) -> Any:
-        usual = {socket.SO_TYPE: self.type, socket.SO_RCVBUF: _BUFFER, socket.SO_SNDBUF: _BUFFER}
+        usual = {socket.SO_TYPE: self.type, socket.SO_RCVBUF: LARGEST_BUFFER}
+        usual[socket.SO_SNDBUF] = self._end.send_buffer()
         default = int(usual.get(option, 0)) if level == socket.SOL_SOCKET else 0
         return self._end.options.get((level, option), default)
 

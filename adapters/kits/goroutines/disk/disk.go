@@ -38,6 +38,8 @@ type Settings struct {
 	Seed uint64
 	// Sync is the mean duration of a sync.
 	Sync time.Duration
+	// Order is that of a listing.
+	Order Order `json:",omitempty"`
 	// ReordersNames makes a name durable only by a sync of its file or its directory, and not with a later
 	// change. With IsBarePOSIX, only the directory counts.
 	ReordersNames, IsBarePOSIX bool

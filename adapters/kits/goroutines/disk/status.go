@@ -71,7 +71,7 @@ func statfs(c wall.Call) (uintptr, syscall.Errno) {
 
 const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
 
-// list sorts each batch of a directory's entries by name. The private ones come before the real ones.
+// list sorts each batch of a directory's entries by name, unless another Order is chosen. The private ones come before the real ones.
 func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	if d.isPrivate {
 		if errno := failure(Reads, "a listing of", d.path); errno != 0 {
@@ -83,6 +83,10 @@ func list(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 		return 0, errno
 	}
 	batch := c.Buffer()
+	if count > 0 && d.isPrivate && settings.Order != ByName {
+		d.realEntries, count = inChosenOrder(c.Descriptor(), batch[:count]), 0
+		d.realEntries = append(d.realEntries, realEntries(d.path)...)
+	}
 	if count > 0 {
 		// A signal ends the kernel's batch early, and real time must not decide where.
 		for more := 1; more > 0; count += uintptr(max(more, 0)) {

@@ -133,7 +133,7 @@ func (e *endpoint) output(f frame) {
 	}
 }
 
-// write sends bytes. If they fill several segments, the receiver may read the first ones alone.
+// write sends bytes. The receiver may read the first ones alone.
 func (e *endpoint) write(data []byte) {
 	first, isVote := &segment{kind: payload, frame: frame{kind: dataFrame, data: data}}, false
 	e.hasData = true
@@ -144,8 +144,7 @@ func (e *endpoint) write(data []byte) {
 		first.arrived, isVote = e.stream.Sent(e == &e.acceptor, e.life, data)
 	}
 	e.send(first, isVote)
-	if full := (len(data) - 1) / e.segmentSize; full > 0 && !e.IsCalm && e.random.IntN(2) == 0 {
-		cut := (1 + e.random.IntN(full)) * e.segmentSize
+	if cut := e.cut(len(data)); cut > 0 {
 		first.frame.data = data[:cut]
 		rest := &segment{kind: payload, frame: frame{kind: dataFrame, data: data[cut:]}, sent: first.sent}
 		e.enqueue(rest, first.arrival+localDelay)
@@ -234,6 +233,7 @@ func (e *endpoint) receive(s *segment) {
 		}
 	case s.kind == synAck:
 		e.state, e.dialled[e.remote] = established, true
+		e.sizeBuffers()
 		e.input(frame{kind: connectedFrame})
 		e.send(&segment{kind: ack}, false)
 	default:
@@ -261,6 +261,7 @@ func (e *endpoint) handshake(s *segment) {
 		local := e.remote
 		local.port = l.port
 		e.input(frame{kind: incomingFrame, number: int64(l.socket), local: local, remote: e.local})
+		e.sizeBuffers()
 	}
 }
 

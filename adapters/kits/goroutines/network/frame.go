@@ -23,6 +23,7 @@ const (
 	connectedFrame
 	incomingFrame // number: the listener
 	errorFrame    // number: the errno
+	buffersFrame  // number: the first size of the send buffer; data: not empty if the peer is another host
 
 	// In both directions.
 	dataFrame

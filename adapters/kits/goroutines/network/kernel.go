@@ -83,6 +83,7 @@ func (k *kernel) input(data []byte) {
 	s.isKnown, s.isConnected = true, true
 	if l := k.sockets[int(f.number)]; l != nil {
 		k.sockets[s.number], s.family, l.backlog = s, l.family, append(l.backlog, s)
+		s.buffers.asked = l.buffers.asked
 		l.wake()
 	} else {
 		s.close(true)

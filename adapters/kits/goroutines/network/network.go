@@ -16,6 +16,7 @@ type Config struct {
 	// IsCalm turns off the faults that the Network draws itself: small segments, and lost or
 	// duplicated datagrams.
 	IsCalm bool
+	Choices
 	// After calls f after d. Calls for one moment keep their order.
 	After func(d time.Duration, f func())
 	Now   func() time.Duration

@@ -160,7 +160,7 @@ func (s *socket) Events() (events uint32) {
 		holds bool
 	}{
 		{syscall.EPOLLIN, hasEnd || s.received.Len()+len(s.datagrams)+len(s.backlog) > 0},
-		{syscall.EPOLLOUT, isNew || s.isBroken || s.isWriteShut || s.local.protocol == udp || s.isConnected && s.unread < window},
+		{syscall.EPOLLOUT, isNew || s.isBroken || s.isWriteShut || s.local.protocol == udp || s.isConnected && s.isWritable()},
 		{syscall.EPOLLRDHUP, hasEnd},
 		{syscall.EPOLLHUP, isNew || s.hasEnded() || s.isReadShut && s.isWriteShut},
 		{syscall.EPOLLERR, s.err != 0},

@@ -30,6 +30,7 @@ func (s *socket) Descriptor() int { return firstDescriptor + s.number }
 
 // SetOption sets a socket option. Those that only tune, such as TCP_NODELAY, are accepted and ignored.
 func (s *socket) SetOption(level, name, value int) error {
+	s.askSize(level, name, value)
 	o, isSimulated := simulatedOptions[[2]int{level, name}]
 	switch {
 	case s.isClosed:

@@ -39,6 +39,7 @@ type socket struct {
 	backlog   []*socket
 	// unread bytes were written here, and unreported ones were read here, since the last window frame.
 	unread, unreported int64
+	buffers            socketBuffers
 
 	// err is the error that the next read or write returns, once.
 	err syscall.Errno
@@ -117,7 +118,9 @@ func (s *socket) input(f frame) {
 	case finFrame:
 		s.hasReceivedFin = true
 	case windowFrame:
-		s.unread -= f.number
+		s.drain(f.number)
+	case buffersFrame:
+		s.takeSizes(f)
 	case errorFrame:
 		s.breakWith(syscall.Errno(f.number))
 	}
@@ -252,7 +255,7 @@ func (s *socket) read(p []byte) (n int, from address, errno syscall.Errno) {
 		s.datagrams = s.datagrams[1:]
 	case s.received.Len() > 0:
 		n, _ = s.received.Read(p)
-		if s.unreported += int64(n); s.unreported >= window/4 {
+		if s.unreported += int64(n); s.mustReport() {
 			s.send(frame{kind: windowFrame, number: s.unreported})
 			s.unreported = 0
 		}
@@ -309,11 +312,11 @@ func (s *socket) write(p []byte, to address) (int, syscall.Errno) {
 		return 0, syscall.EPIPE
 	case len(p) == 0:
 		return 0, 0
-	case s.unread == window:
+	case s.room() == 0:
 		return 0, syscall.EAGAIN
 	}
-	n := min(int64(len(p)), window-s.unread)
-	s.unread += n
+	n := min(int64(len(p)), s.room())
+	s.fill(n)
 	s.send(frame{kind: dataFrame, data: p[:n]})
 	return int(n), 0
 }

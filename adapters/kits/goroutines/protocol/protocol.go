@@ -120,6 +120,9 @@ const (
 	ClockJumps
 	LargeCommands
 	DeadConnections
+	DirectoryOrder
+	SmallBuffers
+	ShortReads
 )
 
 // DiskFaults is a set of the faults that an adapter can switch on.

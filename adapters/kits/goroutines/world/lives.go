@@ -205,7 +205,7 @@ func (w *world) start(s *server) {
 		sync, s.disk.LosesAll = 15*sync, true
 	}
 	s.disk.Connect(&options, disk.Settings{
-		Seed: seed, Sync: sync, ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
+		Seed: seed, Sync: sync, Order: w.orderAt(s), ReordersNames: w.DiskFaults&protocol.ReorderedWrites != 0,
 		IsBarePOSIX: w.BarePOSIX, IsFirstModel: steering.Number("DISK_MODEL") == 1,
 		IsLenient: slices.Contains([]int64{1, 2}, steering.Number("DISK_MODEL")),
 	})

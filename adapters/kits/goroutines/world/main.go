@@ -34,6 +34,7 @@
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
+//	choices.go   the items for what Linux leaves open, such as the order of a directory
 //	loose.go     items that follow the leader, while a run is shortened
 //	history.go   the clients' operations, for the check of linearizability
 //	planner.go   chooses items by the seed, with features.go, workload.go and load.go; aims.go by what moments.go sees
@@ -90,6 +91,8 @@ type world struct {
 	firstProbe int
 	// traffic counts the packets of the current step of the fault-free phase.
 	traffic traffic
+	// choices has the items that settle what Linux leaves open.
+	choices []item
 	// pendingChange is the change of the members whose outcome is not known, if any.
 	pendingChange *item
 	// planner is nil in a replay, and once the faults have ended.
@@ -162,8 +165,9 @@ func (w *world) startCluster() {
 		w.exit(0)
 	}
 	w.unit, w.recorder.Types = w.ElectionTimeout, w.MessageTypes
+	w.choose()
 	w.network = network.New(network.Config{
-		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0,
+		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0, Choices: w.networkChoices(),
 		After: w.after, Now: now, Blocked: w.isBlocked, Delay: w.delay, Tap: w.recorder,
 		Input:  func(id int, data []byte) { w.server(id).life.process.Deliver(link.Network, data) },
 		Failed: func(id int) { w.server(id).life.failedAt = now() },
@@ -204,7 +208,7 @@ func (w *world) refuse(format string, values ...any) {
 		w.warn("size", "a cluster of even size is not tested: %s", text) // a Raft may insist on an odd size
 		w.finish()
 	}
-	steering.Note("refused", asJSON(text))
+	steering.Note("refused", asJSON(text+w.choicesInWords()))
 	w.exit(0)
 }
 

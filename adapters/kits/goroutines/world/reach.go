@@ -73,6 +73,9 @@ func (w *world) goals() []goal {
 		switchable("dead connections", protocol.DeadConnections, "DeadConnections", deadConnections)
 	}
 	switchable("clock jumps", protocol.ClockJumps, "ClockJumps", clockJump)
+	switchable("other orders of a directory", protocol.DirectoryOrder, "DirectoryOrder", directoryOrder)
+	switchable("small buffers of sockets", protocol.SmallBuffers, "SmallBuffers", socketBuffers)
+	switchable("short reads", protocol.ShortReads, "ShortReads", shortReads)
 	if w.has[protocol.Read] { // only a lease relies on the rate of a clock
 		add("clock drift", "", "set Config.ClockDrift", clockDrift)
 	}

@@ -29,6 +29,8 @@ type scene struct {
 	// hasHardDisks makes a sync outlast a round trip, so that an acknowledgement can overtake it. A power
 	// loss then takes the whole cache.
 	hasHardDisks bool
+	// hasAllChoices takes the harsh side of all that Linux leaves open; see choices.go.
+	hasAllChoices bool
 }
 
 const (
@@ -69,6 +71,7 @@ var scenes = []scene{
 	{servers: 3, threshold: 14, play: (*planner).growState},
 	{servers: 3, threshold: neverCompacts, play: func(p *planner) { p.blackOut(withoutWriteback) }},
 	{servers: 3, threshold: neverCompacts, play: (*planner).blackOutLongLog, hasHardDisks: true},
+	{servers: 3, threshold: 5, play: (*planner).meetChoices, hasAllChoices: true},
 }
 
 // sceneOf returns the scene of a seed, or nil.

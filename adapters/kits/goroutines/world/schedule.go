@@ -72,6 +72,8 @@ type item struct {
 	Expected string `json:"expected,omitempty"`
 	// Unique is the number of a load's first values that get a key of their own.
 	Unique int `json:"unique,omitempty"`
+	// IsReversed lists directories in the reverse order of the names.
+	IsReversed bool `json:"reversed,omitempty"`
 	// IsMutual makes a cut stop both directions.
 	IsMutual bool                    `json:"mutual,omitempty"`
 	Delays   *steering.MessageFaults `json:"delays,omitempty"`
@@ -176,6 +178,9 @@ func (w *world) replay(path string) {
 		var it item
 		if problem := it.read(text); problem != "" {
 			w.refuseItem("item %d %s", index+1, problem)
+		}
+		if isChoice(it.Kind) {
+			continue
 		}
 		it.At += shift
 		shift += w.scheduleLoosely(&it, previous)

@@ -18,7 +18,7 @@ from typing import Any, TypeAlias, TypeVar
 from model_check.findings.base import kind_of
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.runs import HarnessRun
-from model_check.recorded.threaded.world.notes import COMMANDS, LossNote, RunSchedule
+from model_check.recorded.threaded.world.notes import CHOICES, COMMANDS, LossNote, RunSchedule
 
 PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
 """Makes the run of the finding's seed with a schedule, in files of its own."""
@@ -26,6 +26,7 @@ _Item: TypeAlias = dict[str, Any]
 _T = TypeVar("_T")
 _MILLISECOND, _SHORT_PATIENCE = 1_000_000, 15  # in nanoseconds, and in election timeouts
 _RUNS_FOR_LOSSES = 16  # beyond the budget, since causes are told apart by their lost files
+_RUNS_FOR_CHOICES = 12  # beyond the budget, too
 _FEW_FAULTS, _SAMPLING = 5, 3
 """An example that keeps more faults gets this multiple of the budget, for random subsets."""
 
@@ -57,6 +58,7 @@ class _Shortener:
         """Repeat the steps while they help. Each gets a share of the runs that are left."""
         steps: list[tuple[Callable[[], object], float]] = [
             (self._cut_end, 1),
+            (self._drop_choices, 0),
             (lambda: any(map(self._attempt, _lighter_loads(self._schedule))), 1),
             (self._start_later, 0.25),
             (lambda: _halve(lambda: self._schedule.faults, self._remove), 0.7),
@@ -141,6 +143,11 @@ class _Shortener:
         exact = tuple(it for it in items if it not in removed)
         attempts = [exact] * (gap is None) + [loose] * bool(loose)
         return any(self._attempt(RunSchedule(end - shift, it)) for it in attempts)
+
+    def _drop_choices(self) -> None:
+        """Try without the choices that Linux leaves open, since the story names all that remain."""
+        self._limit += _RUNS_FOR_CHOICES
+        _halve(lambda: self._items(CHOICES), self._remove)
 
     def _spare_files(self) -> None:
         """Spare lost files, and turn power losses into kills. The finding needs what remains."""

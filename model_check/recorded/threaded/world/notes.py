@@ -11,8 +11,10 @@ from msgspec import UNSET, Struct, UnsetType
 from model_check.targets.errors import TargetError
 
 COMMANDS = frozenset({"write", "propose", "read", "delete", "cas", "load"})
-"""The kinds of items by which a client uses the data. Any other item is an operator's call or a
-fault."""
+"""The kinds of items by which a client uses the data. Any other item is an operator's call, a
+fault, or one of the `CHOICES`."""
+CHOICES = frozenset({"directory-order", "socket-buffers", "short-reads"})
+"""The kinds of items that settle, for a whole run, what Linux leaves open. They are no faults."""
 CHANGES = frozenset({"add", "remove"})
 """The kinds of items that change the members."""
 
@@ -240,8 +242,9 @@ class RunSchedule(NamedTuple):
 
     @property
     def faults(self) -> list[dict[str, Any]]:
-        """The items that are no `COMMANDS`."""
-        return [item for item in self.items if item["kind"] not in COMMANDS]
+        """The items that are no `COMMANDS` or `CHOICES`."""
+        others = COMMANDS | CHOICES
+        return [item for item in self.items if item["kind"] not in others]
 
     @property
     def commands(self) -> int:

@@ -11,6 +11,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.messages import UNELECTED
 from model_check.recorded.threaded.world.notes import (
+    CHOICES,
     COMMANDS,
     AimNote,
     EventNote,
@@ -73,7 +74,9 @@ def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[
     needs_no_sync = any(it.what == "power losses" and it.why for it in left_out)
     yield from (StoryEvent(it.t, "state", text, line=it.line) for it, text in state_changes(notes))
     for note in notes:
-        if type(note) is ItemNote and not note.skipped:
+        if type(note) is ItemNote and note.kind in CHOICES:
+            yield StoryEvent(note.t, "evidence", note.text, is_decisive=True, line=note.line)
+        elif type(note) is ItemNote and not note.skipped:
             kind: EventKind = "command" if note.kind in COMMANDS else "fault"
             yield StoryEvent(note.t, kind, note.text, line=note.line)
         elif isinstance(note, EventNote | AimNote) and note.text:

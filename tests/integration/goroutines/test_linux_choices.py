@@ -1,0 +1,87 @@
+"""A Raft with goroutines meets the one model of what Linux leaves open."""
+
+import re
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.threaded.runs import BadSchedule, RunManner, run_and_check
+from model_check.recorded.threaded.search import ThreadedSearch, search_runs
+from model_check.recorded.threaded.world import notes
+from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.story import story_of
+from tests.support.edits import TextEdit
+from tests.support.go_world import WorldBuilder
+from tests.support.linux_choices import CHOICES, STEPS, expected, items_of
+
+pytestmark = pytest.mark.skipif(not shutil.which("go"), reason="needs go")
+
+ALL_CHOICES = 31 << 56
+"""The seed of the scene that has them."""
+EDITS = [
+    TextEdit("example.go", 'filepath.Join(dir, "raft.log")', "filepath.Clean(nextSegment(dir))"),
+    TextEdit("example.go", "go rpc.Accept(listener)", "go acceptAll(listener, rpc.ServeConn)"),
+    TextEdit("example.go", "rpc.NewClient(conn)", "rpc.NewClient(&framed{Conn: conn})"),
+    TextEdit(
+        "adapter.go",
+        "	// Optional: report each",
+        '	takeSteps(s.ID, s.Addresses(s.Members)[2], s.Options["steps"])\n	//',
+    ),
+]
+BUGS = {
+    "trusts-the-order": "directories are listed",
+    "ignores-the-count": "a send may be short",
+    "expects-a-whole-header": "a read of a socket may return only a part",
+}
+
+
+@pytest.fixture(scope="module")
+def harness(tmp_path_factory):
+    builder = WorldBuilder(tmp_path_factory.mktemp("world"))
+    added = [Path(__file__).with_name("choices.go")]
+    return replace(builder.example("choices", EDITS, added=added), servers=3)
+
+
+@pytest.mark.parametrize("choice", CHOICES)
+def test_each_step_has_the_result_of_the_model(harness, tmp_path, choice):
+    manner = RunManner(RunSchedule(3 * 10**9, items_of(choice)), is_detailed=True)
+    run = run_and_check(harness, 0, tmp_path, frozenset(), {"steps": ";".join(STEPS)}, manner)
+    lines = re.findall(r"(?m)^\[.*? server 1\] (.*)", run.files["harness"].read_text())
+    assert lines == expected(choice)
+
+
+def test_a_careful_raft_passes_with_all_choices_and_its_schedule_repeats_the_run(harness, tmp_path):
+    run = run_and_check(
+        harness, ALL_CHOICES, tmp_path, frozenset(), {}, RunManner(is_detailed=True)
+    )
+    assert (run.findings, run.inconclusive_reason) == ([], "")
+    assert {it["kind"] for it in run.world.schedule.items} >= notes.CHOICES
+    manner = RunManner(run.world.schedule, is_detailed=True)
+    again = run_and_check(harness, ALL_CHOICES, tmp_path, frozenset(), {}, manner)
+    assert again.world.records == run.world.records
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_story_names_only_the_choice_that_its_bug_needs(harness, tmp_path, monkeypatch, bug):
+    monkeypatch.setenv("CASE", bug)
+    given = {"harness": harness, "unusual": frozenset(), "keep": tmp_path}
+    result = search_runs(ThreadedSearch(runs=1, seed=ALL_CHOICES, **given), Deadline(None))
+    group = result.causes[0].worst
+    story = story_of(group.finding, group.run.world.events)
+    (told,) = (it.text for it in story if it.text.endswith("as Linux allows"))
+    assert told.startswith(BUGS[bug])
+
+
+@pytest.mark.parametrize(
+    ("item", "problem"),
+    [
+        ({"at": 5, "kind": "short-reads"}, 'its "at" must be 0'),
+        ({"at": 0, "kind": "socket-buffers", "size": 1}, 'needs a "size" from 4096'),
+    ],
+)
+def test_a_choice_that_linux_cannot_make_is_refused(harness, tmp_path, item, problem):
+    with pytest.raises(BadSchedule, match=problem):
+        run_and_check(harness, 0, tmp_path, frozenset(), {}, RunManner(RunSchedule(9, (item,))))
