@@ -400,8 +400,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     slow_callback_duration = 0.1
     set_debug = add_signal_handler = remove_signal_handler = _ignore
     add_reader = add_writer = connect_read_pipe = connect_write_pipe = _refuse_socket
-    sock_accept = sock_recv = sock_recv_into = sock_recvfrom = _refuse_socket
-    sock_sendall = sock_sendto = create_unix_connection = _refuse_socket
+    create_unix_connection = _refuse_socket
     subprocess_exec = subprocess_shell = _refuse_process
     run_forever = run_until_complete = close = _refuse_running
     create_connection = _of_network("create_connection")
@@ -409,7 +408,13 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     create_server = _of_network("create_server")
     create_unix_server = _of_network("create_unix_server")
     getaddrinfo = _of_network("getaddrinfo")
+    sock_accept = _of_network("sock_accept")
     sock_connect = _of_network("sock_connect")
+    sock_recv = _of_network("sock_recv")
+    sock_recv_into = _of_network("sock_recv_into")
+    sock_recvfrom = _of_network("sock_recvfrom")
+    sock_sendall = _of_network("sock_sendall")
+    sock_sendto = _of_network("sock_sendto")
 
 
 class _Current:

@@ -81,6 +81,7 @@ def heartbeat_timeout(process: Process) -> None:
     if before.role != "leader":
         return
     timeout, newest = process.traits.election_timeout, next(loop.numbers)
+    process.network.streams.torn.clear()
     may_send = peers and not process.traits.lacks_heartbeats
     for _ in _wait(process) if may_send else ticks(process, timeout):
         if process.state.role != "leader" or (not peers and process.state is not before):
@@ -98,7 +99,8 @@ def heartbeat_timeout(process: Process) -> None:
 
 
 def _reached(process: Process) -> int:
-    return len({each.peer for each in process.sent if each.kind in LEADER_REQUESTS})
+    peers = {each.peer for each in process.sent if each.kind in LEADER_REQUESTS}
+    return len(peers | process.network.streams.torn)
 
 
 def fail_calls(process: Process) -> None:

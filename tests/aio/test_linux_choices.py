@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.aio.driver import AdapterError, driving
+from tests.aio.driver import PEER, AdapterError, driving
 from tests.aio.test_threads import THREADED, driving_threads
 from tests.support.linux_choices import CHOICES, expected
 
@@ -62,6 +62,22 @@ def test_the_rest_of_a_short_send_completes_its_message_and_the_step_tells_of_it
         assert "a send takes only 4,096 bytes" in str([it.get("notes") for it in replies])
         assert {it["kind"] for it in driver.settle()} == {"AppendEntries", "AppendEntriesReply"}
         assert [len(it["log"]) for it in driver.states.values()] == [2, 2, 2]
+
+
+@pytest.mark.parametrize(
+    ("careful", "careless"), [("Lines", "WholeMessages"), ("Sockets", "OneSockRecv")]
+)
+def test_short_reads_break_only_a_task_that_expects_whole_messages(tmp_path, careful, careless):
+    with driving(tmp_path, PEER / "adapter.py", careful) as driver:
+        driver.init(**{"raft.short_reads": "true"})
+        driver.commit()
+        assert [it["commit_index"] for it in driver.states.values()] == [1, 1, 1]
+    with driving(tmp_path, PEER / "adapter.py", careless) as driver:
+        driver.init()
+        driver.commit()
+        driver.init(**{"raft.short_reads": "true"})
+        with pytest.raises(AdapterError, match="13: JSONDecodeError"):
+            driver.commit()
 
 
 def test_a_restart_tells_of_a_listing_that_is_not_by_name(tmp_path):

@@ -6,13 +6,13 @@ programs and the kits for goroutines and Python obey this table, which is the mo
   second number, it first sets ``SO_SNDBUF``. ``datagram N`` and ``file N`` do not wait either.
 - ``read`` reads a short reply by one call, ``read-all`` waits for its whole length, and
   ``read-datagram`` reads an echo. Each is repeated, and is short if it ever is.
-- ``list`` makes a directory, and lists it in each way that the language has.
+- ``list N`` makes a directory of N files, and lists it in each way that the language has.
+  ``list-long`` needs several system calls in Go, and tells only a reversed order from others.
 
 This file also has the steps in Python, so it imports nothing of raft-ref.
 """
 
 import glob
-import json
 import os
 import socket
 import tempfile
@@ -46,11 +46,12 @@ STEPS = {
     "read": ("whole", {"short reads": "short"}),
     "read-all": ("whole", {}),
     "read-datagram": ("whole", {}),
-    "list": ("by-name", {"reversed": "reversed", "hashed": "mixed"}),
+    "list 40": ("by-name", {"reversed": "reversed", "hashed": "mixed"}),
+    "list-long 400": ("stable", {"reversed": "reversed"}),
 }
 """The usual result of each step, and the choices that give another."""
 _LINE = b'{"hello": "0123456789"}\n'
-_REPEATS, _NAMES = 12, [f"{number:04}" for number in range(400)]
+_REPEATS = 12
 
 
 def expected(choice):
@@ -93,8 +94,9 @@ def report(peer):
 
 
 def _result(peer, name, size=0, buffer=0):
-    if name == "list":
-        return _order()
+    if name.startswith("list"):
+        order = _order([f"{number:04}" for number in range(size)])
+        return "stable" if name == "list-long" and order in ("by-name", "mixed") else order
     if name == "file":
         with tempfile.TemporaryFile(buffering=0) as file:
             return _taken(file.write(bytes(size)), size)
@@ -118,9 +120,9 @@ def _taken(count, size):
     return "whole" if count == size else count
 
 
-def _order():
+def _order(names):
     folder = Path(tempfile.mkdtemp())
-    for name in _NAMES:
+    for name in names:
         (folder / name).touch()
     descriptor = os.open(folder, os.O_RDONLY)
     listings = [
@@ -134,6 +136,6 @@ def _order():
         glob.glob("*", root_dir=folder),
         next(os.walk(folder))[2],
     ]
-    if len({json.dumps(it) for it in listings}) > 1 or sorted(listings[0]) != _NAMES:
+    if len({*map(str, listings)}) > 1 or sorted(listings[0]) != names:
         return "unstable"
-    return {str(_NAMES): "by-name", str(_NAMES[::-1]): "reversed"}.get(str(listings[0]), "mixed")
+    return {str(names): "by-name", str(names[::-1]): "reversed"}.get(str(listings[0]), "mixed")

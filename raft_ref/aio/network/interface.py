@@ -15,22 +15,23 @@ from raft_ref.aio.network.datagrams import Endpoint
 from raft_ref.aio.network.framing import Decoder
 from raft_ref.aio.network.grpc import stub_error
 from raft_ref.aio.network.outbox import Outbox
+from raft_ref.aio.network.socket_calls import SocketCalls
 from raft_ref.aio.network.streams import Connection, Listener, Streams
 from raft_ref.aio.network.transports import Loopback
 
 
-class Network:
+class Network(SocketCalls):
     """The network of one server. The methods without a docstring are those of asyncio's loop."""
 
     serve_asgi = staticmethod(serve_asgi)
     stub_error = staticmethod(stub_error)
 
     def __init__(self, outbox: Outbox) -> None:
+        super().__init__()
         self._outbox, self.decoder = outbox, Decoder(outbox.server)
         self.calls, self.streams = Calls(outbox, self.decoder), Streams(outbox, self.decoder)
         self._endpoints: dict[int, Endpoint] = {}
         self.has_clients = False
-        self._destinations: dict[socket.socket, Any] = {}
 
     def deliver(self, message: Message) -> None:
         """Pass a message to its transport."""
@@ -131,9 +132,6 @@ class Network:
             host, port = self._destinations.pop(unconnected)[:2]
             unconnected.close()
         return self.connect(protocol := protocol_factory(), (host, port)), protocol
-
-    async def sock_connect(self, sock: socket.socket, address: Any) -> None:
-        self._destinations[sock] = address  # aiohttp passes the socket to create_connection
 
     async def getaddrinfo(self, host: str, port: int, **_: Any) -> list[Any]:
         return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (host, port))]

@@ -73,8 +73,8 @@ class Connection(StreamTransport):
         self._last: Message | None = None
         """The last frame of this step, to which a trailer or the end of the stream is added."""
         self._has_gap = self._owes_response = False
-        self._is_short = False
-        """Whether the last write has taken only a part of its bytes."""
+        self._rest = b""
+        """The bytes that the last send has not taken."""
         self._count = ""
         """Names the number of its frames in `Outbox.tokens`, if it is accepted early."""
         if port:
@@ -94,19 +94,27 @@ class Connection(StreamTransport):
     def write(self, data: Any) -> None:
         if data and not self._has_ended:
             self._outbox.note_contact(self.peer)
+            self._go_on(data)
             self.unsent += data
-            self._is_short = False
             self._ends.append(len(self.unsent))
             self._streams.written[self] = None
             while self.unsent and (frame := self._streams.decoder.first(self.unsent, self._ends)):
                 self._send(*frame)
 
-    def write_part(self, data: bytes) -> None:
-        """Take the bytes of a short send. They end no frame, since the writer knows of more."""
+    def write_part(self, data: bytes, rest: bytes) -> None:
+        """Take the bytes of a short send. They end no frame, since the ``rest`` is to follow."""
         if not self._has_ended:
             self._outbox.note_contact(self.peer)
+            self._go_on(data)
             self.unsent += data
-            self._is_short, self._streams.written[self] = True, None
+            self._rest, self._streams.written[self] = rest, None
+
+    def _go_on(self, data: bytes) -> None:
+        """If ``data`` is not the rest of a short send, the peer gets the torn frame as it is."""
+        rest, self._rest = self._rest, b""
+        if rest and not rest.startswith(data[: len(rest)]):
+            self._streams.torn.add(self.peer)
+            self._send(len(self.unsent), self.unsent)
 
     def _take(self, length: int) -> str:
         data, self.unsent = self.unsent[:length], self.unsent[length:]
@@ -148,9 +156,12 @@ class Connection(StreamTransport):
         is_silent = not (self._sent or self.unsent or self._has_ended)
         if self._port and is_silent and self._outbox.traits.is_learning:
             self._outbox.traits.silent.add(self._link)
-        if self._is_short and not self._has_ended:
-            pass
-        elif self._last and len(self.unsent) <= _LONGEST_TRAILER:
+        if self._rest and (self._has_ended or self.is_awaited):
+            self._streams.torn.add(self.peer)
+        if self._rest and not self._has_ended:
+            self._last = None
+            return
+        if self._last and len(self.unsent) <= _LONGEST_TRAILER:
             self._append_to_last(len(self.unsent))
         elif self.unsent and (self._has_ended or self.is_awaited):
             self._send(len(self.unsent), self._streams.decoder.last(self.unsent))
@@ -268,6 +279,8 @@ class Streams:
         """Whether the kernel no longer resets a connection whose peer does not answer."""
         self.timed: set[str] = set()
         """The kinds of requests that the Raft has given up by itself since then."""
+        self.torn: set[int] = set()
+        """The peers to which a frame was begun, and then left unfinished after a short send."""
         self.fruitless_waits = 0
         self.full_waits = Counter[object]()
         """The longest waits so far, by the `Connection.wait_keys`."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import socket
 from collections import deque
 from typing import Any
@@ -31,7 +32,9 @@ class End:
         self.is_served = False
         """Whether a thread has ever looked for input."""
         self.readers = 0
-        """The number of threads that wait in a read."""
+        """The number of threads and tasks that wait in a read."""
+        self.tasks: list[asyncio.Future[None]] = []
+        """A future for each such task."""
         self.writer: object = None
         """The thread that has written last."""
         self.options: dict[tuple[int, int], Any] = {}
@@ -57,7 +60,13 @@ class End:
     def datagram_received(self, data: Any, sender: Any = None) -> None:
         """As in `asyncio.DatagramProtocol`."""
         self.received.append((data, sender))
+        self._wake_readers()
+
+    def _wake_readers(self) -> None:
         notify(self.threads.readers)
+        for arrival in self.tasks:
+            if not arrival.done():
+                arrival.set_result(None)
 
     def data_received(self, data: bytes) -> None:
         """As in `asyncio.Protocol`. Unread bytes are joined, unless frames are to stay whole."""
@@ -70,7 +79,7 @@ class End:
     def eof_received(self) -> bool:
         """As in `asyncio.Protocol`."""
         self.has_ended = True
-        notify(self.threads.readers)
+        self._wake_readers()
         return True
 
     def connection_lost(self, error: OSError | None) -> None:

@@ -218,6 +218,7 @@ class Socket(socket.socket):
 
     def _send(self, data: Any, *, waits: bool) -> int:
         end, data = self._open_end(), bytes(memoryview(data))
+        running().network.finish_connecting(self)
         if self.type == socket.SOCK_DGRAM and end.peer:
             return self.sendto(data, end.peer)
         if end.peer is None or self._is_shut or (end.has_ended and _is_broken(end)):
@@ -227,7 +228,7 @@ class Socket(socket.socket):
             end.threads.traits.sends_without_waiting |= end.threads.traits.is_learning
         taken = data if waits else data[: end.send_buffer()]
         if len(taken) < len(data) and end.send_buffer() < LARGEST_BUFFER:
-            end.transport.write_part(taken)
+            end.transport.write_part(taken, data[len(taken) :])
             short = f"a send takes only {len(taken):,} bytes, as Linux allows"
             end.threads.loop.notes.append(f"{calling_place()}: {short}")
         elif taken:

@@ -157,7 +157,9 @@ func resultOf(step, peer string) string {
 	network := "tcp"
 	switch name {
 	case "list":
-		return order()
+		return order(size)
+	case "list-long":
+		return strings.NewReplacer("by-name", "stable", "mixed", "stable").Replace(order(size))
 	case "file":
 		return taken(syscall.Write(int(must(os.CreateTemp("", "")).Fd()), make([]byte, size)))
 	case "datagram", "read-datagram":
@@ -190,10 +192,10 @@ func resultOf(step, peer string) string {
 	return result
 }
 
-func order() string {
+func order(count int) string {
 	dir := must(os.MkdirTemp("", ""))
 	var names []string
-	for number := range 400 { // more than one batch of entries
+	for number := range count {
 		names = append(names, fmt.Sprintf("%04d", number))
 		os.WriteFile(filepath.Join(dir, names[number]), nil, 0o600)
 	}

@@ -3,11 +3,12 @@
 import asyncio
 import json
 import pickle
+import socket
 import sys
 import uuid
 import zlib
 from collections import defaultdict
-from contextlib import closing
+from contextlib import closing, suppress
 
 import storages
 from raft import Raft
@@ -60,6 +61,61 @@ class Lines(Calls):
 
     async def read(self, reader):
         return json.loads(await reader.readuntil())
+
+
+class WholeMessages(Lines):
+    """A bug: a reply, which is always short, is what one read returns."""
+
+    async def request(self, peer, method, request):
+        reader, writer = await asyncio.open_connection(*self.address(peer))
+        with closing(writer):
+            await self.write(writer, [method, request])
+            return json.loads(await reader.read(4096))
+
+
+class Sockets(Calls):
+    """As `Lines`, by the loop's methods for sockets."""
+
+    async def listen(self, host, port):
+        listener, self.loop = socket.create_server((host, port)), asyncio.get_running_loop()
+        listener.setblocking(False)
+        self.node.spawn(self.accept(listener))
+
+    async def accept(self, listener):
+        while True:
+            connection, _ = await self.loop.sock_accept(listener)
+            self.node.spawn(self.answer(connection))
+
+    async def answer(self, connection):
+        with connection, suppress(OSError):
+            await self.write(connection, await self.handle(*await self.read(connection)))
+
+    async def request(self, peer, method, request):
+        with socket.socket() as connection:
+            connection.setblocking(False)
+            await self.loop.sock_connect(connection, self.address(peer))
+            await self.write(connection, [method, request])
+            return await self.read(connection)
+
+    async def write(self, connection, message):
+        await self.loop.sock_sendall(connection, json.dumps(message).encode() + b"\n")
+
+    async def read(self, connection):
+        line = b""
+        while not line.endswith(b"\n"):
+            if not (piece := await self.loop.sock_recv(connection, 1 << 16)):
+                raise ConnectionError
+            line += piece
+        return json.loads(line)
+
+
+class OneSockRecv(Sockets):
+    """A bug: a message is what one ``sock_recv`` returns."""
+
+    async def read(self, connection):
+        if not (piece := await self.loop.sock_recv(connection, 1 << 20)):
+            raise ConnectionError
+        return json.loads(piece)
 
 
 class Frames(Lines):
