@@ -160,5 +160,6 @@ func (p *planner) meetChoices() {
 		w.runFor(w.unit)
 		p.awaitCalm()
 	}
-	p.growCommands(40<<10, 200<<10)
+	// A command that no send can carry may just be dropped. So the first ones overfill a buffer only together.
+	p.growCommands(append(slices.Repeat([]int{5 << 10}, 8), 200<<10)...)
 }
