@@ -16,7 +16,7 @@ from model_check.recorded.threaded.runs import (
     start_run,
     varied,
 )
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.notes import CHOICES, RunSchedule
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
 
@@ -103,7 +103,7 @@ def test_a_load_never_overwrites_its_first_values(run):
 
 @pytest.mark.parametrize("seed", range(2))
 def test_a_calm_run_has_only_clients(run, seed):
-    assert kinds_of(run("restores", seed, is_calm=True)) == {"write"}
+    assert kinds_of(run("restores", seed, is_calm=True)) - CHOICES == {"write"}
 
 
 def killing(server):

@@ -24,6 +24,7 @@ BUGS = {
 TRANSPORTS = [
     "adapter.py Lines storage=File timer=fine",
     "adapter.py Frames storage=Sqlite style=gather timer=event",
+    "adapter.py Sockets",
     "adapter.py Datagrams timer=call_later",
     "adapter.py Aiohttp",
     "adapter.py Httpx",
