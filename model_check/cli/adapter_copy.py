@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.output import usable
+from model_check.cli.output_files import usable
 from model_check.present.text.summary import as_rows
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import Library, as_folder, libraries

@@ -15,7 +15,8 @@ from pathlib import Path
 import click
 
 from model_check.cli.options.groups import option_field
-from model_check.cli.output import readable, require_writable, usable
+from model_check.cli.output import readable
+from model_check.cli.output_files import usable
 from model_check.compat.files.baselines import without_needless_conditions
 from model_check.conform.baseline import GivenBaseline
 from model_check.findings.baseline_file import (
@@ -25,6 +26,7 @@ from model_check.findings.baseline_file import (
     read_baseline,
 )
 from model_check.findings.signature import Baseline
+from model_check.outputs.writer import require_room
 from model_check.targets.known_bugs import harness_conditions, signatures_of
 from model_check.targets.target import Target
 from raft_ref.files.errors import InputError
@@ -98,13 +100,8 @@ class BaselineOptions:
         help="Add all new findings to the file of --baseline, and check again until none is left.",
     )
 
-    def read(
-        self,
-        target: Target,
-        *outputs: Path | None,
-        warn: Callable[[str], object] = _warn,
-    ) -> Baseline:
-        """Return the file's entries for a check of ``target``. It must not be one of ``outputs``.
+    def read(self, target: Target, *, warn: Callable[[str], object] = _warn) -> Baseline:
+        """Return the file's entries for a check of ``target``.
 
         Raises:
             click.ClickException: if the file cannot be used.
@@ -114,10 +111,11 @@ class BaselineOptions:
             if self.update_baseline:
                 raise click.UsageError("--update-baseline needs --baseline FILE")
             return ()
-        if str(path) == "-" or path.resolve() in (each.resolve() for each in outputs if each):
+        if str(path) == "-":
             raise click.UsageError(f"--baseline needs a file of its own, not {path}")
         if self.update_baseline:
-            require_writable(path)
+            with usable(path):
+                require_room(path.resolve().parent)
         with readable(path):
             if path.exists():
                 stored = read_baseline(path, harness_conditions())
@@ -137,7 +135,7 @@ class BaselineOptions:
             extend_baseline(path, entries, _library_name(target), conditions)
             return _entries_for(target, read_baseline(path, conditions))
 
-    def given(self, target: Target, *outputs: Path | None) -> GivenBaseline:
+    def given(self, target: Target) -> GivenBaseline:
         """Return the baseline for a check, which may extend it; see `read`."""
         extend = partial(self.extend, target) if self.update_baseline else None
-        return GivenBaseline(self.read(target, *outputs), self.baseline_path, extend)
+        return GivenBaseline(self.read(target), self.baseline_path, extend)

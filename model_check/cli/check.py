@@ -32,7 +32,8 @@ from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import STARTING, live_progress, require_writable, usable, write_json
+from model_check.cli.output import STARTING, live_progress, write_json
+from model_check.cli.output_files import OutputFile, save
 from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
@@ -40,6 +41,7 @@ from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionE
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
+from model_check.outputs.kinds import GRAPH, SAVED_RUN
 from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES, features_in
@@ -48,7 +50,7 @@ from model_check.plan.report import core_plan_report
 from model_check.plan.text import answer_of_core_plan, describe_core_finding, summary_of_core_plan
 from model_check.plan.verdict import PlanResult
 from model_check.plan.watchdog import watchdog
-from model_check.present.graph import WRITERS, write_graph
+from model_check.present.graph import FORMATS, graph_file
 from model_check.present.json.check import report
 from model_check.present.text.check_answer import check_answer, core_name
 from model_check.present.text.runs import Rendering
@@ -110,8 +112,8 @@ def _mutant_for_rule(context: click.Context, option: object, rule: str | None) -
 
 
 def _graph_path(_context: object, _option: object, path: Path | None) -> Path | None:
-    if path is not None and path.suffix not in WRITERS:
-        raise click.BadParameter(f"{path} must end in {', '.join(WRITERS)}")
+    if path is not None and path.suffix not in FORMATS:
+        raise click.BadParameter(f"{path} must end in {', '.join(FORMATS)}")
     return path
 
 
@@ -170,15 +172,15 @@ class CheckOptions:
     json_path: Path | None = parameter_field(json_option)
     schedule_path: Path | None = option_field(
         "--save-schedule",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=OutputFile(SAVED_RUN),
         help="Write the counterexample to this file, for raft-ref schedule.",
     )
     graph_path: Path | None = option_field(
         "--graph",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=OutputFile(GRAPH),
         callback=_graph_path,
         help=f"First write the state graph to this file, in the format of its suffix "
-        f"({', '.join(WRITERS)}). Only for up to {GRAPH_LIMIT:,} states.",
+        f"({', '.join(FORMATS)}). Only for up to {GRAPH_LIMIT:,} states.",
     )
 
     def setup(self) -> Setup:
@@ -214,7 +216,6 @@ def check_command(options: CheckOptions, /) -> int:
         refuse(given("mutant", "core"), "does not go with --without")
     setup, budget = options.setup(), options.budget.for_engine(options.means.engine)
     refuse_to_share_stdout(options.show, options.json_path)
-    require_writable(options.graph_path, options.schedule_path)
     with watchdog():
         if _is_bounded(options):
             refuse(given(*_PLAN_PARAMETERS), "is for the plan, but --max-term leaves that out")
@@ -301,8 +302,7 @@ def _downgrade_if_never_called(result: CheckResult) -> None:
 def _save(result: CheckResult, path: Path | None) -> None:
     """Write the counterexample as a schedule, if there is one."""
     if path is not None and result.counterexample is not None:
-        with usable(path):
-            path.write_text(core_schedule_text(result.setup, result.counterexample), "utf-8")
+        save(path, SAVED_RUN, core_schedule_text(result.setup, result.counterexample))
 
 
 def _subject(options: CheckOptions, setup: Setup) -> CoreSubject:
@@ -332,7 +332,6 @@ def _subject(options: CheckOptions, setup: Setup) -> CoreSubject:
 
 
 def _check_by_plan(options: CheckOptions, subject: CoreSubject) -> int:
-    require_writable(options.plan.junit_path)
     deadline = deadline_of(options.budget.max_seconds)
     settings = options.plan.settings(options.means)
     result = check_by_plan(subject, settings, deadline, plan_progress(), limit=options.profile)
@@ -366,10 +365,10 @@ def _show(result: CheckResult, rendering: Rendering) -> None:
 def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:
     """Write the state graph, or fail if it is too large."""
     budget, deadline = budget.begun()
-    with usable(path), enforced(deadline), deadline.phase("writing the state graph"):
+    with enforced(deadline), deadline.phase("writing the state graph"):
         try:
-            is_complete = write_graph(setup.system(), path, deadline)
+            text, is_complete = graph_file(setup.system(), path.suffix, deadline)
         except GraphTooLarge as error:
             raise click.ClickException(f"{path} not written: {error} to write it") from None
-    if not is_complete:
+    if save(path, GRAPH, text) and not is_complete:
         click.echo(f"note: the graph in {path} ends at the depth of the first violation", err=True)

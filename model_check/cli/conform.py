@@ -26,7 +26,8 @@ from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import group_field, option_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import completed_setup
-from model_check.cli.output import explain_slowness, require_writable
+from model_check.cli.output import explain_slowness
+from model_check.cli.output_files import OutputFile
 from model_check.cli.plan import PlanOptions
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
@@ -35,6 +36,7 @@ from model_check.conform.first_sight import FirstSightings
 from model_check.conform.options import CheckOptions
 from model_check.conform.output.junit import junit_of
 from model_check.kernel.user_cache import user_cache
+from model_check.outputs.kinds import COVERAGE
 from model_check.plan.junit import error_as_junit
 from model_check.plan.search import PlayedSchedules
 from model_check.present.text.commands import replay_command
@@ -49,7 +51,7 @@ class _ConformOptions(PlayOptions):
     base: AgainstOptions = group_field(AgainstOptions)
     coverage_path: Path | None = option_field(
         "--coverage",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=OutputFile(COVERAGE),
         help="Write the lines of the Raft that the check has run to this file: a cover profile for "
         "Go, JaCoCo's XML for a --library in Java, and otherwise LCOV.",
     )
@@ -98,7 +100,6 @@ def _conform(target: Target, options: _ConformOptions) -> int:
         how = _check_options(target, options, against)
         options.prepare_outputs()
         how = replace(how, sightings=(sightings := _first_sightings(options.recordings)))
-        require_writable(plan.junit_path)
         try:
             outcome = check(target, how, build_session(), ShownProgress())
         except KeyboardInterrupt:  # also at the deadline
@@ -145,7 +146,7 @@ def _added_searches(options: _ConformOptions) -> tuple[PlayedSchedules, ...]:
 
 def _check_options(target: Target, options: _ConformOptions, against: str | None) -> CheckOptions:
     """Return the options that the check itself needs, and refuse those that cannot work."""
-    baseline = options.given_baseline(options.plan.junit_path, options.coverage_path)
+    baseline = options.baseline.given(target)
     require_coverage(options.coverage_path, target)
     options.adapter.require_given()
     return CheckOptions(

@@ -14,11 +14,13 @@ from model_check.cli.options.groups import group_field, option_field, pass_optio
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import require_explorable, settings_field
 from model_check.cli.options.usage import given, refuse
+from model_check.cli.output_files import OutputFile
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.single_search import explore
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
+from model_check.outputs.kinds import STEP_TABLE
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.stepped.exploring.table_file import TableError
 
@@ -33,7 +35,7 @@ class _ExploreOptions(CounterexampleOptions):
     budget: BudgetOptions = group_field(BudgetOptions)
     table_path: Path | None = option_field(
         "--table",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=OutputFile(STEP_TABLE),
         help="Keep the answers of the adapter in this file, and reuse those that it holds.",
     )
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 import click
 
@@ -15,7 +14,6 @@ from model_check.cli.options.groups import group_field, option_field, parameter_
 from model_check.cli.options.settings import settings_field
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
-from model_check.conform.baseline import GivenBaseline
 from model_check.conform.single_search import play
 from model_check.stepped.play.selection import (
     DEFAULT_KINDS,
@@ -47,12 +45,6 @@ class PlayOptions(CounterexampleOptions):
     max_seconds: float | None = parameter_field(max_seconds_option)
     baseline: BaselineOptions = group_field(BaselineOptions)
 
-    def given_baseline(self, *outputs: Path | None) -> GivenBaseline:
-        """Return the baseline, whose file no report, saved run or other output may overwrite."""
-        saved = None if self.schedule_path is None else Path(self.schedule_path)
-        sinks = self.sinks.json_path, self.sinks.html_path, saved
-        return self.baseline.given(self.adapter.target, *sinks, *outputs)
-
 
 @click.command("conform play", cls=LongCommand)
 @verbose_option
@@ -71,7 +63,7 @@ def conform_play_command(options: PlayOptions, /) -> int:
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    baseline, setup = options.given_baseline(), options.prepared_setup()
+    baseline, setup = options.baseline.given(options.adapter.target), options.prepared_setup()
     runs = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
     deadline = deadline_of(options.max_seconds)
     outcome = play(setup, runs, deadline, ShownProgress(), baseline=baseline, limit=options.limit)

@@ -8,7 +8,7 @@ from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.groups import group_field, option_field, parameter_field
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
-from model_check.cli.saving import prepare_saving
+from model_check.cli.saving import SavedRuns, prepare_saving
 from model_check.cli.sinks import Sinks
 from model_check.conform.check import AnyOutcome
 from model_check.raft.bounds import Bounds
@@ -49,6 +49,7 @@ class CounterexampleOptions(JudgeOptions):
     bounds: Bounds = settings_field(Bounds(), "servers", "voters")
     schedule_path: str | None = option_field(
         "--save-schedule",
+        type=SavedRuns(),
         metavar="FILE|DIR/",
         help="Write the first counterexample to this file, for raft-ref conform replay: as "
         "text, or with the exact payloads if the name ends in .json. A directory gets a file for "

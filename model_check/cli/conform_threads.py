@@ -13,7 +13,8 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.building import build_session
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import readable, usable, write_json
+from model_check.cli.output import readable, write_json
+from model_check.cli.output_files import usable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
 from model_check.conform.options import CheckOptions

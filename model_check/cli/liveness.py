@@ -32,7 +32,8 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, usable, write_json
+from model_check.cli.output import live_status, write_json
+from model_check.cli.output_files import OutputDirectory, saving
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
@@ -57,6 +58,7 @@ from model_check.liveness.table import (
 )
 from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
 from model_check.liveness.variations import variation_cells
+from model_check.outputs.kinds import PAGE
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
@@ -119,7 +121,7 @@ class _TableOptions:
     json_path: Path | None = parameter_field(json_option)
     html_path: Path | None = option_field(
         "--html",
-        type=click.Path(file_okay=False, path_type=Path),
+        type=OutputDirectory({r"(index|case(-\d+){3})\.html": PAGE}),
         help="Write the table, and a page with the lassos of each failure, to this directory.",
     )
 
@@ -242,9 +244,6 @@ def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest
         topologies, which = [Topology.parse(servers, each) for each in options.dead], ""
         if not topologies:
             topologies, which = chosen_topologies(servers, options.sample, options.seed)
-    if options.html_path is not None:
-        with usable(options.html_path):
-            options.html_path.mkdir(parents=True, exist_ok=True)
     budget = Budget(max_states=options.max_states, deadline=deadline_of(options.max_seconds))
     return _TableRequest(assumed, topologies, which, budget)
 
@@ -302,7 +301,7 @@ def _check(
         # Imported here, since templates take time to import.
         from model_check.web.pages.liveness import write_liveness
 
-        with usable(directory):
+        with saving(directory):
             write_liveness(table, directory)
     return EXIT_CODES[table.verdict]
 

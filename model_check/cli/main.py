@@ -66,11 +66,12 @@ _PLACES = {
 def _with_old_forms(
     name: str, command: click.Command, others: Mapping[str, click.Command]
 ) -> click.Command:
-    """Return ``command`` with both help texts, and accepting the options of earlier releases."""
+    """Return ``command`` with both help texts, guarded outputs, and its earlier options."""
     # Imported here, since it needs the modules that commands share, and --version does not.
+    from model_check.cli.output_files import guarded
     from model_check.compat.command_lines.commands import with_old_forms
 
-    return with_old_forms(name, with_help(command), others)
+    return with_old_forms(name, guarded(with_help(command)), others)
 
 
 @click.group(

@@ -11,10 +11,12 @@ import click
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
-from model_check.cli.output import usable, write_json
+from model_check.cli.output import write_json
+from model_check.cli.output_files import OutputDirectory, saving
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
+from model_check.outputs.kinds import PAGE
 from model_check.present.json.mutants import mutant_list_report, mutants_report
 from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table
 from model_check.present.text.tables import show_table
@@ -36,7 +38,7 @@ from spec.properties import PROPERTY_NAMES
 @click.option(
     "--html",
     "html_path",
-    type=click.Path(file_okay=False, path_type=Path),
+    type=OutputDirectory({rf"({'|'.join(('index', *MUTANTS))})\.html": PAGE}),
     help="Also write a page for each mutant, and an index, into this directory.",
 )
 @click.pass_context
@@ -64,9 +66,6 @@ def mutants_command(
     if subcommand_follows(context):
         return 0
     chosen = with_ids(ids, MUTANTS, "mutant", "mutants list")
-    if html_path is not None:
-        with usable(html_path):
-            html_path.mkdir(parents=True, exist_ok=True)
     deadline = deadline_of(max_seconds)
     explore = partial(run_mutant, without=without)
     runs = list(spreading.search_each(chosen, "{.id}", explore, deadline))
@@ -83,7 +82,7 @@ def mutants_command(
         # Imported here, since templates take time to import.
         from model_check.web.pages.pages import write_mutants
 
-        with usable(html_path):
+        with saving(html_path):
             write_mutants(runs, html_path)
     return verdict.exit_code
 

@@ -1,7 +1,6 @@
 """Writing results, showing progress, and running a series of searches, for all commands.
 
-`require_writable` tests a path before the work, and `write_json` writes the report after it.
-`usable` and `readable` turn a file's errors into messages.
+`write_json` writes the report after the work, and `readable` turns an input's errors into messages.
 
 Progress goes to standard error, through `described_bar`: a bar on a terminal, and elsewhere a line
 every `STATUS_SECONDS`, or none with ``--verbose``. The ``live_`` functions wrap it for a text, a
@@ -22,8 +21,11 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import click
 
 from model_check.cli.adjustments import adjustments
+from model_check.cli.output_files import save
+from model_check.cli.output_files import usable as usable
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
+from model_check.outputs.kinds import REPORT
 from model_check.stepped.protocol.speed import SPEED
 from raft_ref.files.text import shortened
 
@@ -70,34 +72,10 @@ def announce(phase: str) -> None:
             update(phase)
 
 
-def require_writable(*paths: Path | None) -> None:
-    """Check before the work that its results can be written; None and ``-`` are skipped.
-
-    Raises:
-        click.ClickException: if one of the files cannot be written.
-    """
-    for path in paths:
-        if path is not None and str(path) != "-":
-            _require_writable(path)
-
-
-def _require_writable(path: Path) -> None:
-    existed = path.exists()
-    try:
-        path.open("a").close()
-    except OSError as error:
-        raise click.ClickException(_cannot_write(path, error)) from None
-    if not existed:
-        path.unlink()
-
-
 def write_json(report: Report, path: Path | None) -> bool:
     """Write ``report`` to ``path``, if there is one, or to standard output if that is ``-``.
 
-    Returns whether standard output is free for a summary.
-
-    Raises:
-        click.ClickException: if the file cannot be written.
+    Returns whether standard output is free for a summary. A failure is reported as by `save`.
     """
     from model_check.present.json.report import as_json
 
@@ -105,19 +83,9 @@ def write_json(report: Report, path: Path | None) -> bool:
     if str(path) == "-":
         click.echo(as_json(report, adjusted.report), nl=False)
     elif path is not None:
-        with usable(path):
-            path.write_text(as_json(report, adjusted.report), "utf-8")
+        save(path, REPORT, as_json(report, adjusted.report))
     adjusted.on_report(report)
     return str(path) != "-"
-
-
-@contextmanager
-def usable(path: Path) -> Iterator[None]:
-    """Report a failure to write ``path`` as a `click.ClickException`."""
-    try:
-        yield
-    except OSError as error:
-        raise click.ClickException(_cannot_write(path, error)) from None
 
 
 @contextmanager
@@ -128,10 +96,6 @@ def readable(path: Path | None = None) -> Iterator[None]:
     except OSError as error:
         name = path or error.filename
         raise click.ClickException(f"cannot read {name}: {error.strerror}") from None
-
-
-def _cannot_write(path: Path, error: OSError) -> str:
-    return f"cannot write {path}: {error.strerror}; choose another path"
 
 
 def prepare_explorer() -> None:

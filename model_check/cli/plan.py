@@ -22,17 +22,13 @@ import msgspec
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.options.groups import names_in, option_field, pass_options
 from model_check.cli.options.project import chosen
-from model_check.cli.output import (
-    WithSpeed,
-    described_bar,
-    prepare_explorer,
-    require_writable,
-    usable,
-)
+from model_check.cli.output import WithSpeed, described_bar, prepare_explorer
+from model_check.cli.output_files import OutputFile, save
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
 from model_check.findings.consequence import FailOn
 from model_check.kernel.means import Means
+from model_check.outputs.kinds import DETECTION_MATRIX, JUNIT
 from model_check.plan.checking import PlanProgress, PlanSettings
 from model_check.plan.detection import HARMFUL_MUTANTS, MatrixCell
 from model_check.plan.features import ALL_FEATURES
@@ -73,7 +69,7 @@ class PlanOptions:
     )
     junit_path: Path | None = option_field(
         "--junit",
-        type=click.Path(dir_okay=False, path_type=Path),
+        type=OutputFile(JUNIT),
         help="Write the result of the plan to this file as JUnit XML.",
     )
 
@@ -91,8 +87,7 @@ class PlanOptions:
     def write_junit(self, text: str) -> None:
         """Write the file of ``--junit``, if there is one."""
         if self.junit_path is not None:
-            with usable(self.junit_path):
-                self.junit_path.write_text(text, "utf-8")
+            save(self.junit_path, JUNIT, text)
 
 
 PLAN_OPTIONS = names_in(PlanOptions)
@@ -152,7 +147,7 @@ def searches_command(*, kind: SubjectKind, depth: Depth) -> int:
 @click.command("mutants detection")
 @_kind_option
 @pass_options(Spreading)
-@click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
+@click.argument("path", metavar="FILE", type=OutputFile(DETECTION_MATRIX))
 def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path) -> int:
     """Measure which search of the standard depth is the first to find each harmful mutant.
 
@@ -161,7 +156,6 @@ def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path)
 
     Exit codes: 0 it was measured, 2 usage error, 4 interrupted: run it again to continue.
     """
-    require_writable(path)
     try:
         stored = msgspec.json.Decoder(MatrixCell).decode_lines(
             path.read_bytes() if path.exists() else b""
@@ -186,14 +180,14 @@ def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path)
             return known[search.name, mutant]
         click.echo(f"{search.name} on {mutant or 'the unchanged core'}", err=True)
         cell = _measured(kind, search, mutant) if pool is None else begun[search, mutant].result()
-        with path.open("ab") as file:
-            file.write(msgspec.json.encode(cell) + b"\n")
+        stored.append(cell)
+        save(path, DETECTION_MATRIX, msgspec.json.Encoder().encode_lines(stored))
         return cell
 
     cells = list(
         measure_matrix(plan_of(kind, "standard", ALL_FEATURES), HARMFUL_MUTANTS, measure, prefetch)
     )
-    path.write_bytes(msgspec.json.Encoder().encode_lines(cells))
+    save(path, DETECTION_MATRIX, msgspec.json.Encoder().encode_lines(cells))
     found = {cell.mutant for cell in cells if cell.found_by}
     click.echo(f"the searches find {len(found)} of the {len(HARMFUL_MUTANTS)} harmful mutants")
     return 0

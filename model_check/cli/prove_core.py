@@ -20,9 +20,11 @@ from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.usage import as_usage_error
-from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.output import live_status, write_json
+from model_check.cli.output_files import OutputFile, save
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline
+from model_check.outputs.kinds import VECTORS
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.path_questions import (
     all_paths,
@@ -225,7 +227,7 @@ def core_command(
 @click.option(
     "--out",
     "path",
-    type=click.Path(dir_okay=False, path_type=Path),
+    type=OutputFile(VECTORS),
     help="Write two test vectors for each path into this file: one with small numbers, and one "
     "with large ones on the boundaries of its comparisons.",
 )
@@ -278,7 +280,6 @@ def paths_command(
         raise click.UsageError("--all-features includes each feature: leave it out, or --feature")
     chosen = _chosen_features(features, PATH_FEATURES if is_of_all else (), is_fixed=is_fixed)
     require_installed(("z3",))
-    require_writable(path)
     cases = [
         *(questions_for(chosen) if is_of_all else all_paths(chosen)),
         *side_questions(chosen, is_asynchronous=disk == "async" if disk else is_of_all),
@@ -298,8 +299,7 @@ def paths_command(
             update(f"{number} of {len(cases)} cases")
     report = paths_report(found, chosen, deadline.ended)
     if path is not None and deadline.ended is None:
-        with usable(path):
-            path.write_bytes(vector_text(found))
+        save(path, VECTORS, vector_text(found))
     if write_json(report, json_path):
         click.echo("\n".join(paths_lines(report)))
     return EXIT_CODES[report.verdict]

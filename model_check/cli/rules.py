@@ -19,12 +19,14 @@ from model_check.cli.liveness_studies import run_liveness_bugs, show_study
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
-from model_check.cli.output import require_writable, usable, write_json
+from model_check.cli.output import write_json
+from model_check.cli.output_files import OutputDirectory, OutputFile, save, saving
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
+from model_check.outputs.kinds import PAGE, PROFILE_LOCK
 from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table
 from model_check.rules.deviations import ExploredProfile, explore_deviations, lock_text, scopes_for
@@ -54,7 +56,7 @@ from spec.rules import RULES_BY_ID
 @click.option(
     "--html",
     "html_path",
-    type=click.Path(file_okay=False, path_type=Path),
+    type=OutputDirectory({"rules.html": PAGE}),
     help="Also write a page of all rules, rules.html, into this directory; best into that of "
     "raft-ref mutants --html.",
 )
@@ -83,7 +85,7 @@ def rules_command(
         # Imported here, since templates take time to import.
         from model_check.web.pages.pages import write_rules
 
-        with usable(html_path):
+        with saving(html_path):
             write_rules(html_path)
     return 0
 
@@ -152,7 +154,7 @@ def _judge_deviations(
         if write_json(deviations_report(ExploredProfile(profile, ()), None), json_path):
             click.echo(f"holds: no deviation concerns safety, so {path} needs no search or lock")
         return EXIT_CODES["holds"]
-    require_writable(lock)
+    OutputFile(PROFILE_LOCK).require_usable(lock)
     explored = []
     for each in spreading.search_each(
         scopes_for(profile), "{}", partial(explore_deviations, profile), deadline
@@ -164,8 +166,8 @@ def _judge_deviations(
     stopped_by = deadline.ended or explored[-1].exploration.stopped_by
     match result.verdict:
         case "holds":
-            lock.write_text(lock_text(result), "utf-8")
-            why = f"the deviations keep the properties within these scopes; wrote {lock}"
+            wrote = f"; wrote {lock}" if save(lock, PROFILE_LOCK, lock_text(result)) else ""
+            why = f"the deviations keep the properties within these scopes{wrote}"
         case "violated":
             lock.unlink(missing_ok=True)
             why = "the deviations allow a run that violates a property"

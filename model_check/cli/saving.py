@@ -10,14 +10,34 @@ from pathlib import Path
 import click
 
 from model_check.cli.adjustments import adjustments
-from model_check.cli.output import require_writable, usable
+from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, saving, usable
 from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.cause import Cause
+from model_check.outputs.kinds import SAVED_RUN
+from model_check.outputs.writer import is_stream, write
 from model_check.present.text.commands import replay_command
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.schedule import write_schedule
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup, schedule_of
+
+_FILE = OutputFile(SAVED_RUN)
+_DIRECTORY = OutputDirectory(
+    {r"\d{2,}(\.\d+)?-[A-Z][\w-]*\.txt": SAVED_RUN, r"limits/limit-.*\.txt": SAVED_RUN}
+)
+
+
+class SavedRuns(Output):
+    """A file, or a directory. The value stays text, since a path drops the last slash."""
+
+    def __init__(self) -> None:
+        super().__init__(readable=False)
+
+    def require_usable(self, value: str | Path) -> list[Path]:
+        """See `Output.require_usable`. A new name is checked again by `prepare_saving`, once the
+        kind of Raft says whether it is a file."""
+        is_file = os.path.lexists(value) and not os.path.isdir(value)
+        return (_FILE if is_file or is_stream(Path(value)) else _DIRECTORY).require_usable(value)
 
 
 def prepare_saving(target: str | None) -> None:
@@ -27,7 +47,8 @@ def prepare_saving(target: str | None) -> None:
         if target.endswith(("/", os.sep)):
             with usable(path):
                 path.mkdir(parents=True, exist_ok=True)
-        require_writable(path / "01.txt" if path.is_dir() else path)
+        if not path.is_dir():
+            _FILE.require_usable(path)
 
 
 def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
@@ -42,14 +63,14 @@ def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
         return
     for cause in outcome.causes or [Cause(findings=tuple(findings))]:
         for finding, file in _files_of(cause, target):
-            _write(setup, finding, Path(file))
-            click.echo(f"saved: {shlex.join(replay_command(setup, file))}", err=True)
+            if _write(setup, finding, Path(file)):
+                click.echo(f"saved: {shlex.join(replay_command(setup, file))}", err=True)
     for limit in outcome.availability_limits:
         # Scripts take each file of the directory itself for a finding.
-        with usable(path := Path(target, "limits", limit.file_name)):
+        with saving(path := Path(target, "limits", limit.file_name)):
             path.parent.mkdir(exist_ok=True)
-            path.write_text(limit.schedule, "utf-8")
-        click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)
+            write(path, SAVED_RUN, limit.schedule)
+            click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)
 
 
 def worst_run_files(outcome: SteppedOutcome, target: str | None) -> dict[int, str]:
@@ -67,8 +88,7 @@ def _files_of(cause: Cause[Finding], directory: str) -> Iterator[tuple[Finding, 
         yield finding, str(Path(directory, f"{number}-{finding.violation.property}.txt"))
 
 
-def _write(setup: AdapterSetup, finding: Finding, path: Path) -> None:
+def _write(setup: AdapterSetup, finding: Finding, path: Path) -> bool:
     run, is_json = finding.run, path.suffix == ".json" or adjustments().has_exact_schedules
     text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
-    with usable(path):
-        path.write_text(text, "utf-8")
+    return save(path, SAVED_RUN, text)

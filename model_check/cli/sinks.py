@@ -20,7 +20,8 @@ from model_check.cli.options.common import (
 )
 from model_check.cli.options.groups import parameter_field
 from model_check.cli.options.usage import given
-from model_check.cli.output import usable, write_json
+from model_check.cli.output import write_json
+from model_check.cli.output_files import saving
 from model_check.cli.saving import save_runs, worst_run_files
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.annotations import annotations_of
@@ -70,8 +71,7 @@ class Sinks:
         """Write the files, print the verdict, save the runs, and return the exit code.
 
         Raises:
-            click.ClickException: if a file cannot be written, or the adapter has failed only
-                because of an ``--option``.
+            click.ClickException: if the adapter has failed only because of an ``--option``.
         """
         # A search with threads has kept its recordings itself.
         stepped = outcome if isinstance(outcome, SteppedOutcome) else None
@@ -111,7 +111,7 @@ class Sinks:
             # Imported here, since templates take time to load and few runs need them.
             from model_check.web.pages.verdict import write_verdict
 
-            with usable(self.html_path):
+            with saving(self.html_path):
                 write_verdict(outcome, text, self.html_path)
 
 

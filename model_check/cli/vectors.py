@@ -13,28 +13,39 @@ from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import (
-    STARTING,
-    live_progress,
-    prepare_explorer,
-    require_writable,
-    usable,
-    write_json,
-)
+from model_check.cli.output import STARTING, live_progress, prepare_explorer, write_json
+from model_check.cli.output_files import OutputDirectory, saving
 from model_check.cli.subcommands import subcommand_follows
+from model_check.outputs.kinds import VECTORS, VECTORS_README, VECTORS_SCHEMA
+from model_check.outputs.writer import write
 from model_check.present.json.vectors import VectorsReport, path_file_report, vectors_report
 from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds
-from model_check.stepped.vectors.format import MOST_SERVERS, README, BoundsPart
+from model_check.stepped.vectors.format import (
+    MOST_SERVERS,
+    README,
+    SCHEMA,
+    STEP_FILE,
+    TRACE_FILE,
+    BoundsPart,
+)
 from model_check.stepped.vectors.paths import read_path_file
 from model_check.stepped.vectors.reading import NoSuite, read_suite
+
+_KINDS = {
+    STEP_FILE: VECTORS,
+    TRACE_FILE: VECTORS,
+    SCHEMA: VECTORS_SCHEMA,
+    README: VECTORS_README,
+}
+"""The files of a suite."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class _SuiteOptions:
     directory: Path | None = option_field(
         "--out",
-        type=click.Path(file_okay=False, path_type=Path),
+        type=OutputDirectory(_KINDS),
         help="Write the suite into this directory.",
     )
     bounds: Bounds = settings_field(
@@ -68,16 +79,14 @@ def vectors_command(
     from model_check.stepped.vectors.suite import make_suite
 
     started = time.monotonic()
-    with usable(directory):
-        directory.mkdir(parents=True, exist_ok=True)
-        require_writable(directory / README)
     prepare_explorer()
     with live_progress(STARTING) as on_progress:
         suite = make_suite(bounds, on_progress)
     texts = suite.texts
-    for name, text in texts.items():
-        with usable(directory / name):
-            (directory / name).write_bytes(text)
+    with saving(directory):
+        directory.mkdir(parents=True, exist_ok=True)
+        for name, text in texts.items():
+            write(directory / name, _KINDS[name], text)
     report = vectors_report(directory, suite.files, texts, None, time.monotonic() - started)
     _show(report, json_path)
     return 0

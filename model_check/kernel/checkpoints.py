@@ -194,6 +194,8 @@ def opened(checkpoints: Checkpoints, more: Mapping[str, object]) -> Iterator[Che
                 raise CheckpointError(f"another search is using {path}") from None
             if not (checkpoints.resume or checkpoints.restart) and (path / MANIFEST).exists():
                 raise CheckpointError(f"{path} already has a checkpoint: resume it, or remove it")
+            if not (path / MANIFEST).exists():
+                _require_free_names(path)
             fresh = Manifest(subject, checkpoints.every, is_preliminary=checkpoints.is_preliminary)
             saved = read_manifest(path) if checkpoints.resume else fresh
             _require_same(path, saved.subject, subject)
@@ -209,6 +211,13 @@ def reporting(verb: str, path: Path) -> Iterator[None]:
         yield
     except OSError as error:
         raise CheckpointError(f"cannot {verb} {path}: {error.strerror}") from error
+
+
+def _require_free_names(directory: Path) -> None:
+    """Refuse a directory without a checkpoint if it has files that one would overwrite."""
+    for pattern in ("journal.bin", "states-*.bin"):
+        for path in directory.glob(pattern):
+            raise CheckpointError(f"{path} belongs to no checkpoint: choose another directory")
 
 
 def _require_same(path: Path, saved: Mapping[str, object], now: Mapping[str, object]) -> None:

@@ -6,10 +6,10 @@ start-up time of ``raft-ref check``.
 
 from __future__ import annotations
 
+import io
 import json
 from collections.abc import Callable
 from functools import cache
-from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
 from model_check.kernel.deadline import Deadline
@@ -29,24 +29,24 @@ if TYPE_CHECKING:
     FileGraph: TypeAlias = nx.MultiDiGraph[int]
 
 
-def write_graph(system: RaftSystem, path: Path, deadline: Deadline | None = None) -> bool:
-    """Write the state graph of Raft, up to the first violation, in the format that the suffix of
-    ``path`` names. Returns whether that is the whole graph.
+def graph_file(
+    system: RaftSystem, suffix: str, deadline: Deadline | None = None
+) -> tuple[str, bool]:
+    """Return the state graph of Raft, up to the first violation, in the format of ``suffix``, and
+    whether that is the whole graph.
 
     States are numbered in the order of discovery, with a description of each server and of the
     messages in flight. Actions are described by sentences.
 
     Raises:
         GraphTooLarge: if there are more than `GRAPH_LIMIT` states.
-        OSError: if the file cannot be written.
         OutOfTime: if the deadline comes before it is complete.
     """
     graph = state_graph(system, max_states=GRAPH_LIMIT, until_violation=True, deadline=deadline)
     is_complete: bool = graph.graph["complete"]
     _put_into_words(graph)
     graph.graph = {} if is_complete else {"complete": False}
-    WRITERS[path.suffix](graph, path)
-    return is_complete
+    return FORMATS[suffix](graph), is_complete
 
 
 def _put_into_words(graph: FileGraph) -> None:
@@ -70,13 +70,13 @@ def _describe_server(state: NodeState) -> str:
     )
 
 
-def _write_json(graph: FileGraph, path: Path) -> None:
+def _as_json(graph: FileGraph) -> str:
     import networkx as nx
 
-    path.write_text(json.dumps(nx.node_link_data(graph, edges="edges")) + "\n", "utf-8")
+    return json.dumps(nx.node_link_data(graph, edges="edges")) + "\n"
 
 
-def _write_dot(graph: FileGraph, path: Path) -> None:
+def _as_dot(graph: FileGraph) -> str:
     import networkx as nx
 
     drawn: FileGraph = nx.MultiDiGraph()
@@ -85,18 +85,20 @@ def _write_dot(graph: FileGraph, path: Path) -> None:
         drawn.add_node(number, label=json.dumps("\n".join(lines), ensure_ascii=False), shape="box")
     for before, after, data in graph.edges(data=True):
         drawn.add_edge(before, after, label=json.dumps(data["action"], ensure_ascii=False))
-    nx.nx_pydot.write_dot(drawn, path)
+    nx.nx_pydot.write_dot(drawn, text := io.StringIO())
+    return text.getvalue()
 
 
-def _write_graphml(graph: FileGraph, path: Path) -> None:
+def _as_graphml(graph: FileGraph) -> str:
     import networkx as nx
 
-    nx.write_graphml(graph, path)
+    nx.write_graphml(graph, file := io.BytesIO())
+    return file.getvalue().decode()
 
 
-WRITERS: dict[str, Callable[[FileGraph, Path], None]] = {
-    ".graphml": _write_graphml,
-    ".dot": _write_dot,
-    ".json": _write_json,
+FORMATS: dict[str, Callable[[FileGraph], str]] = {
+    ".graphml": _as_graphml,
+    ".dot": _as_dot,
+    ".json": _as_json,
 }
 """The function that writes the graph, by the suffix of the file."""

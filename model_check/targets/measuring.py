@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from model_check.outputs.kinds import COVERAGE
+from model_check.outputs.writer import write
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.changes import SourceLines, unreached_lines
@@ -35,7 +37,7 @@ class CoverageRecorder:
         """Write the file, and return its totals. If a tool fails, only warn: the verdict stands."""
         try:
             text, covered, total = self.meter.read()
-            self._path.write_text(text, "utf-8")
+            write(self._path, COVERAGE, text)
         except (TargetError, OSError) as error:
             self._session.say(f"warning: {self._path} was not written: {error}")
             return None

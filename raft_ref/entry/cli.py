@@ -51,10 +51,11 @@ def main() -> NoReturn:
 
 
 def _accept_any_character() -> None:
-    """Reports have characters such as § and →, which a legacy encoding may lack. Windows uses one
-    whenever the output is redirected."""
+    """Reports have characters such as § and →, which a legacy encoding may lack; Windows uses one
+    whenever the output is redirected. Even UTF-8 lacks the surrogates that stand for the bytes of
+    a file name in another encoding."""
     for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
+        if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(encoding=None if is_posix() else "utf-8", errors="backslashreplace")
 
 

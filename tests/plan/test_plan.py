@@ -399,7 +399,9 @@ def test_a_function_of_any_feature_is_checked_without_naming_the_feature(only) -
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("options", [BASIC, ["--engine", "reference", "--servers", "1"]])
+@pytest.mark.parametrize(
+    "options", [BASIC, ["--engine", "reference", "--servers", "1", "--max-term=1"]]
+)
 def test_a_function_that_is_never_called_gives_no_verdict(only, options, capsys) -> None:
     only(steps=300)
     Path("wipes.py").write_text(WIPES_VOTE)
@@ -594,7 +596,7 @@ def test_an_adapter_that_ignores_an_event_is_inconclusive(only, event) -> None:
 @pytest.mark.parametrize(
     "other",
     [
-        ["--servers", "2"],
+        ["--max-term", "2"],
         ["--feature", "noop", "--no-feature", "noop"],
         ["--address", "auto"],
         ["--core", "raft_ref:step", "--feature", "auto_leave"],

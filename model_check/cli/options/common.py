@@ -11,7 +11,9 @@ import click
 
 from model_check.cli.options.usage import refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import readable, require_writable
+from model_check.cli.output import readable
+from model_check.cli.output_files import OutputFile
+from model_check.outputs.kinds import PAGE, REPORT, OutputKind
 from raft_ref.files.errors import InputError
 from raft_ref.files.finding import files_in, hidden_in
 from raft_ref.files.text import listed
@@ -96,22 +98,18 @@ def jobs_option(help_text: str) -> Callable[[_F], _F]:
     )
 
 
-def _writable(context: click.Context, _option: object, path: Path | None) -> Path | None:
-    if not context.resilient_parsing:  # completion must touch no file
-        require_writable(path)
-    return path
+def report_option(kind: OutputKind) -> Callable[[_F], _F]:
+    """Return ``--json``, as the parameter ``json_path``, which may replace this ``kind``."""
+    return click.option(
+        "--json",
+        "json_path",
+        type=OutputFile(kind, allow_dash=True),
+        help="Write a JSON report to this file. With -, write it to standard output instead of the "
+        "summary.",
+    )
 
 
-json_option = click.option(
-    "--json",
-    "json_path",
-    type=click.Path(dir_okay=False, allow_dash=True, path_type=Path),
-    callback=_writable,
-    help="Write a JSON report to this file. With -, write it to standard output instead of the "
-    "summary.",
-)
-"""The option ``--json``, as the parameter ``json_path``. It refuses a file that cannot be
-written, before the work."""
+json_option = report_option(REPORT)
 
 
 def html_option(contents: str) -> Callable[[_F], _F]:
@@ -119,8 +117,7 @@ def html_option(contents: str) -> Callable[[_F], _F]:
     return click.option(
         "--html",
         "html_path",
-        type=click.Path(dir_okay=False, path_type=Path),
-        callback=_writable,
+        type=OutputFile(PAGE),
         help=f"Write an HTML page to this file: {contents}.",
     )
 

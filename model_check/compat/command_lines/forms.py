@@ -13,10 +13,12 @@ from typing import TypeAlias
 import click
 
 from model_check.cli.options.values import POSITIVE
-from model_check.cli.output import announce, require_writable
+from model_check.cli.output import announce
+from model_check.cli.output_files import OutputFile
 from model_check.compat.command_lines.line import CommandLine, Token
 from model_check.compat.command_lines.reports import in_old_terms
 from model_check.compat.command_lines.time_limit import SearchDeadline
+from model_check.outputs.kinds import PLOT
 
 CommandLookup: TypeAlias = Callable[[str], click.Command]
 """Finds a command by its words."""
@@ -197,7 +199,7 @@ class PlotOption(OldForm):
         path = Path(_checked(line, self._declared))
         if path.suffix != ".svg":
             raise click.BadParameter(f"{path} must end in .svg", param=self._declared)
-        require_writable(path)
+        OutputFile(PLOT).require_usable(path)
         if find_spec("matplotlib") is None:
             from raft_ref.entry.installation import how_to_add  # slow to import
 

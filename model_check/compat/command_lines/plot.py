@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 from pathlib import Path
 
 import matplotlib as mpl
@@ -9,7 +10,8 @@ from matplotlib.figure import Figure
 
 from model_check.bench.engines import Measurement
 from model_check.bench.report import BenchReport
-from model_check.cli.output import usable
+from model_check.cli.output_files import save
+from model_check.outputs.kinds import PLOT
 from model_check.present.json.report import Report
 
 LEAST_STATES = 1000
@@ -40,8 +42,9 @@ def plot(report: Report, path: Path) -> None:
     memory.legend(fontsize=6)
     figure.legend(*time.get_legend_handles_labels(), loc="outside right upper", fontsize=6)
     # The same measurements give the same file.
-    with usable(path), mpl.rc_context({"svg.hashsalt": "raft-ref"}):
-        figure.savefig(path, metadata={"Date": None})
+    with mpl.rc_context({"svg.hashsalt": "raft-ref"}):
+        figure.savefig(svg := io.BytesIO(), format="svg", metadata={"Date": None})
+    save(path, PLOT, svg.getvalue())
 
 
 def _label(each: Measurement) -> str:

@@ -16,6 +16,8 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
+from model_check.outputs.kinds import PAGE
+from model_check.outputs.writer import write
 from model_check.stepped.describe import describe_members, server_name
 from model_check.stepped.describe_violation import plain_name, violation_clause
 from model_check.web.pages.logs import log_table
@@ -93,9 +95,7 @@ def write_page(path: Path, template: str, /, **values: object) -> None:
     Raises:
         OSError: if it cannot be written.
     """
-    page = environment().get_template(f"{template}.html.j2").render(values)
-    # A command line may be of any bytes, and none of them is a reason to have no page.
-    path.write_text(page, "utf-8", errors="backslashreplace")
+    write(path, PAGE, environment().get_template(f"{template}.html.j2").render(values))
 
 
 def _without_controls(value: object) -> object:

@@ -20,6 +20,8 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.lasso import Lasso
 from model_check.liveness.marks import FAILURES
 from model_check.liveness.table import LivenessCell, LivenessTable
+from model_check.outputs.kinds import PAGE
+from model_check.outputs.writer import write
 from model_check.raft.mutants.mutant import Mutant
 from model_check.web.pages.diagram import Diagram, diagram
 from model_check.web.pages.environment import environment
@@ -62,7 +64,7 @@ def write_tables(
 ) -> None:
     """Write the index of the tables, and the page of each cell that fails."""
     index = pages.get_template("liveness.html.j2").render(studies, tables=tables)
-    (directory / "index.html").write_text(index, "utf-8")
+    write(directory / "index.html", PAGE, index)
     for table in tables:
         for row, cells in enumerate(table.rows, start=1):
             for column, cell in enumerate(cells, start=1):
@@ -87,7 +89,7 @@ def write_cell(
     """Write the page with the lassos of a cell."""
     template = pages.get_template("lassos.html.j2")
     page = template.render(cell=cell, heading=title, explanation=explanation, mutant=mutant)
-    stem.with_suffix(".html").write_text(page, "utf-8")
+    write(stem.with_suffix(".html"), PAGE, page)
 
 
 def _diagrams(lasso: Lasso) -> Iterator[tuple[str, Diagram]]:

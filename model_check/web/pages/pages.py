@@ -12,6 +12,8 @@ from pathlib import Path
 from jinja2 import Environment
 
 from model_check.liveness.step_bugs import STEP_BUGS
+from model_check.outputs.kinds import PAGE
+from model_check.outputs.writer import write
 from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
@@ -96,7 +98,7 @@ def gallery_templates(directory: Path, site: str | None = None) -> Environment:
 
 def write_template(pages: Environment, template: str, path: Path, **values: object) -> None:
     """Write the page of a template."""
-    path.write_text(pages.get_template(f"{template}.html.j2").render(values), "utf-8")
+    write(path, PAGE, pages.get_template(f"{template}.html.j2").render(values))
 
 
 def write_mutant_pages(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:

@@ -1,6 +1,7 @@
 """The files of each release that need an adapter or the compiled engine; and its toy adapter."""
 
 import json
+import shutil
 import sqlite3
 from contextlib import closing
 from dataclasses import replace
@@ -132,7 +133,7 @@ MANIFEST = Path("checkpoint", checkpoints.MANIFEST)
 def _own_checkpoint(enter):
     """The search of the fixture, saved by this version."""
     enter("2b9d725")
-    MANIFEST.unlink()
+    shutil.rmtree(MANIFEST.parent)
     line = "check --max-term 1 --servers 2 --restarts --workers 1 --checkpoint checkpoint"
     assert run([*line.split(), "--max-states=50"]) == 4
 

@@ -1,0 +1,5 @@
+"""Writes the files that the user asks for, and replaces none that is theirs.
+
+`kinds` recognizes an earlier output by its contents. `writer` is the only code that creates or
+replaces an output. `model_check.cli.output_files` connects it to the options of the commands.
+"""
