@@ -76,9 +76,7 @@ PROGRAMS = {
     f"{OLD_LOG}; {OLD}; rename a b; put log 0 2; sync log": Outcomes("1,- -,1"),
     f"{OLD_LOG}; {OLD}; rename a b; sync log": Outcomes("1,- -,1"),
     f"mkdir c; {OLD}; rename a b; sync c": Outcomes("1,- -,1"),
-    f"{OLD}; add b 2; sync b; sync .; remove a; empty b": Outcomes(
-        "1,2 -,2 -,", "1,2 1, -,2 -,"
-    ),
+    f"{OLD}; add b 2; sync b; sync .; remove a; empty b": Outcomes("1,2 -,2 -,", "1,2 1, -,2 -,"),
     # A kill makes nothing durable.
     "add a 1; kill": Outcomes("-,- ,- 1,-"),
     f"{OLD}; add a 2; kill; kill; add a 3": Outcomes("1,- 123,-"),

@@ -7,12 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded.runs import BadSchedule, RunManner, run_and_check
-from model_check.recorded.threaded.search import ThreadedSearch, search_runs
 from model_check.recorded.threaded.world import notes
 from model_check.recorded.threaded.world.notes import RunSchedule
-from model_check.recorded.threaded.world.story import story_of
 from tests.support.edits import TextEdit
 from tests.support.go_world import WorldBuilder
 from tests.support.linux_choices import CHOICES, STEPS, expected, items_of
@@ -31,11 +28,6 @@ EDITS = [
         '	takeSteps(s.ID, s.Addresses(s.Members)[2], s.Options["steps"])\n	//',
     ),
 ]
-BUGS = {
-    "trusts-the-order": "directories are listed",
-    "ignores-the-count": "a send may be short",
-    "expects-a-whole-header": "a read of a socket may return only a part",
-}
 
 
 @pytest.fixture(scope="module")
@@ -62,17 +54,6 @@ def test_a_careful_raft_passes_with_all_choices_and_its_schedule_repeats_the_run
     manner = RunManner(run.world.schedule, is_detailed=True)
     again = run_and_check(harness, ALL_CHOICES, tmp_path, frozenset(), {}, manner)
     assert again.world.records == run.world.records
-
-
-@pytest.mark.parametrize("bug", BUGS)
-def test_a_story_names_only_the_choice_that_its_bug_needs(harness, tmp_path, monkeypatch, bug):
-    monkeypatch.setenv("CASE", bug)
-    given = {"harness": harness, "unusual": frozenset(), "keep": tmp_path}
-    result = search_runs(ThreadedSearch(runs=1, seed=ALL_CHOICES, **given), Deadline(None))
-    group = result.causes[0].worst
-    story = story_of(group.finding, group.run.world.events)
-    (told,) = (it.text for it in story if it.text.endswith("as Linux allows"))
-    assert told.startswith(BUGS[bug])
 
 
 @pytest.mark.parametrize(

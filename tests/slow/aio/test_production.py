@@ -29,6 +29,10 @@ BUGS = [
     (STORE, "AwaitsAllPeers", "scenes", "violates: Progress"),
     (STORE, "LeaksWindow", "scenes", "violates: Progress"),
     (THREADED, "OneRecv", "scenes", "violates: Progress"),
+    (THREADED, "WholeReplies", "scenes", "with short_reads=true"),
+    (THREADED, "SendsOnce", "scenes", "a send takes only 16,384 bytes"),
+    (THREADED, "OldestFirst", "scenes", "a listing has the order 000001, 000000"),
+    (THREADED, "NewestFirst", "scenes", "violates: "),
     (THREADED, "WaitsForEver", "scenes", "violates: Progress"),
 ]
 CORRECT = [
@@ -49,6 +53,9 @@ CORRECT = [
     (STORE, "SlowTimeouts", "dead connections, a peer that never answers"),
     (STORE, "NoTimeouts", "dead connections, a peer that never answers"),
     (THREADED, "Lasting", "dead connections, a peer that never answers"),
+    (THREADED, "SendsInParts", "short reads, short sends"),
+    (THREADED, "SendsSlowly", "short reads, short sends"),
+    (THREADED, "Segments", "other orders of a directory"),
 ]
 
 
