@@ -111,9 +111,7 @@ def conform_replay_command(
         settings = judged.adapter.unbuilt(Bounds().servers)
         options = CheckOptions(settings=settings, profile=judged.profile)
         return replay_threads(target, str(path), options, sinks)
-    known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
-        target, sinks.json_path, sinks.html_path
-    )
+    known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(target)
     file = schedule_path(path, target)
     bugs = target.known_bugs if file != path else ()
     stored_for = [bug for bug in bugs if file.stem in (bug.name, *bug.more_schedules)]
