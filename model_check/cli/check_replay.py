@@ -2,28 +2,29 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
 from model_check.cli.answers import show_answer
-from model_check.cli.exit_codes import exit_code
-from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.common import refuse_to_share_stdout, report_option, show_option
+from model_check.cli.options.groups import pass_options
 from model_check.cli.output import readable, write_json
+from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.counterexample import replay
-from model_check.present.json.check import parse_report, replay_report
-from model_check.present.json.healing import StallPart
+from model_check.outputs.kinds import REPLAY_REPORT
+from model_check.present.json.check import ReplayVerdict, SavedReport, replay_report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.check_answer import check_replay_answer
+from model_check.present.text.replay_answer import describe_unreproduced, other_violation_caveats
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.summary import describe_unreproduced, describe_violation
+from model_check.present.text.summary import describe_violation
 from model_check.present.text.tables import show_table
-from model_check.raft.check import RaftReplay, Setup
-from model_check.raft.json_actions import ReportError
-from model_check.raft.system import AnyDiskAction
-from model_check.runs.healing.replay import replay_healed
-from raft_ref.files.documents import read_json, require_json
+from model_check.raft.check import RaftReplay, Setup, reference_reach
+from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
+from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.sources import InputFile
 
 
@@ -31,49 +32,63 @@ from raft_ref.files.sources import InputFile
 @click.argument("path", metavar="REPORT", type=click.Path(dir_okay=False, path_type=Path))
 @verbose_option
 @show_option
-@json_option
-def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None) -> int:
-    """Replay the counterexample of a report on the core as it is now.
+@report_option(REPLAY_REPORT)
+@pass_options(ReplayedCore)
+def check_replay_command(
+    replayed: ReplayedCore, /, *, path: Path, show: Rendering, json_path: Path | None
+) -> int:
+    """Replay the counterexample of a report on the core or mutant that it names, as that is now.
 
-    REPORT is a file that raft-ref check --json has written.
+    REPORT is a file that raft-ref check --json has written. If it names code of yours, that code is
+    run.
 
-    Exit codes: 0 it no longer violates a property, 1 it still does, 2 usage error.
+    Exit codes: 0 it no longer violates a property, 1 it still does, 2 usage error, 4 inconclusive:
+    the core leaves the run earlier than the reference core does.
     """
     refuse_to_share_stdout(show, json_path)
-    setup, actions, healing = read_report(path)
-    if healing is None:
-        run = replay(setup.system(), actions)
-    else:
-        run = replay_healed(setup, actions[: healing.begins], healing.down, healing.workload)
-    if write_json(replay_report(run), json_path):
+    saved = read_report(path, replayed)
+    setup, run = saved.setup, replay_saved(saved)
+    verdict = _verdict(saved, run)
+    if write_json(replay_report(run, verdict), json_path):
         if run.violation is None:
-            click.echo(describe_unreproduced(run), err=show != "table")
+            click.echo(describe_unreproduced(saved, run, verdict), err=show != "table")
         else:
+            caveats = other_violation_caveats(saved, run)
             show_answer(
-                lambda: check_replay_answer(setup, run), lambda: _show_violation(setup, run, show)
+                lambda: replace(check_replay_answer(setup, run), caveats=caveats),
+                lambda: _show_violation(setup, run, show),
             )
-    return exit_code(is_wrong=run.violation is not None)
+    return 0 if verdict == "not_reproduced" else EXIT_CODES[verdict]
 
 
-def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """Return the setup, the counterexample and the healing phase in a report of ``check``.
+def _verdict(saved: SavedReport, run: RaftReplay) -> ReplayVerdict:
+    if run.violation is not None:
+        return "violated"
+    is_cut = run.not_enabled and len(run.moments) < reference_reach(saved.setup, saved.actions)
+    return "inconclusive" if is_cut else "not_reproduced"
+
+
+def read_report(path: Path, replayed: ReplayedCore | None = None) -> SavedReport:
+    """Return the first counterexample in a report of ``check``.
 
     Raises:
         click.ClickException: if ``path`` is no such report, or cannot be read.
     """
     with readable(path):
-        return report_in(read_json(path), path)
+        content = read_json_or_text(path)
+        if isinstance(content, str) and _is_schedule(content):
+            name = InputFile(path).name
+            raise click.ClickException(f"{name} is a schedule: play it with raft-ref schedule")
+        data = content.encode() if isinstance(content, str) else content
+        return report_in(data, path, replayed or ReplayedCore(core=None, mutant=None))
 
 
-def report_in(data: bytes, path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """Like `read_report`, for a file whose content ``data`` has been read already."""
+def _is_schedule(text: str) -> bool:
     try:
-        return parse_report(data.decode())
-    except ReportError as error:
-        require_json(data, path)
-        raise click.ClickException(
-            f"{InputFile(path).name} is not a report of a check to replay: {error}"
-        ) from None
+        parse_text_schedule(text)
+    except ScheduleError:
+        return False
+    return True
 
 
 def _show_violation(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:

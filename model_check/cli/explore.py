@@ -14,22 +14,28 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import get_args
+from urllib.parse import urlencode
 
 import click
 
-from model_check.cli.check_replay import report_in
 from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.explore_saved import open_on_core, remark_on_finding
 from model_check.cli.options.adapter import option_pairs, refuse_bad_options
 from model_check.cli.options.building import build_session
-from model_check.cli.options.groups import names_in, option_field, parameter_field, pass_options
+from model_check.cli.options.groups import (
+    group_field,
+    names_in,
+    option_field,
+    parameter_field,
+    pass_options,
+)
 from model_check.cli.options.library import LibraryOptions
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import readable
-from model_check.cli.schedule import read_schedule, schedule_in
+from model_check.cli.saved_runs import ReplayedCore, read_schedule
 from model_check.cli.trace import PROFILE_OF
 from model_check.cli.wire import corrections_in
-from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from model_check.recorded.traces.files import TraceFormat, read_trace
 from model_check.recorded.traces.steps import TraceError
@@ -38,22 +44,15 @@ from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import NetworkPart, Schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.web.explorer.address import (
-    MOST_SERVERS,
-    ClusterAddress,
-    RunAddress,
-    cluster_of,
-    parse_address,
-)
+from model_check.web.explorer.address import MOST_SERVERS, ClusterAddress, RunAddress
 from model_check.web.explorer.answers import ExplorerPages
 from model_check.web.explorer.moves import AddressError
 from model_check.web.explorer.recordings import setup_for
-from model_check.web.explorer.schedules import on_adapter, on_core
+from model_check.web.explorer.schedules import on_adapter
 from model_check.web.explorer.server import serve
 from model_check.web.explorer.subjects import adapter_subject
 from model_check.web.explorer.traces import traced_run
 from model_check.web.explorer.wires import wire_run
-from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PROFILES, Profile
@@ -62,8 +61,9 @@ _MODES = {
     "command": {"replay", "profile", "option", "servers", "network", "at"},
     "trace": {"format", "profile", "at"},
     "wire": {"fields", "at"},
-    "mutant": {"replay"},
-    "replay": set(),
+    "replay": {"core", "mutant", "at"},
+    "mutant": {"servers", "network", "at"},
+    "core": {"servers", "network", "at"},
     "open": set(),
     "at": set(),
 }
@@ -76,24 +76,18 @@ _LINK_CAPACITY = 99
 class _Subject(LibraryOptions):
     """The options that say what to explore."""
 
-    mutant: str | None = option_field(
-        "--mutant",
-        type=click.Choice(list(ALL_MUTANTS)),
-        metavar="ID",
-        help="Begin with the run to the violation by this mutant of the core (see raft-ref "
-        "mutants).",
-    )
+    replayed: ReplayedCore = group_field(ReplayedCore)
     open: str | None = option_field(
         "--open",
         metavar="NAME",
-        help="Begin with a scenario, such as figure-8, with a finding, or with the run without a "
-        "rule.",
+        help="Begin with a scenario, such as figure-8, with a finding, or with the run of a mutant "
+        "or without a rule.",
     )
     replay: Path | None = option_field(
         "--replay",
         type=click.Path(exists=True, dir_okay=False, path_type=Path),
-        help="Begin with the run in a report of raft-ref check --json, or in a schedule, which is "
-        "played on the core, the mutant or the adapter.",
+        help="Begin with the run in a report of raft-ref check --json, or in a schedule. It is "
+        "played on the adapter, or else on the core or mutant that the file names.",
     )
     trace: tuple[Path, ...] = option_field(
         "--trace",
@@ -113,7 +107,10 @@ class _Subject(LibraryOptions):
         help="A TOML file that corrects how the wire is read.",
     )
     at: str | None = option_field(
-        "--at", metavar="ADDRESS", help="Begin at the address of a page that was shared."
+        "--at",
+        metavar="ADDRESS",
+        help="Begin at the URL of a page or a link. If it names code of yours, add that --core or "
+        "--mutant.",
     )
     format: TraceFormat = option_field(
         "--format",
@@ -149,19 +146,21 @@ def explore_command(subject: _Subject, /, *, port: int, browser: bool) -> int:
 
     Choose what happens next: a timeout, a client request, a crash, or the fate of a message. The
     page says what each server would do, why it refuses, and which properties and rules hold. The
-    servers run the reference core, or the implementation that COMMAND starts.
+    servers run the reference core, a --mutant or --core, or the implementation that COMMAND starts.
+    A mutant of raft-ref mutants list opens with the run to its violation.
 
     The program listens on this machine only, until it is interrupted.
 
     Exit codes: 0 when it is interrupted, 2 usage error or malformed input, 3 the adapter failed.
     """
-    chosen = {name for name, value in vars(subject).items() if value and given(name)}
+    values = vars(subject) | vars(subject.replayed)
+    chosen = {name for name in names_in(_Subject) if values[name] and given(name)}
     _refuse_mixtures({"command" if name in names_in(LibraryOptions) else name for name in chosen})
     try:
         pages, first = _beginning(subject, [*_arguments(subject, chosen)])
         if subject.at is not None:
-            first = parse_address(subject.at.rpartition("?")[2])
-        pages.page(first)
+            first = _query_in(subject.at)
+        _require_named_core(pages.page(pages.requested(first)[0]).address, subject.replayed)
     except (AddressError, TraceError) as error:
         raise click.ClickException(str(error)) from None
     except AdapterFailed as failed:
@@ -188,6 +187,24 @@ def _refuse_mixtures(names: set[str]) -> None:
         raise click.UsageError(f"--{min(others)} does not go with {chosen}")
     if "replay" in names and names & {"servers", "network"}:
         raise click.UsageError("a schedule names its servers and its network itself")
+    if "at" in names and mode != "command" and names & {"servers", "network"}:
+        raise click.UsageError("an address names its servers and its network itself")
+
+
+def _query_in(address: str) -> str:
+    """Return the query string of a URL or a link; it may also be given by itself."""
+    address = address.strip().partition("#")[0]
+    if "?" in address or "://" not in address:
+        return address.split("?", 1)[-1]
+    if not address.endswith(("/", "/index.html")):
+        raise AddressError(f"{address} holds no run: copy the URL that the browser shows")
+    return ""
+
+
+def _require_named_core(first: RunAddress, replayed: ReplayedCore) -> None:
+    named, shown = replayed.given(), first.cluster.named_core
+    if not named.is_reference and named != shown:
+        raise click.UsageError(f"the address is not a run of {named}: leave out {named.option}")
 
 
 def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
@@ -209,39 +226,25 @@ def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
         yield from subject.target.arguments
 
 
-def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    """Return the explorer's pages, and the address of the first page to show."""
+def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, str]:
+    """Return the explorer's pages, and the query string of the first page to show."""
     if subject.has_adapter:
         return _of_adapter(subject, arguments)
     if subject.trace:
         return _of_trace(subject, arguments)
     if subject.wire is not None:
         return _of_wire(subject.wire, subject.fields, arguments)
-    pages = ExplorerPages()
     if subject.replay is not None:
-        return pages, _of_file(pages, subject.replay, subject.mutant)
-    if name := subject.mutant or subject.open:
-        return pages, pages.opened(name)
+        return open_on_core(subject.replay, subject.replayed)
+    named = subject.replayed.given()
     cluster = {"servers": subject.servers, "network": subject.network}
-    return pages, parse_address(
-        "&".join(f"{name}={value}" for name, value in cluster.items() if given(name))
-    )
+    pages, options = ExplorerPages(own=named), {it: cluster[it] for it in cluster if given(it)}
+    if subject.open or (named.mutant and not named.is_own and not options):
+        return pages, urlencode({"open": subject.open or named.mutant})
+    return pages, urlencode({**named.settings, **options})
 
 
-def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress:
-    with readable(path):
-        content = read_json_or_text(path)
-    if isinstance(content, str):
-        schedule = schedule_in(content, path)
-        assert isinstance(schedule, TextSchedule)
-        return pages.address_of(*on_core(schedule, mutant))
-    setup, actions, _ = report_in(content, path)
-    if setup.core is not None:
-        raise click.UsageError(f"{path} is about another core, {setup.core}")
-    return pages.address_of(cluster_of(replace(setup, mutant=mutant or setup.mutant)), actions)
-
-
-def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, str]:
     network = NetworkPart(name=subject.network, max_in_flight=_LINK_CAPACITY)
     schedule: Schedule | TextSchedule = Schedule(subject.servers, {}, network, "", ())
     if subject.replay is not None:
@@ -259,24 +262,24 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     fallbacks = fallbacks_for(subject.profile or target.limiting_profile)
     servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks)
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)
-    return pages, pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
+    first = pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
+    remark_on_finding(pages, first, schedule)
+    return pages, str(first)
 
 
-def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+def _of_trace(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, str]:
     with readable():
         trace = read_trace(files_in(subject.trace), subject.format)
     profile = subject.profile or PROFILES[PROFILE_OF[subject.format]]
     run = traced_run(trace, profile, fallbacks_for(subject.profile))
     pages = ExplorerPages(given={"trace": run}, arguments=arguments)
-    return pages, pages.address_of(ClusterAddress(of="trace"), ())
+    return pages, str(pages.address_of(ClusterAddress(of="trace"), ()))
 
 
-def _of_wire(
-    path: Path, fields: Path | None, arguments: list[str]
-) -> tuple[ExplorerPages, RunAddress]:
+def _of_wire(path: Path, fields: Path | None, arguments: list[str]) -> tuple[ExplorerPages, str]:
     with readable(path):
         wire, verdict = read_and_check_wire(path, corrections_in(fields))
     if wire is None:
         raise click.ClickException(verdict.reasons[0])
     pages = ExplorerPages(given={"wire": wire_run(wire, verdict)}, arguments=arguments)
-    return pages, pages.address_of(ClusterAddress(of="wire"), ())
+    return pages, str(pages.address_of(ClusterAddress(of="wire"), ()))

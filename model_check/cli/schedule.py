@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
@@ -17,28 +17,29 @@ import click
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import JudgeOptions
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.building import build_session
-from model_check.cli.options.groups import pass_options
+from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import project_use
 from model_check.cli.options.usage import as_usage_error, given, refuse
-from model_check.cli.output import readable
 from model_check.cli.progress import ShownProgress
+from model_check.cli.saved_runs import ReplayedCore, read_run, read_schedule, replay_saved
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.conform.locations import located
 from model_check.conform.options import CheckOptions
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
-from model_check.encoding.decoding import AdapterProtocolError
 from model_check.findings.signature import Baseline
+from model_check.present.json.check import SavedReport
+from model_check.present.text.replay_answer import describe_unreproduced
 from model_check.raft.bounds import Bounds
 from model_check.stepped.protocol import core as mutant_adapter
-from model_check.stepped.protocol.schedule import Schedule, parse_schedule
-from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.stepped.protocol.schedule import Schedule
+from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
+from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.known_bugs import KnownBug, libraries_with_schedule
 from model_check.targets.target import Target
-from raft_ref.files.documents import read_json_or_text, require_json
-from raft_ref.files.sources import InputFile
 from spec.properties import PROPERTY_NAMES
 
 _file_argument = click.argument(
@@ -46,34 +47,46 @@ _file_argument = click.argument(
 )
 
 
+@dataclass(frozen=True, kw_only=True)
+class _ScheduleOptions(JudgeOptions):
+    """The options of ``raft-ref schedule``."""
+
+    replayed: ReplayedCore = group_field(ReplayedCore)
+
+
 @click.command("schedule", cls=LongCommand)
 @_file_argument
-@click.option(
-    "--mutant",
-    metavar="ID|FILE.py:FUNCTION",
-    help="Play it on the core with a bug, as for raft-ref check.",
-)
 @verbose_option
-@pass_options(JudgeOptions)
-def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None) -> int:
-    """Play a schedule on the core, on a mutant, or on the adapter that COMMAND starts.
+@pass_options(_ScheduleOptions)
+def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
+    """Play a schedule on the core or mutant that it names, or on the adapter that COMMAND starts.
 
     FILE has one step a line, such as "timeout 1", "deliver newest AppendEntries 1 -> 2", "request 1
     x130", "crash 3", "settle" or "expect leader 1"; see spec/formats/schedule_format.md. Every step
     is checked against the properties and rules. With --show, a run without a finding is shown, too.
+    FILE may also be a report of raft-ref check. If it names code of yours, that code is run.
 
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
-    schedule = read_schedule(schedule_path(path, judged.adapter.target))
     if judged.adapter.has_adapter:
-        refuse(given("mutant"), "changes the core: leave it out, or the adapter")
+        refuse(given("mutant", "core"), "changes the core: leave it out, or the adapter")
+    path = schedule_path(path, judged.adapter.target)
+    schedule = read_run(path, judged.replayed)
+    if isinstance(saved := schedule, SavedReport):
+        run = replay_saved(saved)
+        if run.not_enabled is not None:
+            click.echo(describe_unreproduced(saved, run, "inconclusive"))
+            return EXIT_CODES["inconclusive"]
+        schedule = parse_text_schedule(core_schedule_text(saved.setup, run))
+        schedule.finding = f"{saved.violation.property}: {saved.violation.explanation}"
+    if judged.adapter.has_adapter:
         return _play(judged, schedule, judged.setup_within(Bounds()))
     judged = replace(judged, adapter=replace(judged.adapter, command=mutant_adapter.COMMAND))
-    setup = judged.setup_within(Bounds(), mutant)
     if isinstance(schedule, Schedule):
         raise click.UsageError(f"{path} has the payloads of an adapter: name it after --")
-    options = schedule.core | dict(setup.adapter.options) | ({"mutant": mutant} if mutant else {})
+    schedule, setup = judged.replayed.of_schedule(schedule, path), judged.setup_within(Bounds())
+    options = schedule.options | dict(setup.adapter.options)
     with as_usage_error():
         mutant_adapter.configured(schedule.servers, options, schedule.voters)
     return _play(judged, replace(schedule, options=options), setup)
@@ -159,19 +172,3 @@ def schedule_path(argument: Path, target: Target) -> Path:
         problem = f"{name!r} is neither a file nor a known bug of {target.name}"
         raise click.ClickException(f"{problem}: give a file, or one of {', '.join(shipped)}")
     return shipped[name]
-
-
-def read_schedule(path: Path) -> Schedule | TextSchedule:
-    """The schedule in a file, as JSON or as text."""
-    with readable(path):
-        return schedule_in(read_json_or_text(path), path)
-
-
-def schedule_in(content: bytes | str, path: Path) -> Schedule | TextSchedule:
-    """The schedule in the JSON or the text of a file."""
-    try:
-        return parse_text_schedule(content) if isinstance(content, str) else parse_schedule(content)
-    except (AdapterProtocolError, ScheduleError) as error:
-        if isinstance(content, bytes):
-            require_json(content, path)
-        raise click.ClickException(f"{InputFile(path).name} is not a schedule: {error}") from None

@@ -8,30 +8,34 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import fields, is_dataclass
-from textwrap import fill
+from dataclasses import fields, is_dataclass, replace
+from textwrap import fill, indent
 from typing import Any, NamedTuple
 
 import raft_ref
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Violation
-from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.check import RaftReplay, Setup, reference_reach
+from model_check.raft.monitored import core_steps
 from model_check.runs.bursts import counted_texts, counter_in
+from raft_ref import role_name
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import printable
+from spec.monitor.run import rule_violations
 
 
 def as_pytest(setup: Setup, run: RaftReplay) -> str:
     """Return the source of a test file that replays ``run`` on the core.
 
+    The test fails on a violation, and if the core does not take the run; see `_assertions`.
     If the run stops making progress (a `Stall`), the test has only the actions before the final
     fault-free phase, and generates that phase anew.
     """
     stall = run.violation if isinstance(run.violation, Stall) else None
     actions = [moment.action for moment in run.moments[: stall.begins if stall else None]]
     kinds = {type(action).__name__ for action in actions} or {"Occur"}
-    names = ", ".join(sorted(_core_names(actions)))
+    names = ", ".join(sorted(_core_names(actions) | (set() if run.violation else {"role_name"})))
     imports = [f"from raft_ref import {names}"] if names else []
     if setup.age is not None:
         imports.insert(0, "from model_check.raft.age import ClusterAge")
@@ -44,6 +48,7 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     if any(isinstance(action, Occur) and action.event == WriteCompleted() for action in actions):
         imports.append("from raft_ref.disk import WriteCompleted")
     return _TEST.format(
+        core=_in_docstring(str(setup.named_core)).strip(),
         function=function,
         call=call,
         system_names=", ".join(sorted(kinds)),
@@ -52,7 +57,41 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         about=_test_docstring(run.violation),
         setup=_wrapped_code(f"setup = {_setup_code(setup)}", 4),
         actions="\n".join(_wrapped_code(f"{item},", 8) for item in _actions_code(actions)),
+        assertions=indent("\n".join(_assertions(setup, run, len(actions))), "    "),
     )
+
+
+def _assertions(setup: Setup, run: RaftReplay, length: int) -> Iterator[str]:
+    """Yield the lines which assert that the first ``length`` actions of ``run`` were taken.
+
+    A run without a violation must also end in the same states. A counterexample must be taken up to
+    its faulty step. What follows may need that step's wrong result, which a repair removes.
+    """
+    needed = _actions_up_to_fault(setup, run, length) if run.violation else length
+    taken = "run.not_enabled is None"
+    if needed < length:
+        yield f"# After action {needed}, a repaired core may take another course."
+        taken = f"len(run.moments) >= {needed}"
+    yield f'assert {taken}, f"this action cannot be taken: {{run.not_enabled}}"'
+    if run.violation is None:
+        yield "assert ["
+        yield "    (role_name(it.role), it.current_term, it.log.last_index, it.commit_index)"
+        yield "    for it in run.last"
+        yield "] == ["
+        for it in run.last:
+            end = role_name(it.role), it.current_term, it.log.last_index, it.commit_index
+            yield f"    {end},"
+        yield "]"
+
+
+def _actions_up_to_fault(setup: Setup, run: RaftReplay, length: int) -> int:
+    """Return how many of the first ``length`` actions of ``run`` a repaired core must take."""
+    checker = replace(setup.bounds.checker, profile=setup.tolerated)
+    breach = next(rule_violations(run.initial, core_steps(run.moments), checker), None)
+    needed = min(breach.action, length) if breach else length
+    if setup.mutant is None:
+        return needed
+    return reference_reach(setup, (moment.action for moment in run.moments[:needed]))
 
 
 def _actions_code(actions: Sequence[Action[Any, Any]]) -> Iterator[str]:
@@ -93,7 +132,7 @@ def _items_code(items: Sequence[str]) -> Iterator[str]:
 
 
 _TEST = '''\
-"""Needs raft-ref, installed for the Python that runs pytest: its core is what is tested."""
+"""Needs raft-ref, installed for the Python that runs pytest. It tests {core}."""
 
 from model_check.raft.check import Setup
 from model_check.{function}
@@ -108,7 +147,9 @@ def test_{test}() -> None:
     actions = [
 {actions}
     ]
-    assert {call}.violation is None
+    run = {call}
+    assert run.violation is None
+{assertions}
 '''
 
 

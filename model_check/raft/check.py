@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from model_check.kernel.counterexample import Replay, replayed
+from model_check.kernel.counterexample import Replay, replay, replayed
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore
 from model_check.kernel.means import COMPILED_ENGINES, FASTEST, EngineName, Means, explore_system
 from model_check.raft.setup import Setup
+from model_check.raft.system import AnyDiskAction
 from model_check.raft.vacuity import unexercised, vacuous
 from raft_ref import Message, NodeState, Output
 from raft_ref.disk import ServerEvent
@@ -65,3 +66,12 @@ def check(
     found = explore_system(setup.system(), budget, means, on_progress)
     run = None if found.violation is None else replayed(setup.system(), found, deadline)
     return CheckResult(setup, means.engine_of(found), found, run)
+
+
+def reference_reach(setup: Setup, actions: Iterable[AnyDiskAction]) -> int:
+    """Return how many of a counterexample's ``actions`` the reference core can take.
+
+    A repaired core may leave the run there, too: it does not send the wrong vote, say.
+    """
+    unchecked = replace(setup, core=None, mutant=None, properties=(), rules=False)
+    return len(replay(unchecked.system(), actions).moments)

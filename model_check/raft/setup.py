@@ -22,6 +22,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.disk import disk_system
 from model_check.raft.identity import code_identity
 from model_check.raft.monitored import monitored_system, rule_properties
+from model_check.raft.named_core import NamedCore
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
 from raft_ref.features import all_events_of
 from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
@@ -99,6 +100,11 @@ class Setup:
             raise ValueError("choose a core or a mutant: mutants change the reference core")
         self.node()
         profile_named(self.profile)
+
+    @property
+    def named_core(self) -> NamedCore:
+        """The code that the servers run."""
+        return NamedCore(self.core, self.mutant)
 
     @property
     def applicable_properties(self) -> tuple[str, ...]:

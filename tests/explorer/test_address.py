@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from model_check.raft.mutants import MUTANTS
 from model_check.web.explorer.address import (
+    MOST_MOVES,
     VIEWS,
     ClusterAddress,
     RunAddress,
@@ -81,6 +84,21 @@ def test_another_move_leaves_a_branch() -> None:
     # Back on the first branch, the second is kept.
     back = parse_address(f"{other}&at=0").then(*other.branches[0])
     assert str(back) == "run=timeout-1.deliver-1.deliver-3&branch=timeout-1.deliver-2"
+
+
+def test_no_branch_is_dropped() -> None:
+    address = parse_address("run=timeout-1")
+    for number in range(1, 41):
+        address = replace(address, at=1).then(Move("request", 1, f"v{number}"))
+    assert len(parse_address(str(address)).branches) == 39
+
+
+def test_a_branch_too_many_is_refused_with_a_remedy() -> None:
+    runs = [(Move("request", 1, f"v{number}"),) * MOST_MOVES for number in range(21)]
+    full = RunAddress(run=runs[0], branches=tuple(runs[1:]), at=0)
+    with pytest.raises(AddressError, match="keep only one"):
+        full.then(Move("timeout", 1))
+    assert full.without_branches().then(Move("timeout", 1)).branches == (runs[0],)
 
 
 def test_the_plain_address_is_empty() -> None:

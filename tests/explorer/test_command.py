@@ -11,7 +11,6 @@ import socket
 import sys
 from collections.abc import Callable
 from contextlib import closing, nullcontext
-from html import unescape
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
@@ -20,13 +19,10 @@ from urllib.parse import urlsplit
 import pytest
 import uvicorn
 
-from model_check.cli import explore
 from model_check.cli.main import run
 from model_check.stepped.protocol.core import COMMAND
-from model_check.web.explorer.address import RunAddress
-from model_check.web.explorer.answers import ExplorerPages
 from tests.stepped.small import small_oracle
-from tests.support.explorer import PAGES
+from tests.support.explorer import PAGES, copied
 from tests.support.paths import PEERS, ROOT
 from tests.support.wire_scripts import led
 
@@ -40,36 +36,28 @@ def _small():
         yield
 
 
-@pytest.fixture
-def opened(monkeypatch: pytest.MonkeyPatch) -> Opened:
-    """A function that runs the command without a server, and returns its first page."""
-
-    def first_page(*arguments: str, request: str = "") -> str:
-        answers = []
-
-        def serve(pages: ExplorerPages, address: RunAddress, *_: object) -> None:
-            answers.append(pages.answer(f"{address}&{request}", is_part=True))
-
-        monkeypatch.setattr(explore, "serve", serve)
-        assert run(["explore", *arguments]) == 0
-        assert answers[0].status == 200
-        return answers[0].html
-
-    return first_page
-
-
-def copied(html: str) -> str:
-    return unescape(html.partition("readonly>")[2].partition("</textarea>")[0])
-
-
 @pytest.mark.expensive
 @pytest.mark.parametrize("option", ["--json", "--save-schedule"])
 def test_a_counterexample_of_check(opened: Opened, tmp_path: Path, option: str) -> None:
     file, mutant = str(tmp_path / "run"), "--mutant=vote-forgets-voted-for"
     assert run(["check", mutant, "--engine=reference", "--network=fifo", option, file]) == 1
-    page = opened("--replay", file, mutant)
+    page = opened("--replay", file)
     assert "This action violates ElectionSafety" in page
     assert "network: fifo" in page
+
+
+@pytest.mark.parametrize(
+    ("address", "position"),
+    [
+        ("http://127.0.0.1:8000/secret/?open=vote-forgets-voted-for", "6 of 6"),
+        ("?open=first-commit&at=3", "3 of 9"),
+        ("https://example.org/explorer/index.html?run=timeout-1&do=deliver-1#now", "2 of 2"),
+        ("run=timeout-1.timeout-2&path=timeout-1&copy=schedule", "1 of 2"),
+        (" http://127.0.0.1:8000/secret/\n", "0 of 0"),
+    ],
+)
+def test_any_link_of_the_explorer_opens_again(opened: Opened, address: str, position: str) -> None:
+    assert f"<b>{position}:</b>" in opened("--at", address)
 
 
 def test_a_deviation_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -> None:
@@ -108,6 +96,11 @@ def test_a_schedule_with_commands_of_its_own(opened: Opened, tmp_path: Path) -> 
     assert "Entry 1 of term 1, committed, applied: v2" in opened(f"--replay={tmp_path}/run")
 
 
+def test_a_burst_keeps_its_commands(opened: Opened, tmp_path: Path) -> None:
+    (tmp_path / "run").write_text("timeout 1\nsettle\nrequest 1 v4 to v6\n")
+    assert "request-1-v4.request-1-v5.request-1-v6" in opened(f"--replay={tmp_path}/run")
+
+
 @pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "verdict"), [("toy", "conforms"), ("etcd", "conforms"), ("raftos", "violates")]
@@ -142,7 +135,7 @@ def test_a_wire_opens_at_its_finding(opened: Opened, tmp_path: Path) -> None:
 def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> None:
     query, is_bug = f"{PAGES.opened(name)}&at=&copy=", name == "commit-by-half"
     (tmp_path / "run").write_text(copied(PAGES.answer(f"{query}scripted+test", True).html))
-    assert run(["schedule", f"{tmp_path}/run", *[f"--mutant={name}"] * is_bug]) == int(is_bug)
+    assert run(["schedule", f"{tmp_path}/run"]) == int(is_bug)
     names: dict[str, Any] = {}
     exec(copied(PAGES.answer(f"{query}pytest", True).html), names)  # noqa: S102
     (test,) = (names[each] for each in names if each.startswith("test_"))
@@ -155,6 +148,9 @@ def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> 
     [
         (["--open=nothing"], 2, "there is no scenario"),
         (["--at=run=deliver-1"], 2, "move 1 of the run, deliver-1, is not possible"),
+        (["--at=http://127.0.0.1:8000/secret/start"], 2, "holds no run"),
+        (["--at=servers=5", "--mutant=commit-by-half"], 2, "the address is not a run of the core"),
+        (["--mutant=nothing"], 2, "there is no mutant 'nothing'"),
         (["--mutant=commit-by-half", *TOY], 2, "--mutant does not go with an adapter"),
         (["--profile=etcd"], 2, "--profile does not go with the reference core"),
         (["--replay", __file__], 2, "is not a schedule"),
@@ -183,10 +179,10 @@ def test_nothing_is_served_without_the_secret(
     statuses = []
 
     def visit(url: str) -> None:
-        assert len(url) <= 100
+        assert url.endswith("/?open=figure-8")
         start = urlsplit(url).path
         assert urlsplit(url).hostname == "127.0.0.1"
-        for path in (start, start.removesuffix("start"), "/start", "/", "/guess/"):
+        for path in (start, "/static/explorer.js", "/", "/guess/"):
             with closing(HTTPConnection(urlsplit(url).netloc)) as connection:
                 connection.request("GET", path)
                 statuses.append(connection.getresponse().status)
@@ -197,4 +193,4 @@ def test_nothing_is_served_without_the_secret(
 
     monkeypatch.setattr(uvicorn.Server, "main_loop", until_interrupted)
     assert run(["explore", "--no-browser", "--open=figure-8"]) == 0
-    assert statuses == [307, 200, 404, 404, 404]
+    assert statuses == [200, 404, 404, 404]

@@ -143,6 +143,24 @@ def test_the_outlook_of_a_scenario(name, label, winners, kept) -> None:
     assert (search.winners(position.servers), search.kept(depth=2)) == (winners, kept)
 
 
+@pytest.mark.expensive
+def test_a_request_that_needs_a_deposed_leader_to_fit_endangers_nothing() -> None:
+    """In Figure 8 (d), S4 could store S1's entry of term 4 only after its entry of term 2."""
+    position = PAGES.page(PAGES.opened("figure-8")).positions[53]
+    assert [terms_of(each) for each in position.servers] == [(1, 3), (1, 3), (1, 2), (1,), (1, 3)]
+    assert outlook(position) == Outlook((1, 2, 5), 2)
+    assert Search(position).kept(depth=2) == 2
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize("name", ["figure-7", "figure-8", "late-commit"])
+def test_the_outlook_is_complete_throughout_a_scenario(name: str) -> None:
+    address = PAGES.opened(name)
+    for run in (address.run, *address.branches):
+        positions = PAGES.page(RunAddress(cluster=address.cluster, run=run)).positions
+        assert all(outlook(each).is_complete for each in positions)
+
+
 def test_a_leader_without_an_entry_endangers_it_before_it_could_win_again() -> None:
     """Figure 8 (c), but S5 still leads term 3, and has no entry of it yet."""
     story = Story(parse_address("servers=5").cluster)

@@ -75,9 +75,12 @@ def test_the_picture_folds_arrivals_without_an_effect(run: str, folded: list[int
     ("query", "shown", "without_effect", "blocked"),
     [
         ("run=timeout-1", 1, 0, 0),
-        ("run=timeout-1.timeout-2", 0, 1, 0),  # the refusal leaves S1 a candidate
+        ("run=timeout-1.timeout-2", 1, 0, 0),  # S2 refuses its vote
+        (f"run={ELECTED}.timeout-3", 2, 0, 0),  # so it does here, beside the first heartbeat
+        ("run=timeout-2.deliver-1.deliver-2.deliver-3", 0, 1, 0),  # a vote that is not needed
+        ("run=" + "timeout-1." * 5 + "timeout-2." * 4 + "timeout-2", 3, 2, 0),
         (f"run={ELECTED}.timeout-2", 1, 0, 0),  # the rejection deposes S1
-        (f"run={ELECTED}.timeout-2.restart-1", 0, 1, 0),
+        (f"run={ELECTED}.timeout-2.restart-1", 1, 0, 0),
         ("network=fifo&run=timeout-1.timeout-2.timeout-1", 1, 0, 1),  # the first is in the way
     ],
 )

@@ -8,18 +8,23 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.liveness.mutants import LIVENESS_BUGS
+from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.runs.stored import kept_actions
 from model_check.targets.catalogue import libraries
 from model_check.web.explorer import search
 from model_check.web.explorer.address import parse_address
 from model_check.web.explorer.choices import messages_for
+from model_check.web.explorer.empty_runs import why_empty
 from model_check.web.explorer.moves import write_moves
 from model_check.web.explorer.page import RunPage
 from model_check.web.explorer.recordings import finding_files
 from model_check.web.explorer.scenarios import SCENARIOS
 from model_check.web.explorer.search import nearest
 from raft_ref import Leader
-from spec.rules import FEATURE_RULES
+from spec.rules import FEATURE_RULES, RULES_BY_ID
 from tests.core.test_paper_figures import FOLLOWERS, LEADER
 from tests.regenerate.findings import page_of
 from tests.support.explorer import PAGES, position_of
@@ -245,3 +250,33 @@ def test_a_search_says_whether_it_was_complete(monkeypatch: pytest.MonkeyPatch) 
     assert nearest(position_of("servers=1"), "violation", "reference").note.startswith("No run")
     monkeypatch.setattr(search, "MOST_SECONDS", 1e-6)
     assert "it may exist" in nearest(position_of(""), "violation", "reference").note
+
+
+def test_a_goal_that_needs_more_terms_says_how_many(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search, "MOST_SECONDS", 1e-6)
+    found = nearest(position_of(""), "figure_8", "reference")
+    assert found.note.startswith("Three servers of the core need 4 terms")
+    assert "figure-8" in found.note
+    of_mutant = nearest(position_of("mutant=commit-by-half"), "figure_8", "reference")
+    assert "it may exist" in of_mutant.note
+    assert "need 4 terms" in of_mutant.note
+
+
+@pytest.mark.expensive
+def test_a_search_takes_the_entries_that_its_goal_needs(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search, "MOST_SECONDS", None)
+    moves = nearest(position_of("servers=2&window=2"), "pipelined", "reference").moves
+    assert "pipelined" in position_of(f"servers=2&window=2&run={write_moves(moves)}").reached
+
+
+@pytest.mark.expensive
+def test_each_entry_of_the_menus_has_a_run_or_says_why_not() -> None:
+    for name in (*ALL_MUTANTS, *RULES_BY_ID):
+        if not kept_actions(name) and not (address := PAGES.opened(name)).run:
+            reasons = " ".join(why_empty(parse_address(str(address))))
+            assert "There is no stored run" in reasons, name
+            assert name in reasons or ALL_MUTANTS[name].explanation in reasons
+            if command := re.search("mutants liveness --id ([a-z-]+)", reasons):
+                assert command[1] in LIVENESS_BUGS | STEP_BUGS
+    assert "costs liveness" in PAGES.answer("open=REJOIN", is_part=True).html
+    assert "no stored run" not in PAGES.answer("open=commit-by-half&at=0", is_part=True).html

@@ -391,7 +391,7 @@ def test_each_form_of_a_finding_keeps_its_workload(finding, adapter):
     exploration = replace(finding.exploration, violation=run.violation)
     stored = report(replace(finding, exploration=exploration))
     Path("report.json").write_bytes(msgspec.json.encode(stored))
-    for replay in (f"schedule run.txt --mutant {setup.mutant}", "check replay report.json"):
+    for replay in ("schedule run.txt", "schedule report.json", "check replay report.json"):
         with patch("model_check.runs.healing.phase.PhaseHealer", wraps=PhaseHealer) as healer:
             assert command(replay.split()) == 1
         assert {call.args[2] for call in healer.call_args_list} == {workload}
@@ -459,8 +459,8 @@ def test_the_run_shows_where_healing_and_its_cycle_begin(finding):
 def test_each_form_of_a_finding_is_replayed_and_passes_once_the_bug_is_mended(finding, adapter):
     run, mutant = finding.counterexample, finding.setup.mutant
     Path("run.txt").write_text(core_schedule_text(finding.setup, run))
-    assert command(["schedule", "run.txt", "--mutant", mutant]) == 1
-    assert command(["schedule", "run.txt"]) == 0
+    assert command(["schedule", "run.txt"]) == 1
+    assert command(["schedule", "run.txt", "--core", "raft_ref:step"]) == 0
     stored = json.loads(msgspec.json.encode(report(finding)))
     for name, code in ((mutant, 1), (None, 0)):
         Path("report.json").write_text(json.dumps({**stored, "mutant": name}))

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from html import unescape
 from shutil import which
 
 import pytest
@@ -25,6 +26,11 @@ def position_of(query: str) -> LivePosition:
     position = PAGES.page(parse_address(query)).here
     assert isinstance(position, LivePosition)
     return position
+
+
+def copied(html: str) -> str:
+    """The text that a page offers to copy."""
+    return unescape(html.partition("readonly>")[2].partition("</textarea>")[0])
 
 
 @contextmanager

@@ -6,8 +6,8 @@ replay. The report on the plan embeds a `CheckReport` for each finding.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Annotated, Literal, TypeAlias
+from collections.abc import Callable, Sequence
+from typing import Annotated, Literal, NamedTuple, TypeAlias
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
@@ -30,6 +30,7 @@ from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import bounds_in_file
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.json_actions import ReportError, decode_action, encode_action
+from model_check.raft.named_core import NamedCore
 from model_check.raft.setup import NetworkName
 from model_check.raft.system import AnyDiskAction
 from spec.monitor.profiles import PAPER
@@ -121,11 +122,15 @@ class CheckReport(ExplorationReport, frozen=True, kw_only=True):
     """What this finding's cause leads to, in words. Only in the default plan's report."""
 
 
+ReplayVerdict: TypeAlias = Literal["violated", "not_reproduced", "inconclusive"]
+
+
 class ReplayReport(Report, frozen=True, kw_only=True):
-    """Whether the counterexample of a report still leads to a violation."""
+    """Whether the counterexample of a report still leads to a violation. `inconclusive`: the core
+    leaves the run before the point up to which the reference core takes it."""
 
     command: Literal["check replay"] = "check replay"
-    verdict: Literal["violated", "not_reproduced"]
+    verdict: ReplayVerdict
     property: str | None
     explanation: str | None
     actions_taken: Count
@@ -160,11 +165,11 @@ def report(result: CheckResult) -> CheckReport:
     )
 
 
-def replay_report(run: RaftReplay) -> ReplayReport:
+def replay_report(run: RaftReplay, verdict: ReplayVerdict) -> ReplayReport:
     """Return the report of a replayed counterexample."""
     violation = run.violation
     return ReplayReport(
-        verdict="not_reproduced" if violation is None else "violated",
+        verdict=verdict,
         property=None if violation is None else violation.property,
         explanation=None if violation is None else violation.explanation,
         actions_taken=len(run.moments),
@@ -187,9 +192,26 @@ class _Findings(msgspec.Struct):
     findings: list[CheckReport] | None = None
 
 
-def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """Return what a replay needs from the report in ``text``: the setup of the check, the actions
-    of its first counterexample, and the fault-free phase if that run stalls.
+class SavedReport(NamedTuple):
+    """What a replay needs from a report: the check's setup, and its first counterexample."""
+
+    setup: Setup
+    actions: list[AnyDiskAction]
+    violation: ViolationPart
+
+
+def is_report(data: bytes) -> bool:
+    """Whether the JSON object in ``data`` is a command's report. A schedule names no command."""
+    try:
+        return "command" in msgspec.json.decode(data, type=dict[str, msgspec.Raw])
+    except msgspec.DecodeError:
+        return False
+
+
+def parse_report(
+    text: str, core_for: Callable[[NamedCore], NamedCore] = lambda saved: saved
+) -> SavedReport:
+    """Return the report in ``text``. Its setup has the core that ``core_for`` gives for its own.
 
     Raises:
         ReportError: if ``text`` is not such a report, or reports no violation.
@@ -206,7 +228,7 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | Non
         raise ReportError(f"not JSON: {error}") from None
     if found.violation is None:
         raise ReportError("it reports no violation, so there is nothing to replay")
-    setup = _setup_of(found)
+    setup = _setup_of(found, core_for(NamedCore(found.core, found.mutant)))
     healing = found.violation.healing
     if healing and any(server > setup.bounds.servers for server in healing.down):
         raise ReportError("$.violation.healing.down names a server that does not exist")
@@ -216,10 +238,10 @@ def parse_report(text: str) -> tuple[Setup, list[AnyDiskAction], StallPart | Non
         )
         for position, action in enumerate(found.violation.actions)
     ]
-    return setup, actions, healing
+    return SavedReport(setup, actions, found.violation)
 
 
-def _setup_of(found: CheckReport) -> Setup:
+def _setup_of(found: CheckReport, named: NamedCore) -> Setup:
     """Return the setup of the check that wrote a report."""
     bounds = msgspec.structs.asdict(found.bounds)
     fifo_options = {name: bounds.pop(name) for name in ("max_in_flight", "loss")}
@@ -228,8 +250,8 @@ def _setup_of(found: CheckReport) -> Setup:
             bounds=bounds_in_file(bounds),
             network=found.network,
             properties=tuple(found.properties),
-            core=found.core,
-            mutant=found.mutant,
+            core=named.core,
+            mutant=named.mutant,
             rules=found.rules,
             profile=found.profile,
             ignored=frozenset(found.ignored),

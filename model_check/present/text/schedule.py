@@ -8,8 +8,19 @@ from model_check.findings.promises import is_promise
 from model_check.present.text.notes import Note
 from model_check.present.text.summary import STATEMENTS, count
 from model_check.present.text.verdict_text import MAY_BE_FIXED, VerdictText, text_of_replay
+from model_check.raft.named_core import NamedCore
+from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from spec.rules import RULES_BY_ID
+
+NAME_THE_CORE = (
+    "the schedule names no mutant or core; if it was found with one, add --mutant or --core"
+)
+
+
+def is_finding(label: str) -> bool:
+    """Whether the ``label`` in a schedule's heading names a violation, and is no mere comment."""
+    return label in RULES_BY_ID or label in STATEMENTS or is_promise(label)
 
 
 def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
@@ -27,11 +38,19 @@ def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
             )
         )
     advice = "compare that line of the schedule with the steps in the details"
-    if played.has_diverged and (saved in RULES_BY_ID or saved in STATEMENTS or is_promise(saved)):
-        advice = MAY_BE_FIXED
+    ending = "every expectation is met, and nothing is violated"
+    if is_finding(saved):
+        ending = f"it was saved for {saved}, which does not occur in this replay"
+        advice = MAY_BE_FIXED if played.has_diverged else advice
+        adapter, findings = played.replay.setup.adapter, played.replay.findings
+        is_unnamed = NamedCore.among(dict(adapter.options)).is_reference
+        if adapter.command == COMMAND and is_unnamed and not findings:
+            notes.append(Note(NAME_THE_CORE))
+        if findings and not is_promise(saved) and findings[0].violation.property != saved:
+            notes.append(Note(f"the run was saved for another violation, {saved}"))
     return replace(
         text,
-        otherwise=played.reason or f"{actions}; every expectation is met, and nothing is violated",
+        otherwise=played.reason or f"{actions}; {ending}",
         advice_if_undecided=advice,
         remarks=(*text.remarks, *notes),
     )

@@ -341,11 +341,6 @@ def describe_stop(found: Exploration[E, M]) -> str:
     )
 
 
-def describe_unreproduced(run: RaftReplay | AdapterReplay) -> str:
-    """Return the verdict line for a replayed run that no longer leads to a violation."""
-    return f"not reproduced: {why_unreproduced(run)}"
-
-
 def why_unreproduced(run: RaftReplay | AdapterReplay) -> str:
     """Return how a replay without a violation ended: at its end, or at an impossible action."""
     if run.not_enabled is None:

@@ -3,7 +3,8 @@
     raft-ref conform --option mutant=ID -- python -m model_check.studies.mutant_adapter
 
 The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
-``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too.
+``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too, and
+``--option core=MODULE:FUNCTION`` replaces it.
 
 `CoreHost.reply` answers each line. `_Servers` keeps the current `_Place` of each server, turns a
 request into an event of the core, and turns the core's outcome into a reply. The fingerprint is the
@@ -15,6 +16,7 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Hashable, Iterable, Mapping
+from contextlib import redirect_stdout
 from functools import lru_cache
 from typing import Any, NamedTuple, cast, get_type_hints
 
@@ -27,7 +29,8 @@ from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.disk import with_disks
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.mutants.node import MutantNode
-from model_check.raft.own_core import mutant_named
+from model_check.raft.named_core import NamedCore
+from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNode
 from model_check.stepped.protocol.declarations import ELECTION_TIMER, INITIAL_SNAPSHOT, REPEAT
 from raft_ref import (
@@ -81,7 +84,7 @@ def configured(
     """
     mutant = mutant_named(options["mutant"]) if "mutant" in options else None
     of_core = {name: getattr(mutant.bounds if mutant else Bounds(), name) for name in OF_THE_CORE}
-    for name in sorted(options.keys() - {"mutant"}):
+    for name in sorted(options.keys() - NamedCore._fields):
         if name not in of_core:
             raise ValueError(f"the core has no option {name!r}; it has {', '.join(of_core)}")
         try:
@@ -111,7 +114,11 @@ class _Servers:
     def __init__(self, init: _Part) -> None:
         count = len(init["nodes"])
         mutant, bounds = configured(count, init["options"], len(init.get("voters", ())) or None)
-        core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
+        own = init["options"].get("core")
+        if own and mutant:
+            raise ValueError("choose a core or a mutant: mutants change the reference core")
+        step = core_named(own) if own else None
+        core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds, step)
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
         reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
@@ -119,7 +126,7 @@ class _Servers:
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
         # Some bugs also change a reset in passing, and must not count as found because of that.
-        self._reports_timer = mutant is None or mutant.kind == "control"
+        self._reports_timer = not own and (mutant is None or mutant.kind == "control")
         reports |= {ELECTION_TIMER} if self._reports_timer else set()
         declared = {*mutant.declares} if mutant else set()
         reports |= declared - {UNIQUE_IDS}
@@ -129,7 +136,7 @@ class _Servers:
         self._places = {node: self._initial(node, None) for node in self._configs}
         self._steps = BoundedCache[Hashable, tuple[_Place, _Part]](most=1 << 14)
         self.init = {
-            "name": mutant.id if mutant else "raft-ref's reference core",
+            "name": mutant.id if mutant else own or "raft-ref's reference core",
             "unobservable": [],
             "unsupported": [],
             "reports": sorted(reports),
@@ -304,8 +311,10 @@ class CoreHost:
 
 def main() -> None:
     """Answer the requests on standard input."""
-    for reply in map(CoreHost().reply, sys.stdin):
-        print(reply.decode(), flush=True)
+    replies = sys.stdout
+    with redirect_stdout(sys.stderr):  # the user's code may print
+        for reply in map(CoreHost().reply, sys.stdin):
+            print(reply.decode(), file=replies, flush=True)
     gc.freeze()  # The checker waits for the exit, most of which is collecting garbage.
 
 

@@ -60,7 +60,8 @@ _SETTINGS = {
     "age": "term TERM [index INDEX]",
     "network": "replayable|once|fifo [CAPACITY] [lossless]",
     "option": "NAME=VALUE",
-    "core": "NAME=VALUE",
+    "core": "NAME=VALUE, or core MODULE:FUNCTION",
+    "mutant": "ID|FILE.py:FUNCTION",
     "manual": "writes|leases|applies|KIND...",
 }
 
@@ -187,10 +188,10 @@ def _set(schedule: TextSchedule, words: list[str]) -> None:
             schedule.network = NetworkPart(
                 name="fifo", max_in_flight=most, loss="lossless" not in rest
             )
-        case ["option", key, "=", value]:
-            schedule.options[_text(key)] = _text(value)
-        case ["core", key, "=", value]:
-            schedule.core[_text(key)] = _text(value)
+        case ["option" | "core" as setting, key, "=", value]:
+            (schedule.core if setting == "core" else schedule.options)[_text(key)] = _text(value)
+        case ["mutant" | "core" as key, name] if key == "mutant" or ":" in name:
+            schedule.core[key] = _text(name)
         case ["manual", *names] if names:
             schedule.manual.update(map(_text, names))
             if not schedule.manual.isdisjoint(FIGURE_2_KINDS):

@@ -203,7 +203,7 @@ class TextSchedule:
     options: dict[str, str] = field(default_factory=dict)
     """For an adapter."""
     core: dict[str, str] = field(default_factory=dict)
-    """For the reference core and its mutants."""
+    """For a core: its settings, and those of its `model_check.raft.named_core.NamedCore`."""
     manual: set[str] = field(default_factory=set)
     """`WRITES`, `LEASES`, `APPLIES`, and the kinds of messages that only a line delivers."""
     finding: str = field(default="", compare=False)

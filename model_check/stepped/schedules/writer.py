@@ -25,6 +25,7 @@ from model_check.raft.age import age_of
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.custom_events import as_custom
+from model_check.raft.own_core import mutant_named
 from model_check.runs.bursts import bursts_in, counted_texts
 from model_check.runs.configurations import voters_at_start
 from model_check.stepped.protocol.observed import AdapterReplay, Arrival, ObservedState
@@ -58,10 +59,15 @@ def schedule_text(setup: AdapterSetup, run: AdapterReplay) -> str:
 
 
 def core_schedule_text(setup: Setup, run: RaftReplay) -> str:
-    """A run of the core, or of a mutant, as a schedule."""
-    values = {name: getattr(setup.bounds, name) for name in OF_THE_CORE}
-    changed = (name for name, value in values.items() if value != getattr(Bounds(), name))
-    return _text(setup, (f"core {name}={str(values[name]).lower()}" for name in changed), run)
+    """A run of a core as a schedule, which names the core or its mutant."""
+    lines = [f"{key} {_word(name)}" for key, name in setup.named_core.settings.items()]
+    # A mutant of the catalogue has its own defaults, and the schedule may be played without it.
+    defaults = Bounds(), mutant_named(setup.mutant).bounds if setup.mutant else Bounds()
+    for name in OF_THE_CORE:
+        value = getattr(setup.bounds, name)
+        if any(value != getattr(each, name) for each in defaults):
+            lines.append(f"core {name}={value if isinstance(value, str) else json.dumps(value)}")
+    return _text(setup, lines, run)
 
 
 def cluster_settings(space: Setup) -> tuple[str, ...]:

@@ -16,12 +16,13 @@ from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.named_core import NamedCore
 from model_check.web.explorer.moves import AddressError, Move, Moves, parse_moves, write_moves
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
-MOST_SERVERS, MOST_MOVES, MOST_BRANCHES = 9, 1000, 12
-"""Limits, so that no address keeps the program busy."""
+MOST_SERVERS, MOST_MOVES, MOST_IN_BRANCHES = 9, 1000, 20_000
+"""Limits, so that no address keeps the program busy. The last counts the moves of all branches."""
 
 UNBOUNDED = Bounds(
     max_term=10**20,
@@ -44,6 +45,10 @@ OPTIONS = {
     **{name: options_of(Bounds)[name] for name in _OF_BOUNDS},
     **{name: options_of(Setup)[name] for name in _OF_NETWORK},
     **_OF_AGE,
+    "any_events": Option(
+        help="The run may have events for which there is no button, as a saved run may: a leader's "
+        "election timeout, say."
+    ),
 }
 """The options that an address may set."""
 SWITCH = {"on": True, "off": False}
@@ -65,7 +70,9 @@ class ClusterAddress:
         AddressError: if there is no such cluster.
     """
 
+    core: str = ""
     mutant: str = ""
+    """As the options of ``raft-ref check``. An address only names the user's code; see `setup`."""
     without: str = ""
     """A rule: the servers do anything that the other rules allow."""
     of: str = ""
@@ -74,36 +81,49 @@ class ClusterAddress:
     """The given `OPTIONS`, as names and values. Others are as the mutant needs, or unbounded."""
 
     def __post_init__(self) -> None:
-        if self.mutant and self.mutant not in ALL_MUTANTS:
+        if self.core and self.mutant:
+            raise AddressError("choose a core or a mutant: mutants change the reference core")
+        if self.mutant and self.mutant not in ALL_MUTANTS and not self.named_core.is_own:
             raise AddressError(f"there is no mutant {self.mutant!r}")
         if self.without and self.without not in RULES_BY_ID:
             raise AddressError(f"there is no rule {self.without!r}")
         if self.without and RULES_BY_ID[self.without].serves_liveness:
             raise AddressError(f"safety does not need {self.without}: open a mutant that breaks it")
-        if sum(map(bool, (self.mutant or self.options, self.without, self.of))) > 1:
+        if sum(map(bool, (self.core or self.mutant or self.options, self.without, self.of))) > 1:
             raise AddressError("'without' and 'of' each name a whole cluster: give nothing else")
         self.setup()
 
+    @property
+    def named_core(self) -> NamedCore:
+        """The code that the servers run, unless `without` or `of` is given."""
+        return NamedCore(self.core or None, self.mutant or None)
+
+    def with_any_events(self) -> ClusterAddress:
+        """Return this cluster, on which a run may also have events that no button offers."""
+        return replace(self, options=(*self.options, ("any_events", "on")))
+
     def setup(self) -> Setup:
-        """The bounds and the network of the core or the mutant."""
+        """The bounds, the network, and a mutant of the catalogue.
+
+        It leaves out the user's code, since a `Setup` imports that, and anyone can write addresses.
+        """
+        mutant = self.mutant if self.mutant in ALL_MUTANTS else None
         given: dict[str, Any] = {name: _value(name, text) for name, text in self.options}
         if (servers := given.get("servers", 0)) > MOST_SERVERS:
             raise AddressError(f"servers must be at most {MOST_SERVERS}, not {servers}")
-        network = {name: given.pop(name) for name in _OF_NETWORK if name in given}
+        others = {name: given.pop(name) for name in (*_OF_NETWORK, "any_events") if name in given}
         term, index = (given.pop(name, 0) for name in _OF_AGE)
         age = ClusterAge(term=term or 1, index=index) if term or index else None
-        if self.mutant:
-            needed = ALL_MUTANTS[self.mutant].bounds
+        if mutant:
+            needed = ALL_MUTANTS[mutant].bounds
             given = {name: getattr(needed, name) for name in ("servers", *_OF_SERVERS)} | given
         given["learners"] = given.get("membership", "none") != "none"
         if given.get("voters") and not given["learners"]:
             raise AddressError("voters needs membership")
         try:
-            bounds, mutant = replace(UNBOUNDED, **given), self.mutant or None
+            bounds = replace(UNBOUNDED, **given)
             bounds.config(1)  # which refuses extensions that do not go together
-            return Setup(
-                bounds=bounds, properties=PROPERTY_NAMES, mutant=mutant, age=age, **network
-            )
+            return Setup(bounds=bounds, properties=PROPERTY_NAMES, mutant=mutant, age=age, **others)
         except ValueError as error:
             raise AddressError(str(error)) from None
 
@@ -118,7 +138,7 @@ def cluster_of(setup: Setup) -> ClusterAddress:
         if of.age is not None:
             yield from zip(_OF_AGE, map(str, (of.age.term, of.age.index)), strict=True)
 
-    plain = ClusterAddress(mutant=setup.mutant or "")
+    plain = ClusterAddress(core=setup.core or "", mutant=setup.mutant or "")
     default = set(written(plain.setup()))
     return replace(plain, options=tuple(each for each in written(setup) if each not in default))
 
@@ -145,6 +165,8 @@ class RunAddress:
     cluster: ClusterAddress = field(default_factory=ClusterAddress)
     scenario: str = ""
     """The scenario whose captions are shown, as long as the run follows it."""
+    rule: str = ""
+    """A rule that serves liveness, which the reader has asked to leave out; see `empty_runs`."""
     run: Moves = ()
     branches: tuple[Moves, ...] = ()
     """Other runs that the reader has left."""
@@ -160,8 +182,13 @@ class RunAddress:
     def __post_init__(self) -> None:
         if max(map(len, (self.run, *self.branches))) > MOST_MOVES:
             raise AddressError(f"a run has at most {MOST_MOVES} moves")
-        if len(self.branches) > MOST_BRANCHES:
-            raise AddressError(f"an address has at most {MOST_BRANCHES} branches")
+        if sum(map(len, self.branches)) > MOST_IN_BRANCHES:
+            raise AddressError(
+                f"all branches together have at most {MOST_IN_BRANCHES:,} moves: go back, and "
+                f"keep only one under '{VIEWS['run']}'"
+            )
+        if self.rule and not (self.rule in RULES_BY_ID and RULES_BY_ID[self.rule].serves_liveness):
+            raise AddressError(f"there is no rule {self.rule!r} that serves liveness")
         if self.view and self.view not in VIEWS:
             raise AddressError(f"view must be one of {', '.join(VIEWS)}, not {self.view!r}")
 
@@ -185,10 +212,14 @@ class RunAddress:
         return replace(
             self,
             run=run,
-            branches=left[:MOST_BRANCHES],
+            branches=left,
             at=None if run == made else len(made),
             pin=self.pin if keeps_pin else None,
         )
+
+    def without_branches(self) -> RunAddress:
+        """Return the address of this run alone."""
+        return replace(self, branches=())
 
     def pairs(self) -> list[tuple[str, str]]:
         """Return the names and values of the query string, without defaults."""
@@ -196,6 +227,7 @@ class RunAddress:
             *((name, getattr(self.cluster, name)) for name in _SUBJECTS),
             *self.cluster.options,
             ("scenario", self.scenario),
+            ("rule", self.rule),
             ("run", write_moves(self.run)),
             *(("branch", write_moves(branch)) for branch in self.branches),
             *((name, getattr(self, name)) for name in _NUMBERS),
@@ -208,7 +240,7 @@ class RunAddress:
         return urlencode(self.pairs())
 
 
-_SUBJECTS, _NUMBERS = ("mutant", "without", "of"), ("at", "pin", "only")
+_SUBJECTS, _NUMBERS = ("core", "mutant", "without", "of"), ("at", "pin", "only")
 
 
 def parse_address(query: str) -> RunAddress:
@@ -218,7 +250,7 @@ def parse_address(query: str) -> RunAddress:
         AddressError: if it is malformed.
     """
     pairs = parse_qsl(query, keep_blank_values=True)
-    known = {*_SUBJECTS, *_NUMBERS, *OPTIONS, "scenario", "run", "branch", "view"}
+    known = {*_SUBJECTS, *_NUMBERS, *OPTIONS, "scenario", "rule", "run", "branch", "view"}
     if unknown := dict(pairs).keys() - known:
         raise AddressError(f"an address has no part {min(unknown)!r}")
     given = {name: value for name, value in dict(pairs).items() if value}
@@ -228,6 +260,7 @@ def parse_address(query: str) -> RunAddress:
             **{name: given.get(name, "") for name in _SUBJECTS},
         ),
         scenario=given.get("scenario", ""),
+        rule=given.get("rule", ""),
         view=given.get("view", ""),
         run=parse_moves(given.get("run", "")),
         branches=tuple(parse_moves(value) for name, value in pairs if name == "branch" and value),

@@ -1,9 +1,9 @@
 """The answer to each request, whether a local server or the reader's browser runs this program.
 
-A request is an address, and at most one of these:
+A request is an address, and any of these, in this order:
 
 ===============  ================================================================
-``open=NAME``    a scenario, a finding, or the kept run of a mutant or a rule
+``open=NAME``    the address of a scenario, a finding, a mutant or a rule
 ``do=MOVES``     these moves, at the position
 ``path=MOVES``   these moves, from the beginning: a position on any branch
 ``search=``      the moves to the nearest moment that reaches ``goal=NAME``
@@ -21,7 +21,8 @@ from typing import NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
 from model_check.kernel.means import EngineName
-from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
+from model_check.raft.named_core import NamedCore
 from model_check.raft.runs.stored import kept_actions
 from model_check.recorded.traces.files import read_trace
 from model_check.stepped.protocol.process import AdapterFailed
@@ -32,8 +33,9 @@ from model_check.web.explorer.address import (
     RunAddress,
     parse_address,
 )
+from model_check.web.explorer.empty_runs import why_empty
 from model_check.web.explorer.exports import exports
-from model_check.web.explorer.moves import AddressError, parse_moves, write_moves
+from model_check.web.explorer.moves import AddressError, Moves, parse_moves, write_moves
 from model_check.web.explorer.page import RunPage
 from model_check.web.explorer.recordings import finding_files, read_recording
 from model_check.web.explorer.run import LivePosition, SubjectAction, beginning, moves_for
@@ -64,9 +66,16 @@ class ExplorerPages:
         site: str | None = None,
         given: Mapping[str, ExploredSubject | TracedRun] | None = None,
         arguments: Sequence[str] = (),
+        own: NamedCore | None = None,
     ) -> None:
-        """``given`` holds the adapter or trace that these ``arguments`` of the command name."""
+        """``given`` holds the adapter or trace that these ``arguments`` of the command name.
+
+        ``own`` is what the user has named on the command line, or in the file that it opens. No
+        other code of theirs is imported, whatever an address names.
+        """
         self._engine, self._given, self._arguments = engine, given or {}, arguments
+        self._own = own if own and own.is_own else None
+        self._remarks: dict[tuple[ClusterAddress, Moves], str] = {}
         self.templates = environment(__package__, site=site)
         # Also on the site, a rule opens on the page, so that the reader keeps the run in sight.
         self.templates.filters |= {"moves": write_moves, "rule_href": "#{}".format}
@@ -76,6 +85,7 @@ class ExplorerPages:
             "most_seconds": MOST_SECONDS,
             "mutants": ALL_MUTANTS,
             "options": OPTIONS,
+            "own": self._own or NamedCore(),
             "scenarios": SCENARIOS,
             "switch": SWITCH,
         }
@@ -94,24 +104,44 @@ class ExplorerPages:
         return PageAnswer(status, part if is_part else whole.render(part=part, script="explorer"))
 
     def _part(self, query: str) -> str:
+        address, note = self.requested(query)
+        page, asked = self.page(address), dict(parse_qsl(query, keep_blank_values=True))
+        named = address.cluster.named_core
+        arguments = named.arguments if named.is_own else self._arguments
+        forms = exports(address, page.positions[: page.at + 1], arguments)
+        if (form := asked.get("copy")) is not None and form not in forms:
+            raise AddressError(f"this run can be copied as {', '.join(forms)}, not as {form!r}")
+        remark = self._remarks.get((address.cluster, address.run))
+        return self.templates.get_template("position.html.j2").render(
+            page=page,
+            remarks=[*why_empty(address), *filter(None, (remark, note))],
+            goal=asked.get("goal", VIOLATION),
+            forms=forms,
+            form=form,
+        )
+
+    def requested(self, query: str) -> tuple[RunAddress, str]:
+        """Return the address to which a request leads, and the note of its search, if it has one.
+
+        Raises:
+            AddressError: if it leads nowhere.
+        """
         pairs = parse_qsl(query, keep_blank_values=True)
         asked = {name: value for name, value in pairs if name in _VERBS}
-        address = parse_address(urlencode([each for each in pairs if each[0] not in _VERBS]))
-        if "open" in asked:
-            address = self.opened(asked["open"])
-        elif "do" in asked:
+        opened = self.opened(asked["open"]).pairs() if "open" in asked else []
+        address = parse_address(urlencode([it for it in (*opened, *pairs) if it[0] not in _VERBS]))
+        if "do" in asked:
             address = address.then(*parse_moves(asked["do"]))
         elif "path" in asked:
             address = replace(address, at=0).then(*parse_moves(asked["path"]))
-        page, note, goal = self.page(address), "", asked.get("goal", VIOLATION)
-        if "search" in asked and isinstance(page.here, LivePosition):
-            moves, note = nearest(page.here, goal, self._engine)
-            page = self.page(address.then(*moves))
-        forms = exports(page.address, page.positions[: page.at + 1], self._arguments)
-        if (form := asked.get("copy")) is not None and form not in forms:
-            raise AddressError(f"this run can be copied as {', '.join(forms)}, not as {form!r}")
-        template = self.templates.get_template("position.html.j2")
-        return template.render(page=page, note=note, goal=goal, forms=forms, form=form)
+        if "search" in asked and isinstance(here := self.page(address).here, LivePosition):
+            moves, note = nearest(here, asked.get("goal", VIOLATION), self._engine)
+            return address.then(*moves), note
+        return address, ""
+
+    def remark_on(self, address: RunAddress, text: str) -> None:
+        """Show ``text`` on each page of the run of ``address``."""
+        self._remarks[address.cluster, address.run] = text
 
     def page(self, address: RunAddress) -> RunPage:
         """The contents of the page of ``address``.
@@ -131,9 +161,9 @@ class ExplorerPages:
             return SCENARIOS[name].address()
         if name in ALL_MUTANTS:
             return self.address_of(ClusterAddress(mutant=name), kept_actions(name))
-        if name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness:  # no finite run shows why
-            mutant = next((each.id for each in ALL_MUTANTS.values() if each.breaks == name), None)
-            return RunAddress(cluster=ClusterAddress(mutant=mutant) if mutant else ClusterAddress())
+        if name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness:
+            mutant = next(iter(breaking(RULES_BY_ID[name])), "")
+            return replace(self.opened(mutant) if mutant else RunAddress(), rule=name)
         if name in RULES_BY_ID:
             return self.address_of(ClusterAddress(without=name), kept_actions(name))
         if name not in finding_files():
@@ -154,6 +184,13 @@ class ExplorerPages:
     def _source(self, cluster: ClusterAddress) -> ExploredSubject | TracedRun:
         if cluster.without:
             return subject_without(cluster.without)
+        if (named := cluster.named_core).is_own:
+            if named != self._own:
+                raise AddressError(
+                    f"this is a run of {named}. An address cannot make the explorer run code: if "
+                    f"you trust that code, start raft-ref explore with {named.option}"
+                )
+            return core_subject(replace(cluster.setup(), core=named.core, mutant=named.mutant))
         if not cluster.of:
             return core_subject(cluster.setup())
         if cluster.of in self._given:

@@ -28,7 +28,7 @@ class CoreBeside(NamedTuple):
 
 def core_beside(positions: Sequence[LivePosition]) -> CoreBeside:
     """The core after the actions that lead to the last of ``positions``."""
-    setup = replace(positions[0].subject.setup, mutant=None)
+    setup = replace(positions[0].subject.setup, core=None, mutant=None)
     if positions[0].subject.kind == "rules":  # such a run has no action for a write that is in time
         setup = replace(setup, bounds=replace(setup.bounds, disk="sync"))
     core = beginning(core_subject(setup))

@@ -37,7 +37,7 @@ def exports(
 ) -> dict[str, Callable[[], str]]:
     """Return, by name, a function for each form in which the run can be copied.
 
-    ``arguments`` are the words of the command line that name an adapter or a trace.
+    ``arguments`` are the words of the command line that name an adapter, a trace or a core.
     """
     last = positions[-1]
     forms = {
@@ -61,7 +61,7 @@ def exports(
     def pytest() -> str:
         if setup is None:
             return as_pytest(replace(subject.setup, rules=True), played)
-        redoing = Redoing(run.violation, schedule(), setup.profile.name)
+        redoing = Redoing(run.violation, scripted_test(), setup.profile.name)
         return as_adapter_pytest([redoing], setup.adapter.arguments)
 
     def scripted_test() -> str:

@@ -2,6 +2,7 @@
 
 A message has no effect if its receiver would stay as it is, and a reply would at most tell a
 follower of a newer term. So a rejection that deposes a leader, or repairs a log, is an effect.
+A request that a rule makes its receiver refuse is shown, too: the refusal is what Raft is about.
 """
 
 from __future__ import annotations
@@ -9,14 +10,25 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.stepped.describe import AnyMessage
 from model_check.web.explorer.choices import Choice, arrival_of, messages_for
 from model_check.web.explorer.run import LivePosition, outcomes_of
 from model_check.web.pages.captions import has_local_effect
-from raft_ref import Follower, NodeId
+from raft_ref import (
+    AppendEntries,
+    Follower,
+    InstallSnapshot,
+    NodeId,
+    PreVote,
+    ReadIndex,
+    RequestVote,
+    TimeoutNow,
+)
 
 SHOWN, EXAMINED = 3, 12
-"""By default: the most messages to show unfolded, and the most whose effect is computed."""
+"""By default: the most messages, and refusals, to show; and the most whose effect is computed."""
+_REQUESTS = RequestVote, PreVote, AppendEntries, InstallSnapshot, TimeoutNow, ReadIndex
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +50,7 @@ def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool
     flying, delivered = messages_for(position, server)
     count, on_link = len(flying) + len(delivered), Counter(each.message.source for each in flying)
     shown, without_effect, blocked = list[Choice](), list[Choice](), list[Choice]()
+    refused = list[Choice]()
     for sent in flying if whole else flying[:EXAMINED]:
         choice = arrival_of(position, sent)
         clears_the_way = position.system.network.keeps_order and on_link[sent.message.source] > 1
@@ -47,13 +60,21 @@ def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool
             blocked.append(choice)
         elif clears_the_way or has_effect(position, sent.message):
             shown.append(choice)
+        elif choice.reason and _is_request(sent.message) and (whole or len(refused) < SHOWN):
+            refused.append(choice)
         else:
             without_effect.append(choice)
     if not whole:
         shown, delivered = shown[:SHOWN], []
+    shown += refused
     again = tuple(arrival_of(position, each) for each in delivered)
     more = count - len(shown) - len(without_effect) - len(blocked) - len(again)
     return Arrivals(tuple(shown), tuple(without_effect), tuple(blocked), again, more)
+
+
+def _is_request(message: AnyMessage) -> bool:
+    read = understood(message) if isinstance(message, AdapterMessage) else message
+    return isinstance(read, _REQUESTS)
 
 
 def has_effect(position: LivePosition, message: AnyMessage, *, is_reply: bool = False) -> bool:

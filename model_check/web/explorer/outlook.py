@@ -103,7 +103,13 @@ class _Future:
         appends = [each for each in self._messages if isinstance(each, AppendEntries)]
         for append in sorted(appends, key=lambda each: each.prev_log_index):
             start, receiver = append.prev_log_index, append.destination
-            for base in {log[:start] for logs in self._ever.values() for log in logs}:
+            # After a request of a later term, the receiver would reject this one.
+            leaders = (
+                self.logs[server]
+                for server, state in self._states.items()
+                if state.current_term <= append.term and self._can_lead(server, self._states)
+            )
+            for base in {log[:start] for log in (*self._ever[receiver], *leaders)}:
                 log = (*base, *(entry.term for entry in append.entries))
                 fits = _rank(base) == (append.prev_log_term, start)
                 if fits and append.entries and not _has(self.logs[receiver], log):

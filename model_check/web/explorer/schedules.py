@@ -1,33 +1,40 @@
-"""Converts a schedule into a run that the explorer can step through.
+"""Converts a schedule or a report into a run that the explorer can step through.
 
 A JSON schedule lists exact actions. A text schedule only describes its messages, so `on_adapter`
-plays it once, without checks, and keeps the actions that were taken. `on_core` does the same
-through the core's own adapter, and converts the messages back into the core's.
+plays it once, without checks, and keeps the actions that were taken. `address_on_core` does the
+same through the core's own adapter, and converts the messages back into the core's.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import filterfalse
 from typing import Any
 
 from model_check.encoding.messages import understood
-from model_check.findings.stall import Stall
+from model_check.findings.promises import promise_label_in
+from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
+from model_check.present.json.check import SavedReport
 from model_check.raft.custom_events import as_custom
+from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol import core as mutant_adapter
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.interpreter import play_once
-from model_check.stepped.schedules.steps import EventStep, TextSchedule
+from model_check.stepped.schedules.steps import LEASES, EventStep, ScheduleLine, TextSchedule
 from model_check.stepped.setup import AdapterSetup
-from model_check.web.explorer.address import UNBOUNDED, ClusterAddress, cluster_of
+from model_check.web.explorer.address import UNBOUNDED, ClusterAddress, RunAddress, cluster_of
+from model_check.web.explorer.answers import ExplorerPages
 from model_check.web.explorer.moves import AddressError
+from model_check.web.explorer.page import RunPage
 from model_check.web.explorer.recordings import setup_for
 from model_check.web.explorer.run import SubjectAction
-from raft_ref import ClientRequest, ContactLost, TransferTimeout
+from raft_ref import ClientRequest, Command, ContactLost, TransferTimeout
 from spec.monitor.profiles import PAPER
+from spec.properties import RUN_PROPERTIES
 
 
 def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> Sequence[SubjectAction]:
@@ -56,42 +63,69 @@ def _is_idle_timer(moment: Moment[Any, Any, Any, Any]) -> bool:
     return is_same and isinstance(event, ContactLost | TransferTimeout)
 
 
-def on_core(
-    schedule: TextSchedule, mutant: str | None
-) -> tuple[ClusterAddress, Sequence[SubjectAction]]:
-    """The cluster of ``schedule``, and its actions on the core or a mutant.
+def address_on_core(pages: ExplorerPages, saved: SavedReport | TextSchedule) -> RunAddress:
+    """The address of a report's counterexample, or of a schedule on the core that its options name.
 
     Raises:
         AddressError: if the core has no such option, or a step cannot be taken.
     """
-    schedule = replace(schedule, options=schedule.core | ({"mutant": mutant} if mutant else {}))
+    actions: Sequence[SubjectAction]
+    if isinstance(saved, SavedReport):
+        cluster, actions = cluster_of(saved.setup), saved.actions
+    else:
+        cluster, actions = _on_core(saved)
+    try:
+        return pages.address_of(cluster, actions)
+    except AddressError:
+        return pages.address_of(cluster.with_any_events(), actions)
+
+
+def _on_core(schedule: TextSchedule) -> tuple[ClusterAddress, Sequence[SubjectAction]]:
     try:
         _, bounds = mutant_adapter.configured(schedule.servers, schedule.options, schedule.voters)
     except ValueError as error:
         raise AddressError(str(error)) from None
     setup = setup_for(schedule, mutant_adapter.COMMAND, PAPER)
     bounds = replace(bounds, max_writes=UNBOUNDED.max_writes)
+    if LEASES in schedule.manual and bounds.reads == "lease":
+        bounds = replace(bounds, clocks="arbitrary")
     actions = [
         each if isinstance(each, Occur) else replace(each, message=understood(each.message))
         for each in on_adapter(schedule, setup)
     ]
-    return cluster_of(replace(setup.space, bounds=bounds, mutant=mutant)), actions
+    core, mutant = NamedCore.among(schedule.options)
+    return cluster_of(replace(setup.space, bounds=bounds, core=core, mutant=mutant)), actions
+
+
+def why_not_shown(page: RunPage, name: str, explanation: str) -> str:
+    """Return why the run of ``page`` lacks the violation that it was saved for, if it does."""
+    alarms = (alarm for position in page.positions for alarm in position.alarms)
+    if any(
+        name in (alarm.name, promise_label_in(f"{alarm.name}: {alarm.explanation}"))
+        for alarm in alarms
+    ):
+        return ""
+    saved = f"This run was saved for {name}"
+    if name == PROGRESS or name in (each.name for each in RUN_PROPERTIES):
+        return f"{saved}, which the explorer does not check: {explanation.rstrip('.')}."
+    return f"{saved}, which does not occur when the servers run {page.name}."
 
 
 def _with_known_commands(schedule: TextSchedule) -> TextSchedule:
     """Clients of the explorer send ``v1``, ``v2``, ...: other commands get such names."""
-    requests = {
-        line.number: (line.step, line.step.event.command)
-        for line in schedule.lines
-        if isinstance(line.step, EventStep) and isinstance(line.step.event, ClientRequest)
-    }
-    used = dict.fromkeys(command for _, command in requests.values())
+    used = dict.fromkeys(it for it in map(_command_in, schedule.lines) if it is not None)
     free = (each for each in UNBOUNDED.commands if each not in used)
-    names = {each: each if each in UNBOUNDED.commands else next(free, each) for each in used}
-    steps = {
-        number: replace(step, event=ClientRequest(names[command]))
-        for number, (step, command) in requests.items()
-        if not as_custom(step.event)
-    }
-    lines = [line._replace(step=steps.get(line.number, line.step)) for line in schedule.lines]
-    return replace(schedule, lines=lines)
+    names = {each: each if re.fullmatch(r"v\d{1,9}", each) else next(free, each) for each in used}
+
+    def renamed(line: ScheduleLine) -> ScheduleLine:
+        if (command := _command_in(line)) is None:
+            return line
+        assert isinstance(line.step, EventStep)
+        return line._replace(step=replace(line.step, event=ClientRequest(names[command])))
+
+    return replace(schedule, lines=[*map(renamed, schedule.lines)])
+
+
+def _command_in(line: ScheduleLine) -> Command | None:
+    event = line.step.event if isinstance(line.step, EventStep) else None
+    return event.command if isinstance(event, ClientRequest) and not as_custom(event) else None

@@ -4,10 +4,15 @@ A goal is a violation of a property, or a milestone, such as the election of a l
 runs the model checker with the position as its initial state, in bounds just beyond it, for at most
 `MOST_SECONDS`. To find a milestone, it checks the property "this is never reached": the
 counterexample is the way there.
+
+The smallest bounds in which the core reaches each milestone are known. A search takes the entries
+and events that they need. It does not take more terms, since each multiplies the states; it then
+says how many are needed.
 """
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -17,8 +22,10 @@ from model_check.kernel.means import EngineName, Means, explore_system
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.system import System
 from model_check.raft.bounds import Bounds
+from model_check.raft.vacuity import SMALLEST_BOUNDS
 from model_check.web.explorer.moves import AddressError, Moves
 from model_check.web.explorer.run import LivePosition, moves_for, retaken
+from model_check.web.explorer.scenarios import SCENARIOS
 from model_check.web.explorer.subjects import AnySystem
 from raft_ref import Event, Leader, NodeState, Output
 from spec.extensions.disk.evidence import disk_of
@@ -62,12 +69,15 @@ def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnsw
     """
     if goal not in goals(position):
         raise AddressError(f"there is no goal {goal!r}")
+    bounds, needed = _bounds(position, goal), _smallest(goal).max_term
+    lacking = _too_few_terms(goal, needed, bounds) if needed > bounds.max_term else ""
+    if lacking and position.subject.kind == "core":  # other servers may need fewer
+        return SearchAnswer((), lacking)
     if engine == "compiled":
         # Imported here, since a browser has no compiler. Compiling does not count as searching.
         from model_check.kernel.engine.prepared import prepare
 
         prepare(Deadline())
-    bounds = _bounds(position, goal)
     means = Means(engine=engine, workers=1, symmetry=False)  # a position is not symmetric
     budget = Budget(deadline=Deadline(MOST_SECONDS))
     found = explore_system(_system(position, goal, bounds), budget, means)
@@ -80,9 +90,24 @@ def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnsw
         what = "a server failed" if has_failed else goals(position)[goal]
         note = f"After action {position.number + len(found.actions)}, {what}. {searched}"
         return SearchAnswer(moves_for(position, found.actions), note)
+    searched = f"{searched} {lacking}".rstrip()
     if found.stopped_by is None:
         return SearchAnswer((), f"No run from here leads there within the bounds. {searched}")
     return SearchAnswer((), f"Not found before the search was stopped; it may exist. {searched}")
+
+
+def _smallest(goal: str) -> Bounds:
+    """Return the smallest bounds in which three servers of the core reach ``goal``, if known."""
+    return Bounds(**json.loads(SMALLEST_BOUNDS.read_text("utf-8")).get(goal, {}))
+
+
+def _too_few_terms(goal: str, needed: int, bounds: Bounds) -> str:
+    scenario = goal.replace("_", "-")
+    return (
+        f"Three servers of the core need {needed} terms for that, and from here a search goes only "
+        f"to term {bounds.max_term}. Take the run further first"
+        + (f", or open the scenario {scenario}." if scenario in SCENARIOS else ".")
+    )
 
 
 def _bounds(position: LivePosition, goal: str) -> Bounds:
@@ -90,19 +115,20 @@ def _bounds(position: LivePosition, goal: str) -> Bounds:
     given = position.subject.setup.bounds
     if position.subject.kind == "rules":
         return given
+    smallest, last = _smallest(goal), max(each.log.last_index for each in position.servers)
     term = max(1, *(each.current_term for each in position.servers))
     disks = map(disk_of, position.servers)
     leaders = (each.role for each in position.servers if isinstance(each.role, Leader))
     return replace(
         given,
         max_term=min(given.max_term, term + 1),
-        max_log=min(given.max_log, max(each.log.last_index for each in position.servers) + 1),
+        max_log=min(given.max_log, max(last + 1, smallest.max_log)),
         max_rounds=1 + max((each.reads.round for each in leaders), default=0),
         values=2 if goal == VIOLATION else 1,
         max_writes=1 + max((len(disk.writes) for disk in disks if disk), default=0),
-        restarts=goal in (VIOLATION, "lost_write") or "restart" in goal,
+        restarts=goal == VIOLATION or smallest.restarts or "restart" in goal,
         learners=given.learners and (goal == VIOLATION or "learner" in goal),
-        redirects=goal in (VIOLATION, "redirect"),
+        redirects=goal == VIOLATION or smallest.redirects,
     )
 
 

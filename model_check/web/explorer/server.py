@@ -15,24 +15,22 @@ from pathlib import Path
 import uvicorn
 from starlette.applications import Starlette
 from starlette.requests import Request
-from starlette.responses import HTMLResponse, RedirectResponse, Response
+from starlette.responses import HTMLResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from model_check.web.explorer.address import RunAddress
 from model_check.web.explorer.answers import ExplorerPages
 
 STATIC = Path(__file__).with_name("static")
 
 
 _HEADERS = {"Referrer-Policy": "no-referrer", "Cache-Control": "no-store"}
-_LONGEST_PRINTED = 100
 _LONGEST_REQUEST = 1 << 20
 """Bytes; an address holds whole runs."""
 
 
-def application(pages: ExplorerPages, secret: str, first: str = "") -> Starlette:
-    """``pages``, at the path ``/secret/``. ``/secret/start`` leads to the address ``first``."""
+def application(pages: ExplorerPages, secret: str) -> Starlette:
+    """``pages``, at the path ``/secret/``."""
 
     # A coroutine that never waits, so that requests take turns: a mutant changes the core while it
     # takes a step, and an adapter answers one request at a time.
@@ -41,14 +39,11 @@ def application(pages: ExplorerPages, secret: str, first: str = "") -> Starlette
         return HTMLResponse(found.html.encode(errors="backslashreplace"), found.status, _HEADERS)
 
     routes = [Mount("/static", StaticFiles(directory=STATIC)), Route("/", respond)]
-    routes.append(Route("/start", RedirectResponse(f"/{secret}/?{first}", headers=_HEADERS)))
     return Starlette(routes=[Mount(f"/{secret}", routes=routes)])
 
 
-def serve(
-    pages: ExplorerPages, address: RunAddress, port: int, on_start: Callable[[str], None]
-) -> None:
-    """Serve the pages until an interrupt, and call ``on_start`` with a short URL of ``address``.
+def serve(pages: ExplorerPages, query: str, port: int, on_start: Callable[[str], None]) -> None:
+    """Serve the pages until an interrupt, and call ``on_start`` with the URL of ``query``.
 
     Raises:
         OSError: if the port cannot be used.
@@ -58,9 +53,10 @@ def serve(
         # Or the body of a short answer would wait for the acknowledgement of its head.
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         root = f"http://127.0.0.1:{listener.getsockname()[1]}/{secret}/"
-        on_start(url if len(url := f"{root}?{address}") <= _LONGEST_PRINTED else f"{root}start")
+        on_start(f"{root}?{query}")
         config = uvicorn.Config(
-            application(pages, secret, str(address)),
+            application(pages, secret),
+            http="h11",  # httptools, if it is installed, refuses URLs of over 64 KiB
             log_level="warning",
             h11_max_incomplete_event_size=_LONGEST_REQUEST,
         )

@@ -71,13 +71,13 @@ class ExploredSubject:
 
 @lru_cache(maxsize=32)
 def core_subject(setup: Setup) -> ExploredSubject:
-    """The core, or the mutant of ``setup``."""
+    """The core that ``setup`` names. One of the user's is treated like a mutant."""
 
     def system(bounds: Bounds, properties: Iterable[Property]) -> AnySystem:
         return _checking(replace(setup, bounds=bounds).system(), bounds, properties)
 
-    kind: ServersKind = "mutant" if setup.mutant else "core"
-    name = setup.mutant or "the reference core"
+    kind: ServersKind = "core" if setup.named_core.is_reference else "mutant"
+    name = setup.mutant or str(setup.named_core)
     properties = properties_of(setup.bounds.features)
     return ExploredSubject(kind, name, setup, system, properties, setup.bounds.checker)
 

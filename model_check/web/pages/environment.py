@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
+from base64 import b64encode
 from collections import defaultdict
 from functools import cache
 from pathlib import Path
@@ -16,10 +17,12 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
+from model_check.findings.settings import settings_phrase
 from model_check.outputs.kinds import PAGE
 from model_check.outputs.writer import write
 from model_check.stepped.describe import describe_members, server_name
 from model_check.stepped.describe_violation import plain_name, violation_clause
+from model_check.web.pages.captions import alarms_of
 from model_check.web.pages.logs import log_table
 from model_check.web.pages.states import state_view, term_class
 from model_check.web.pages.timeline import timeline
@@ -68,6 +71,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
     )
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
     environment.globals |= {"log_table": log_table, "timeline": timeline}
+    environment.globals |= {"alarms_of": alarms_of, "settings_phrase": settings_phrase}
     environment.filters |= {
         "clause": violation_clause,
         "plain_name": plain_name,
@@ -84,6 +88,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         "coloured": _coloured,
         "source": inspect.getsource,
         "place": _place,
+        "data_url": lambda text: f"data:text/plain;base64,{b64encode(text.encode()).decode()}",
         "rule_href": lambda name: f"#{name}" if site is None else f"{site}{rule_page(name)}",
     }
     return environment

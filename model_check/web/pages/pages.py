@@ -23,7 +23,6 @@ from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.runs.replays import FIXED_RUNS
 from model_check.rules.necessity import NECESSITY
 from model_check.rules.text import describe_need
-from model_check.web.pages.captions import alarms_of
 from model_check.web.pages.diagram import diagram
 from model_check.web.pages.environment import environment
 from model_check.web.pages.proof import proof_drawing
@@ -80,7 +79,6 @@ def gallery_templates(directory: Path, site: str | None = None) -> Environment:
     directory.mkdir(parents=True, exist_ok=True)
     pages = environment(site=site)
     pages.globals |= {
-        "alarms_of": alarms_of,
         "breaking": breaking,
         "describe_exercised": describe_exercised,
         "describe_need": describe_need,

@@ -11,12 +11,13 @@ from model_check.conform.output.views import view_of
 from model_check.conform.output.views.stepped import explained
 from model_check.conform.stepped import SteppedOutcome
 from model_check.present.text.answer import AnswerCause, KeyStep
+from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.commands import explore_command, replay_command
 from model_check.present.text.known import shown_cause
 from model_check.present.text.runs import rows_of
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.describe import AnyReplay
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.web.pages.captions import Alarms, alarms_of
+from spec.monitor.run import RuleViolation
 
 if TYPE_CHECKING:
     from model_check.conform.threads import ThreadedOutcome
@@ -39,7 +40,8 @@ class PageRun(NamedTuple):
     commands: Sequence[str]
     file: str = ""
     content: str = ""
-    drawn: tuple[Finding, Alarms] | None = None
+    drawn: ExplainedRun | None = None
+    first_breach: RuleViolation | None = None
 
 
 def stepped_runs(outcome: SteppedOutcome) -> Iterator[PageRun]:
@@ -49,21 +51,21 @@ def stepped_runs(outcome: SteppedOutcome) -> Iterator[PageRun]:
     for number, finding in enumerate([*(it.worst for it in outcome.causes), *others], start=1):
         cause, run = outcome.cause_of(finding), explained(outcome, finding)
         shown = shown_cause(view.described(cause), cause) if finding is cause.worst else run.cause()
-        told, steps = {step.place: step for step in shown.steps}, []
-        for row in rows_of(finding.run, [int(step.place) for step in shown.steps if step.mark]):
-            # The servers of a folded burst share its place.
-            step = None if row.move.summary else told.get(row.move.place)
-            details = [row.happens] * bool(step) + row.changes + row.outputs
-            steps.append(
-                PageStep(step or KeyStep(row.move.place, row.happens), details, row.printed)
-            )
         file = f"schedule-{number}.txt"
         commands = [shlex.join(it(setup, file)) for it in (replay_command, explore_command)]
-        content, drawn = (
-            schedule_text(setup, finding.run),
-            (finding, alarms_of(run.run, run.breach)),
-        )
-        yield PageRun(cause.number, shown, steps, commands, file, content, drawn)
+        steps, content = page_steps(finding.run, shown), schedule_text(setup, finding.run)
+        yield PageRun(cause.number, shown, steps, commands, file, content, run, finding.breach)
+
+
+def page_steps(run: AnyReplay, shown: AnswerCause) -> list[PageStep]:
+    """Return each step of ``run``, in the words of ``shown`` if that tells it."""
+    told, steps = {step.place: step for step in shown.steps}, []
+    for row in rows_of(run, [int(step.place) for step in shown.steps if step.mark]):
+        # The servers of a folded burst share its place.
+        step = None if row.move.summary else told.get(row.move.place)
+        details = [row.happens] * bool(step) + row.changes + row.outputs
+        steps.append(PageStep(step or KeyStep(row.move.place, row.happens), details, row.printed))
+    return steps
 
 
 def threaded_runs(outcome: ThreadedOutcome) -> Iterator[PageRun]:

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import shlex
-from base64 import b64encode
 from pathlib import Path
 
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.text import headline
 from model_check.conform.output.views import view_of
 from model_check.conform.stepped import SteppedOutcome
-from model_check.findings.settings import settings_phrase
 from model_check.present.text.availability import limit_rows
 from model_check.present.text.commands import replay_command
 from model_check.present.text.verdict_text import VerdictText
@@ -40,15 +38,18 @@ def write_verdict(outcome: AnyOutcome, text: VerdictText, path: Path) -> None:
     write_page(
         path,
         "verdict",
-        outcome=outcome,
+        command="conform",
+        is_pass=outcome.status == "passed",
+        causes=len(outcome.causes),
+        hidden=outcome.hidden,
+        limits=outcome.availability_limits,
         name=view.name,
         word=word,
         reason=reason,
-        text=text,
+        rows=text.rows,
+        notes=text.notes,
         runs=runs,
         commands=commands,
         unjudged=unjudged,
         limit_rows=limit_rows,
-        settings_phrase=settings_phrase,
-        link_to=lambda content: f"data:text/plain;base64,{b64encode(content.encode()).decode()}",
     )

@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from tests.support.explorer import explorer, step_through_figure_8
+from tests.support.explorer_tours import TOURS
 
 
 @pytest.fixture(scope="module")
@@ -19,6 +20,11 @@ def url() -> Iterator[str]:
 def test_figure_8_on_the_mutant(page: Page, browser: Browser, url: str) -> None:
     page.goto(url)
     step_through_figure_8(page, browser)
+
+
+@pytest.mark.parametrize("tour", TOURS)
+def test_a_tour(page: Page, url: str, tour) -> None:
+    tour(page, url)
 
 
 def test_a_new_cluster_by_keyboard_searched_and_copied(page: Page, url: str) -> None:

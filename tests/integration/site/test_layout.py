@@ -75,20 +75,20 @@ def test_the_picture_and_the_current_action_need_no_scrolling(
 
 
 def test_reasons_evidence_and_idle_messages_open_by_keyboard(page: Page, url: str) -> None:
-    page.goto(f"{url}run=timeout-1.timeout-2.deliver-2.deliver-5")
+    page.goto(f"{url}run=timeout-2.deliver-1.deliver-2.deliver-3")
     server = page.locator("#S2")
-    message, reason = server.locator("#deliver-1"), server.get_by_text("It has voted for S2")
+    message, reason = server.locator("#deliver-4"), server.locator(".fold .reason p")
     for summary, content in (
         (server.get_by_text("1 message without an effect"), message),
         (server.get_by_text("why").first, reason),
-        (server.get_by_text("Effects of events"), server.get_by_text("sends no AppendEntries")),
+        (server.get_by_text("Effects of events"), server.get_by_text("cannot happen").first),
         (server.get_by_text("State and evidence"), server.get_by_text("The monitor knows")),
     ):
         expect(content).to_be_hidden()
         summary.press("Enter")
         expect(content).to_be_visible()
     message.press("Enter")
-    expect(page.locator("#now")).to_contain_text("5 of 5: S2 receives RequestVote")
+    expect(page.locator("#now")).to_contain_text("5 of 5: S2 receives RequestVoteReply")
     expect(server.get_by_text("The monitor knows")).to_be_visible()
 
 

@@ -27,5 +27,5 @@ def test_the_run_of_each_bug_shows_it_as_a_schedule(bug: str) -> None:
 def test_a_counterexample_with_writes_is_saved_and_played(tmp_path: Path) -> None:
     mutant, path = ["--mutant", "vote-sent-before-it-is-durable"], str(tmp_path / "run.txt")
     assert run(["check", *mutant, "--save-schedule", path]) == 1
-    assert run(["schedule", path, *mutant]) == 1
-    assert run(["schedule", path]) == 4, "the core holds that vote back"
+    assert run(["schedule", path]) == 1
+    assert run(["schedule", path, "--core", "raft_ref:step"]) == 4, "the core holds that vote back"

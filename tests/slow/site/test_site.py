@@ -23,6 +23,7 @@ from model_check.web.explorer.recordings import finding_files
 from model_check.web.explorer.scenarios import SCENARIOS
 from spec.rules import RULES_BY_ID
 from tests.support.explorer import PAGES, step_through_figure_8
+from tests.support.explorer_tours import TOURS
 from tests.support.paths import ROOT
 
 SITE = ROOT / "build/site"
@@ -141,6 +142,16 @@ def test_the_core_runs_in_the_browser(page: Page, browser: Browser, site: str) -
     page.get_by_role("button", name="Search").click()
     expect(spoken).to_contain_text("a property was violated. The reference engine searched")
     step_through_figure_8(page, browser)
+
+
+@pytest.mark.parametrize("tour", TOURS)
+def test_a_tour_without_a_server(page: Page, site: str, tour) -> None:
+    tour(page, f"{site}explorer/index.html?")
+
+
+def test_a_run_of_the_users_code_says_how_to_open_it(page: Page, site: str) -> None:
+    page.goto(f"{site}explorer/index.html?mutant=broken.py:is_up_to_date&run=timeout-1")
+    expect(page.locator(".alarm")).to_contain_text("explore with --mutant=broken.py:is_up_to_date")
 
 
 def test_the_browser_gives_the_same_answers_as_this_python(page: Page, site: str) -> None:
