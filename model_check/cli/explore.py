@@ -19,7 +19,7 @@ from urllib.parse import urlencode
 import click
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.explore_saved import open_on_core, remark_on_finding
+from model_check.cli.explore_saved import open_on_core, remark_on_ending
 from model_check.cli.options.adapter import option_pairs, refuse_bad_options
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import (
@@ -160,7 +160,9 @@ def explore_command(subject: _Subject, /, *, port: int, browser: bool) -> int:
         pages, first = _beginning(subject, [*_arguments(subject, chosen)])
         if subject.at is not None:
             first = _query_in(subject.at)
-        _require_named_core(pages.page(pages.requested(first)[0]).address, subject.replayed)
+        address, _ = pages.requested(first)
+        _require_named_core(address, subject.replayed)
+        pages.part(str(address))  # so that an error ends the command
     except (AddressError, TraceError) as error:
         raise click.ClickException(str(error)) from None
     except AdapterFailed as failed:
@@ -262,8 +264,9 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     fallbacks = fallbacks_for(subject.profile or target.limiting_profile)
     servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks)
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)
-    first = pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
-    remark_on_finding(pages, first, schedule)
+    played = on_adapter(schedule, setup)
+    first = pages.address_of(ClusterAddress(of="adapter"), played.actions)
+    remark_on_ending(pages, first, schedule, played.unmet)
     return pages, str(first)
 
 

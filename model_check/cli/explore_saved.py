@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
@@ -13,10 +14,11 @@ from model_check.present.text.schedule import NAME_THE_CORE, is_finding
 from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.web.explorer.address import RunAddress
+from model_check.web.explorer.address import ClusterAddress, RunAddress
 from model_check.web.explorer.answers import ExplorerPages
 from model_check.web.explorer.moves import AddressError
-from model_check.web.explorer.schedules import address_on_core, why_not_shown
+from model_check.web.explorer.run import SubjectAction
+from model_check.web.explorer.schedules import on_core, why_not_shown
 from raft_ref.files.text import printable
 
 
@@ -37,28 +39,43 @@ def open_on_core(path: Path, replayed: ReplayedCore) -> tuple[ExplorerPages, str
         advice = NAME_THE_CORE if named.is_reference else ""
     pages = ExplorerPages(own=named)
     try:
-        first = address_on_core(pages, saved)
+        cluster, played = on_core(saved)
+        first = _address_of(pages, cluster, played.actions)
     except AddressError as error:
         problem, (name, _) = f"{path} does not fit {named}: {error}", _finding_in(saved)
         if is_finding(name):
             problem += f"\nIt was saved for {name}; {advice or 'the bug may be fixed'}."
         raise AddressError(problem) from None
-    remark_on_finding(pages, first, saved, advice)
+    remark_on_ending(pages, first, saved, played.unmet, advice)
     return pages, str(first)
 
 
-def remark_on_finding(
+def _address_of(
+    pages: ExplorerPages, cluster: ClusterAddress, actions: Sequence[SubjectAction]
+) -> RunAddress:
+    """Return the address of a run, which allows any events only if the run needs that."""
+    try:
+        return pages.address_of(cluster, actions)
+    except AddressError:
+        return pages.address_of(cluster.with_any_events(), actions)
+
+
+def remark_on_ending(
     pages: ExplorerPages,
     first: RunAddress,
     saved: SavedReport | Schedule | TextSchedule,
+    unmet: str,
     advice: str = "",
 ) -> None:
-    """Say so, here and on the page, if the run does not show what it was ``saved`` for."""
+    """Say so, here and on the page, if the run ends at an ``unmet`` expectation, or does not show
+    what it was ``saved`` for."""
+    remarks = [f"The run ends at an expectation that is not met: {unmet}."] if unmet else []
     name, explanation = _finding_in(saved)
-    if is_finding(name) and (remark := why_not_shown(pages.page(first), name, explanation)):
-        remark += f" {advice.capitalize()}." if advice else ""
+    if is_finding(name) and (missing := why_not_shown(pages.page(first), name, explanation)):
+        remarks += [missing, f"{advice.capitalize()}."] if advice else [missing]
+    if remark := printable(" ".join(remarks)):
         pages.remark_on(first, remark)
-        click.echo(f"note: {printable(remark)}", err=True)
+        click.echo(f"note: {remark}", err=True)
 
 
 def _finding_in(saved: SavedReport | Schedule | TextSchedule) -> tuple[str, str]:

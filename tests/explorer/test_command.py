@@ -96,6 +96,12 @@ def test_a_schedule_with_commands_of_its_own(opened: Opened, tmp_path: Path) -> 
     assert "Entry 1 of term 1, committed, applied: v2" in opened(f"--replay={tmp_path}/run")
 
 
+def test_an_expectation_that_is_not_met_is_named(opened: Opened, tmp_path: Path) -> None:
+    (tmp_path / "run").write_text("timeout 1\nexpect leader 1\nsettle\n")
+    for adapter in ((), TOY):
+        assert "not met: line 2, expect leader 1" in opened(f"--replay={tmp_path}/run", *adapter)
+
+
 def test_a_burst_keeps_its_commands(opened: Opened, tmp_path: Path) -> None:
     (tmp_path / "run").write_text("timeout 1\nsettle\nrequest 1 v4 to v6\n")
     assert "request-1-v4.request-1-v5.request-1-v6" in opened(f"--replay={tmp_path}/run")

@@ -36,6 +36,15 @@ def step(config, state, event):
         return raft_ref.Transition(raft_ref.NodeState())
     return raft_ref.step(config, state, event)
 """
+GOSSIPING = """\
+from collections import namedtuple
+import raft_ref
+
+Gossip = namedtuple("Gossip", "source destination term")
+
+def step(config, state, event):
+    return raft_ref.Transition(state, (raft_ref.Send(Gossip(config.id, 1, 0)),))
+"""
 OWN = "--mutant=the mutant.py:is_up_to_date"
 CHECKS = {
     OWN: ("LeaderCompleteness", "--max-term=2", "--script=timeout 1, request 1, timeout 2"),
@@ -211,3 +220,12 @@ def test_an_address_imports_nothing(query, capsys):
 def test_a_saved_run_may_have_events_that_no_button_offers(steps, opened):
     Path("s.txt").write_text(steps)
     assert "any events: on" in opened("--replay=s.txt")
+
+
+def test_a_core_with_a_message_of_its_own_is_refused_and_not_reported(capsys):
+    Path("gossiping_raft.py").write_text(GOSSIPING)
+    Path("s.txt").write_text("core gossiping_raft:step\ntimeout 1\n")
+    assert run(["schedule", "s.txt"]) == 3
+    assert "only raft_ref's messages" in capsys.readouterr().out
+    assert run(["explore", "--no-browser", "--core=gossiping_raft:step"]) == 2
+    assert "only raft_ref's messages" in capsys.readouterr().err

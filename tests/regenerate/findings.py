@@ -130,7 +130,9 @@ def recording_of(
     with Learner(setup.adapter, workers=1) as learner:
         setup = setup.declaring(learner.table.init.features)
         subject = adapter_subject(setup, learner)
-        run = replay_of(take(subject, moves_for(beginning(subject), on_adapter(schedule, setup))))
+        run = replay_of(
+            take(subject, moves_for(beginning(subject), on_adapter(schedule, setup).actions))
+        )
         return record(subject.name, setup, learner.table.hidden, run)
 
 

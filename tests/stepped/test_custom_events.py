@@ -246,7 +246,9 @@ def test_the_explorer_opens_a_run_with_custom_events():
     setup = setup_for(schedule, COMMAND, PAPER)
     with Learner(setup.adapter, workers=1) as learner:
         pages = ExplorerPages(given={"adapter": adapter_subject(setup, learner)})
-        address = pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))
+        address = pages.address_of(
+            ClusterAddress(of="adapter"), on_adapter(schedule, setup).actions
+        )
         page = str(pages.answer(str(address).lstrip("?")))
     assert "batch-limit: S1: it has 3 commands" in page
     assert "custom-1-Fetched" in page

@@ -98,6 +98,10 @@ def configured(
     return mutant, bounds
 
 
+class _Unsupported(Exception):
+    """A core of the user's does something that the protocol cannot express. It has not failed."""
+
+
 class _Place(NamedTuple):
     """A server's state in the core, with its pending reads and its report in the protocol."""
 
@@ -244,6 +248,8 @@ def _arrival(payload: str) -> Receive:
 
 @lru_cache(maxsize=1 << 14)
 def _message(message: Message) -> _Part:
+    if not isinstance(message, Message):
+        raise _Unsupported(f"a schedule has only raft_ref's messages, not {message!r}")
     return {**message_part(message), "payload": dumps(message)}
 
 
@@ -303,6 +309,8 @@ class CoreHost:
         try:
             servers = self._servers = self._servers or _Servers(request)
             fields = servers.init if request["type"] == "init" else servers.answer(request)
+        except _Unsupported as error:
+            fields = {"type": "error", "code": 10, "text": str(error)}
         except Exception as error:  # some bugs make the core raise
             fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}
         reply = {"type": f"{request['type']}_ok", "in_reply_to": request["msg_id"], **fields}

@@ -94,7 +94,7 @@ class ExplorerPages:
         """The page that ``query`` asks for, or one that says why there is none."""
         error = self.templates.get_template("error.html.j2")
         try:
-            status, part = HTTPStatus.OK, self._part(query)
+            status, part = HTTPStatus.OK, self.part(query)
         except AddressError as wrong:
             status, part = HTTPStatus.NOT_FOUND, error.render(title="No such run", error=wrong)
         except AdapterFailed as failed:
@@ -103,7 +103,13 @@ class ExplorerPages:
         whole = self.templates.get_template("explorer.html.j2")
         return PageAnswer(status, part if is_part else whole.render(part=part, script="explorer"))
 
-    def _part(self, query: str) -> str:
+    def part(self, query: str) -> str:
+        """Return the part of the page that depends on the request.
+
+        Raises:
+            AddressError: if it leads nowhere.
+            AdapterFailed: if the adapter is at fault.
+        """
         address, note = self.requested(query)
         page, asked = self.page(address), dict(parse_qsl(query, keep_blank_values=True))
         named = address.cluster.named_core

@@ -1,7 +1,7 @@
 """Converts a schedule or a report into a run that the explorer can step through.
 
 A JSON schedule lists exact actions. A text schedule only describes its messages, so `on_adapter`
-plays it once, without checks, and keeps the actions that were taken. `address_on_core` does the
+plays it once, without checks, and keeps the actions that were taken. `on_core` does the
 same through the core's own adapter, and converts the messages back into the core's.
 """
 
@@ -11,7 +11,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import filterfalse
-from typing import Any
+from typing import Any, NamedTuple
 
 from model_check.encoding.messages import understood
 from model_check.findings.promises import promise_label_in
@@ -26,8 +26,7 @@ from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.interpreter import play_once
 from model_check.stepped.schedules.steps import LEASES, EventStep, ScheduleLine, TextSchedule
 from model_check.stepped.setup import AdapterSetup
-from model_check.web.explorer.address import UNBOUNDED, ClusterAddress, RunAddress, cluster_of
-from model_check.web.explorer.answers import ExplorerPages
+from model_check.web.explorer.address import UNBOUNDED, ClusterAddress, cluster_of
 from model_check.web.explorer.moves import AddressError
 from model_check.web.explorer.page import RunPage
 from model_check.web.explorer.recordings import setup_for
@@ -37,7 +36,15 @@ from spec.monitor.profiles import PAPER
 from spec.properties import RUN_PROPERTIES
 
 
-def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> Sequence[SubjectAction]:
+class PlayedActions(NamedTuple):
+    """The actions of a saved run."""
+
+    actions: Sequence[SubjectAction]
+    unmet: str = ""
+    """The line whose expectation ends the run, and why; empty if all are met."""
+
+
+def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> PlayedActions:
     """The actions of ``schedule``, up to an expectation that is not met.
 
     Raises:
@@ -45,7 +52,7 @@ def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> Sequen
         AdapterFailed: if the adapter is at fault.
     """
     if isinstance(schedule, Schedule):
-        return schedule.actions
+        return PlayedActions(schedule.actions)
     unchecked = replace(setup, space=replace(setup.space, properties=(), rules=False))
     played = play_once(unchecked, _with_known_commands(schedule))
     if played.verdict == "inconclusive":
@@ -53,7 +60,8 @@ def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> Sequen
     run = played.replay.run
     healed = run.violation.begins if isinstance(run.violation, Stall) else len(run.moments)
     kept = (*run.moments[:healed], *filterfalse(_is_idle_timer, run.moments[healed:]))
-    return [moment.action for moment in kept]
+    unmet = played.reason if played.verdict == "unexpected" else ""
+    return PlayedActions([moment.action for moment in kept], unmet)
 
 
 def _is_idle_timer(moment: Moment[Any, Any, Any, Any]) -> bool:
@@ -63,38 +71,30 @@ def _is_idle_timer(moment: Moment[Any, Any, Any, Any]) -> bool:
     return is_same and isinstance(event, ContactLost | TransferTimeout)
 
 
-def address_on_core(pages: ExplorerPages, saved: SavedReport | TextSchedule) -> RunAddress:
-    """The address of a report's counterexample, or of a schedule on the core that its options name.
+def on_core(saved: SavedReport | TextSchedule) -> tuple[ClusterAddress, PlayedActions]:
+    """The cluster and the actions of a report, or of a schedule on the core that its options name.
 
     Raises:
         AddressError: if the core has no such option, or a step cannot be taken.
     """
-    actions: Sequence[SubjectAction]
     if isinstance(saved, SavedReport):
-        cluster, actions = cluster_of(saved.setup), saved.actions
-    else:
-        cluster, actions = _on_core(saved)
+        return cluster_of(saved.setup), PlayedActions(saved.actions)
     try:
-        return pages.address_of(cluster, actions)
-    except AddressError:
-        return pages.address_of(cluster.with_any_events(), actions)
-
-
-def _on_core(schedule: TextSchedule) -> tuple[ClusterAddress, Sequence[SubjectAction]]:
-    try:
-        _, bounds = mutant_adapter.configured(schedule.servers, schedule.options, schedule.voters)
+        _, bounds = mutant_adapter.configured(saved.servers, saved.options, saved.voters)
     except ValueError as error:
         raise AddressError(str(error)) from None
-    setup = setup_for(schedule, mutant_adapter.COMMAND, PAPER)
+    setup = setup_for(saved, mutant_adapter.COMMAND, PAPER)
     bounds = replace(bounds, max_writes=UNBOUNDED.max_writes)
-    if LEASES in schedule.manual and bounds.reads == "lease":
+    if LEASES in saved.manual and bounds.reads == "lease":
         bounds = replace(bounds, clocks="arbitrary")
+    played = on_adapter(saved, setup)
     actions = [
         each if isinstance(each, Occur) else replace(each, message=understood(each.message))
-        for each in on_adapter(schedule, setup)
+        for each in played.actions
     ]
-    core, mutant = NamedCore.among(schedule.options)
-    return cluster_of(replace(setup.space, bounds=bounds, core=core, mutant=mutant)), actions
+    core, mutant = NamedCore.among(saved.options)
+    cluster = cluster_of(replace(setup.space, bounds=bounds, core=core, mutant=mutant))
+    return cluster, played._replace(actions=actions)
 
 
 def why_not_shown(page: RunPage, name: str, explanation: str) -> str:
