@@ -294,5 +294,5 @@ def test_a_page_that_cannot_be_written_in_the_end_is_reported(
 
     monkeypatch.setattr(f"{write_verdict.__module__}.write_verdict", fail)
     page = tmp_path / "page.html"
-    assert run(["conform", *PLAYED, "--html", str(page), "--", *MISBEHAVING, "not-json"]) == 2
+    assert run(["conform", *PLAYED, "--html", str(page), "--", *MISBEHAVING, "not-json"]) == 3
     assert f"cannot write {page}: No space left" in capsys.readouterr().err

@@ -25,7 +25,7 @@ BOUNDS = (
     "timeout 1, request 1, timeout 3",
 )
 MODES = {
-    "played": (["--schedules", "mutants", "--workers", "1"], "shortening the run"),
+    "played": (["play", "--schedules", "mutants", "--workers", "1"], "shortening the run"),
     "explored": (["explore", *BOUNDS], "confirming what was found"),
 }
 BUG = ("--option", "bug=ignores-logs", "--", *TOY)

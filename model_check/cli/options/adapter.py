@@ -23,7 +23,9 @@ def option_pairs(
 ) -> tuple[tuple[str, str], ...]:
     """Parse ``--option NAME=VALUE``, and add the project file's options that it does not set."""
     pairs = [text.partition("=") for text in texts]
-    for name, equals, _ in pairs:
+    for name, equals, value in pairs:
+        if any("\ud800" <= each <= "\udfff" for each in name + value):
+            raise click.BadParameter(f"{name} has bytes that are no UTF-8, which JSON cannot hold")
         if not name or not equals:
             raise click.BadParameter("an option of an adapter looks like NAME=VALUE")
     return tuple(

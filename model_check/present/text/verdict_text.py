@@ -168,7 +168,7 @@ def note_on_unconfirmed(finding: Finding | None) -> Iterator[Note]:
         yield Note(
             f"{violation_clause(finding.violation)} after {len(finding.run.moments)} "
             f"actions, but there was no time to do it again on a fresh process, so it does not "
-            f"count: give it more --budget, or do it again with --save-schedule and "
+            f"count: let the check run longer, or do it again with --save-schedule and "
             "raft-ref conform replay"
         )
 

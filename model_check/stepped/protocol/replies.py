@@ -47,6 +47,7 @@ from model_check.stepped.protocol.settings import SettingPart, check_settings
 from model_check.stepped.protocol.simulation import ReturnedRun
 from model_check.stepped.protocol.states import StatePart
 from model_check.stepped.protocol.timers import TimerEffect, check_timeouts, majority_shares_timeout
+from model_check.stepped.protocol.unencodable import with_escaped_text
 from raft_ref import ClientRequest
 from raft_ref.event_kinds import EVENT_KINDS, EventKind
 from raft_ref.features import MEMBERSHIP, WITH_RULES
@@ -325,4 +326,5 @@ def looks_like_reply(line: bytes) -> bool:
     try:
         return "type" in msgspec.json.decode(line, type=dict[str, msgspec.Raw])
     except (msgspec.DecodeError, UnicodeError, RecursionError):
-        return False
+        escaped = with_escaped_text(line)
+        return escaped != line and looks_like_reply(escaped)

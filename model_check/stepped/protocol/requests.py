@@ -27,6 +27,7 @@ from model_check.stepped.protocol.replies import (
     SimulateOk,
 )
 from model_check.stepped.protocol.simulation import MixPart, SimulatedAction
+from model_check.stepped.protocol.unencodable import with_escaped_text
 from raft_ref.event_kinds import EnvironmentEvent
 
 PROTOCOL_VERSION: Literal[1] = 1
@@ -281,7 +282,10 @@ def _impossible(line: bytes, request: AnyRequest, reply_type: type) -> Impossibl
 
 
 def _strictly(line: bytes, request: AnyRequest) -> AnyReply:
-    reply = decode_strictly(line, _REPLIES)
+    try:
+        reply = decode_strictly(line, _REPLIES)
+    except AdapterProtocolError:
+        reply = decode_strictly(with_escaped_text(line), _REPLIES)
     if reply.in_reply_to != request.msg_id:
         raise AdapterProtocolError(
             f"expected the reply to request {request.msg_id}, got a reply to request "

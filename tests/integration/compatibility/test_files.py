@@ -157,8 +157,8 @@ def test_an_untrusted_checkpoint_starts_again_with_its_bounds(damage, note, monk
 def test_the_version_that_2b9d725_put_into_checkpoints_does_not_count():
     manifest = checkpoints.read_manifest(MANIFEST.parent)
     subject = manifest.subject | {"the version of raft-ref": "0.1.0"}
-    MANIFEST.unlink()
-    with checkpoints.opened(checkpoints.Checkpoints(MANIFEST.parent), subject) as directory:
+    anew = checkpoints.Checkpoints(MANIFEST.parent, restart=True)
+    with checkpoints.opened(anew, subject) as directory:
         directory.commit(manifest.position, manifest.logs)
     assert not has_note(RESUME.repeat(), "started again")
 
@@ -169,7 +169,7 @@ def test_without_a_manifest_the_bounds_must_be_given_again(change, enter, capsys
     MANIFEST.write_bytes(MANIFEST.read_bytes().replace(*change))
     assert run(RESUME.command.split()) == 2
     assert "repeat its options" in capsys.readouterr().err
-    again = RESUME._replace(command=f"{RESUME.command} --servers 2 --restarts")
+    again = RESUME._replace(command=f"{RESUME.command} --max-term 1 --servers 2 --restarts")
     assert has_note(again.repeat(), "started again")
 
 
