@@ -21,13 +21,13 @@ class Request:
 def call(peer, method, **arguments):
     connection = socket.create_connection(("127.0.0.1", 9000 + peer))
     connection.sendall(pickle.dumps(Request(method, arguments)))
-    return pickle.loads(connection.recv(65536))  # noqa: S301
+    return pickle.load(connection.makefile("rb"))  # noqa: S301
 
 
 def listen():
     while True:
         connection, _ = listener.accept()
-        request = pickle.loads(connection.recv(65536))  # noqa: S301
+        request = pickle.load(connection.makefile("rb"))  # noqa: S301
         connection.sendall(pickle.dumps(getattr(node, request.method)(**request.arguments)))
 
 
