@@ -24,7 +24,7 @@ from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
 from model_check.cli.output import WithSpeed
 from model_check.kernel.deadline import OutOfTime
-from model_check.targets.errors import TargetError, WriteDenied
+from model_check.targets.errors import AdapterError, TargetError
 from raft_ref.entry.github import annotate_failure
 from raft_ref.files.text import abridged
 
@@ -118,7 +118,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         complain(f"raft-ref: {error.format_message()}")
     except TargetError as error:
         complain(f"raft-ref: {error}", notes=getattr(error, "__notes__", ()))
-        if isinstance(error, WriteDenied):
+        if isinstance(error, AdapterError):
             return EXIT_CODES["adapter-failed"]
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results
         reason = interrupt.__cause__ if isinstance(interrupt, click.Abort) else interrupt

@@ -11,5 +11,9 @@ class UnknownBase(TargetError):
     """The value of ``--against`` names no base, or one that cannot be read."""
 
 
-class WriteDenied(TargetError):
+class AdapterError(TargetError):
+    """Code of the user's has failed while it ran, which has an exit code of its own."""
+
+
+class WriteDenied(AdapterError):
     """A build has failed, since it was not allowed to write outside its copy."""

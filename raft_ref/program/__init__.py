@@ -14,7 +14,10 @@ __all__ = ["Program", "State"]
 
 
 class State(NamedTuple):
-    """A server's state at one moment. Leave out any part that the server does not tell."""
+    """A server's state at one moment. Leave out any part that the server does not tell.
+
+    A library's own types, such as a subclass of `int` or an enum of roles, need no conversion.
+    """
 
     term: int | None = None
     role: str | bool | None = None
@@ -82,6 +85,15 @@ class Program:
 
         It runs in the project's directory. This method may first write files, or run other
         programs. All of that stays on this server's machine.
+        """
+        raise NotImplementedError
+
+    def set_up_cluster(self) -> None:
+        """Initialise the cluster, join its members or create a table, and return once that lasts.
+
+        It runs at server 1 when the members listen, before any client or fault, and reaches the
+        others by `hosts`. After an exception it is called again, since no leader may be elected
+        yet. So skip the parts that are done. A server that exits meanwhile is started again.
         """
         raise NotImplementedError
 

@@ -19,8 +19,9 @@ from _thread import start_new_thread
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NoReturn
 
-from raft_ref.program import Program, State
-from raft_ref.program.settings import AdapterMistake, defines, description, load_program, require
+from raft_ref.program import Program, State, values
+from raft_ref.program.settings import defines, description, load_program
+from raft_ref.program.values import AdapterMistake, plain, require
 
 _SUPERVISOR = 3
 _DIR = "/raft-ref/data"
@@ -38,9 +39,9 @@ _METHODS = {
     "call": "take_snapshot",
     "add": "add_server",
     "remove": "remove_server",
+    "set-up": "set_up_cluster",
 }
 """The method for each part of an adapter, by the world's name."""
-_ROLES = {"pre": "pre-candidate", "cand": "candidate", "lead": "leader", "follow": "follower"}
 _MISTAKES = AdapterMistake, NameError, ImportError, NotImplementedError
 """The exceptions that a fault of the cluster does not explain."""
 _OWN_MISTAKES = AttributeError, TypeError
@@ -86,13 +87,24 @@ def _is_from_a_library(error: BaseException) -> bool:
     return any(outer) and not innermost
 
 
-def _give_up(error: BaseException) -> NoReturn:
-    """End the check with an error in the adapter, and its line."""
+def _is_mistake(error: BaseException) -> bool:
+    """Return whether no state of the cluster explains ``error``."""
+    is_own = isinstance(error, _OWN_MISTAKES) and not _is_from_a_library(error)
+    return is_own or isinstance(error, _MISTAKES)
+
+
+def _described(error: BaseException) -> str:
+    """Return an error of the adapter in words, with its line."""
     place = ["", *filter(None, _places(error))][-1]
     kind = "" if isinstance(error, AdapterMistake) else f"{type(error).__name__}: "
     is_missing = isinstance(error, ModuleNotFoundError)
     remedy = ": install it with the Python that runs raft-ref" * is_missing
-    os.write(2, f"\nthe adapter is wrong: {kind}{error}{place}{remedy}\n".encode())
+    return f"{kind}{error}{place}{remedy}"
+
+
+def _give_up(error: BaseException) -> NoReturn:
+    """End the check with an error in the adapter."""
+    os.write(2, f"\nthe adapter is wrong: {_described(error)}\n".encode())
     os._exit(1)
 
 
@@ -103,7 +115,8 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
     adapter.hosts = {int(number): host for number, host in setup["Addresses"].items()}
     adapter.host, adapter.dir = adapter.hosts[adapter.id], _DIR
     adapter.options, adapter.environment = setup["Options"] or {}, dict(os.environ)
-    adapter.timeout = _CALL_TIMEOUT * program.election_timeout
+    adapter.election_timeout = plain(program.election_timeout)
+    adapter.timeout = _CALL_TIMEOUT * adapter.election_timeout
     socket.setdefaulttimeout(adapter.timeout)
 
     def snapshot_threshold() -> int:
@@ -116,11 +129,11 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
         isinstance(command, list | tuple) and command,
         f"command returns {command!r}: return a list of the program and its arguments",
     )
-    name, *arguments = map(str, command)
+    name, *arguments = map(values.word, command)
     has = [part for part, method in _METHODS.items() if defines(program, method)]
     _report(
         Command=[shutil.which(name, path=adapter.environment.get("PATH")) or name, *arguments],
-        Env=[f"{name}={value}" for name, value in adapter.environment.items()],
+        Env=[f"{name}={values.word(value)}" for name, value in adapter.environment.items()],
         Started={"Has": has, "Calls": ["snapshot"] * ("call" in has)},
     )
     return adapter
@@ -132,7 +145,9 @@ def _serve(adapter: Program, lines: Iterable[bytes]) -> None:
 
     def work() -> None:
         while True:
-            _answer(adapter, json.loads(requests.get()))
+            request = json.loads(requests.get())
+            outcome = (_set_up if request["Kind"] == "set-up" else _answer)(adapter, request)
+            _report(Answer={"ID": request.get("ID", 0), **outcome})
             idle.append(None)
 
     if defines(type(adapter), "state"):
@@ -149,15 +164,40 @@ def _attempt(call: Callable[[], str]) -> dict[str, object]:
     """Return the outcome of a call, as the fields of a ``protocol.Answer``."""
     try:
         return {"Value": call()}
-    except _MISTAKES as error:
-        _give_up(error)
     except BaseException as error:
-        if isinstance(error, _OWN_MISTAKES) and not _is_from_a_library(error):
+        if _is_mistake(error):
             _give_up(error)
         return {"HasFailed": True, "Error": f"{type(error).__name__}: {error}"}
 
 
-def _answer(adapter: Program, request: dict[str, Any]) -> None:
+def _set_up(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
+    """Repeat the adapter's step until it returns or its time is over, and return the outcome."""
+    end, errors = time.monotonic() + request["Timeout"] / 1e9, list[str]()
+    while time.monotonic() < end:
+        try:
+            _require_no_result(adapter, "set_up_cluster")
+        except BaseException as error:
+            errors.append(_described(error))
+            if _is_mistake(error):
+                break
+            time.sleep(adapter.election_timeout / 2)
+        else:
+            return {}
+    # The first error may be the cause of all later ones, or only have come too early.
+    *earlier, last = {it: None for it in errors if it != errors[-1]} | {errors[-1]: None}
+    shown = "; then with ".join([*earlier[: _SHOWN_ERRORS - 1], last])
+    return {"HasFailed": True, "Error": f"fails with {shown}"}
+
+
+def _require_no_result(adapter: Program, method: str, *arguments: object) -> None:
+    """Call a method. One that returns False or an answer for an error would hide a failure."""
+    result = getattr(adapter, method)(*arguments)
+    require(
+        result is None, f"{method} returns {result!r:.60}: return nothing, and raise at an error"
+    )
+
+
+def _answer(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
     kind, key, value = request["Kind"], request.get("Key", ""), request.get("Value", "")
     arguments = {
         "write": (key, value),
@@ -168,29 +208,20 @@ def _answer(adapter: Program, request: dict[str, Any]) -> None:
 
     def call() -> str:
         method = _METHODS[kind]
+        if kind not in ("cas", "read-all", "read", "local"):
+            _require_no_result(adapter, method, *arguments)
+            return ""
         result = getattr(adapter, method)(*arguments)
         if kind == "cas":
-            require(type(result) is bool, f"{method} returns {result!r}: return True or False")
-            return value[: len("v0000")] if result else ""
+            is_set = plain(result)
+            require(type(is_set) is bool, f"{method} returns {result!r}: return True or False")
+            return value[: len("v0000")] if is_set else ""
         if kind == "read-all":
-            return ",".join(re.findall(r"v\d{4}", " ".join(_text(method, it) for it in result)))
-        if kind in ("read", "local"):
-            return _text(method, result)
-        # An adapter that returns False or an answer for an error would acknowledge a failed write.
-        require(
-            result is None,
-            f"{method} returns {result!r:.60}: return nothing, and raise at an error",
-        )
-        return ""
+            texts = (values.text(method, it) for it in result)
+            return ",".join(re.findall(r"v\d{4}", " ".join(texts)))
+        return values.text(method, result)
 
-    _report(Answer={"ID": request.get("ID", 0), **_attempt(call)})
-
-
-def _text(method: str, value: object) -> str:
-    if isinstance(value, bytes):
-        return value.decode("utf-8", "replace")
-    require(isinstance(value, str | None), f"{method} returns {value!r:.60}: return a text or None")
-    return str(value or "")
+    return _attempt(call)
 
 
 def _sample(adapter: Program) -> None:
@@ -200,11 +231,8 @@ def _sample(adapter: Program) -> None:
     def sample() -> str:
         state = adapter.state()
         require(isinstance(state, State), f"state returns {state!r:.60}: return a State")
-        for name, number in ("term", state.term), ("commit", state.commit):
-            require(
-                number is None or type(number) is int, f"State.{name} is {number!r}: give an int"
-            )
-        report({"term": state.term, "role": _role(state.role), "commit": state.commit})
+        term, commit = values.number("term", state.term), values.number("commit", state.commit)
+        report({"term": term, "role": values.role(state.role), "commit": commit})
         return ""
 
     def report(parts: dict[str, object]) -> None:
@@ -219,16 +247,3 @@ def _sample(adapter: Program) -> None:
         elif error and not known and error not in errors and len(errors) < _SHOWN_ERRORS:
             errors.add(error)
             os.write(2, f"the adapter's state raises {error}\n".encode())
-
-
-def _role(role: str | bool | None) -> str | None:
-    """Return the world's name of a role.
-
-    >>> _role("StatePreCandidate"), _role("LEADER"), _role(False), _role("learner")
-    ('pre-candidate', 'leader', 'other', 'other')
-    """
-    if isinstance(role, bool):
-        return "leader" if role else "other"  # it may be a candidate
-    name = re.sub("^(raft)?_?(state|role)?_?", "", str(role).lower())
-    fitting = (known for start, known in _ROLES.items() if name.startswith(start))
-    return None if role is None else next(fitting, "other")

@@ -9,6 +9,7 @@ from difflib import get_close_matches
 from inspect import iscoroutinefunction
 
 from raft_ref.program import Program
+from raft_ref.program.values import AdapterMistake, plain, require
 
 FAULTS = (
     "restarts",
@@ -34,16 +35,6 @@ DISK_FAULTS = (
 )
 """Both lists have the order of their bits in the Go package ``protocol``."""
 _MOST_SERVERS = 15
-
-
-class AdapterMistake(Exception):
-    """The adapter is wrong. The message says what to do."""
-
-
-def require(holds: object, problem: str) -> None:
-    """Raise `AdapterMistake` unless a condition ``holds``."""
-    if not holds:
-        raise AdapterMistake(problem)
 
 
 def load_program(path: str) -> type[Program]:
@@ -78,17 +69,17 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         require(defines(program, method), f"{program.__name__} has no method {method}: add it")
     for name in (it for it in vars(Program) if iscoroutinefunction(getattr(program, it, None))):
         raise AdapterMistake(f"{name} is async: make it a plain method, which may call asyncio.run")
-    timeout = getattr(program, "election_timeout", None)
+    timeout = plain(getattr(program, "election_timeout", None))
     require(
         isinstance(timeout, int | float) and 0.001 <= timeout <= 60,
         f"election_timeout is {timeout!r}: give your Raft's longest one in seconds, up to 60",
     )
-    size, spares = program.servers or usual_size, program.spares
+    size, spares = plain(program.servers) or usual_size, plain(program.spares)
     require(
         type(size) is type(spares) is int and 0 < size <= size + spares <= _MOST_SERVERS,
         f"servers is {size!r}, and spares {spares!r}: give at most {_MOST_SERVERS} in all",
     )
-    drift: object = program.clock_drift
+    drift = plain(program.clock_drift)
     require(
         isinstance(drift, int | float) and 0 <= drift <= 0.5,
         f"clock_drift is {drift!r}: give a share from 0 to 0.5, such as 0.05",
@@ -101,17 +92,19 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         for missing in sorted(needs.get(fault, set()).intersection(program.without)):
             raise AdapterMistake(f"{fault} needs {missing}: remove one of them")
     return {
-        "ElectionTimeout": round(program.election_timeout * 1e9),
+        "ElectionTimeout": round(timeout * 1e9),
         "Members": [*range(1, size + 1)],
         "Spares": [*range(size + 1, size + spares + 1)],
         "Addresses": {number: f"10.0.0.{number}" for number in range(1, size + spares + 1)},
         "Without": without,
         "DiskFaults": disk_faults,
-        "ClockDrift": program.clock_drift,
+        "ClockDrift": drift,
         "AtLeastOnce": bool(program.at_least_once),
         "DoubtsStates": not program.exact_states,
         "ForceRestarts": bool(program.force_restarts),
         "IgnoreMessages": bool(program.ignore_messages),
+        "IsProgram": True,
+        "HasSetUp": defines(program, "set_up_cluster"),
     }
 
 

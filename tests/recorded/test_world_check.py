@@ -157,13 +157,22 @@ def test_the_adapter_is_tested_without_faults(answer):
     ("given", "error"),
     [
         (GivenRun(Script(0), [("refused", '"main.go:7 opens\\na real socket"')]), "a real socket"),
-        (GivenRun(Script(0), [], "panic: in the world"), "has ended with code 0 (panic: in the"),
+        (GivenRun(Script(0), [], "fatal error: out of memory"), "check the free memory"),
     ],
 )
 def test_a_fault_of_the_setup_is_an_error_and_no_finding(given, error, world, capsys):
     world(other=given)
     assert run(shlex.split(CONFORM)) == 2
     assert error in flat(capsys.readouterr().err)
+
+
+def test_a_panic_of_the_world_is_an_internal_error_whatever_a_server_has_printed(world):
+    printed = (
+        "[1.000 ms server 1] out of memory\npanic: invalid argument to IntN\n\tworld/aims.go:7"
+    )
+    world(other=GivenRun(Script(0), [], printed))
+    with pytest.raises(RuntimeError, match=r"code 0:\npanic: invalid .*\n\tworld/aims\.go:7$"):
+        run(shlex.split(CONFORM))
 
 
 def test_a_run_that_does_not_repeat_is_reported(world, answer, report):

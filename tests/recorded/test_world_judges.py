@@ -669,6 +669,26 @@ def test_a_crash_may_split_a_batch(tmp_path):
     assert not run.apply(1, "1:v0001 1:v0002 2:v0004").judged(tmp_path).found
 
 
+def test_a_bare_flag_shows_a_leader_unless_it_may_have_won_an_earlier_term(found):
+    def two_leaders(term):
+        run = WorldNotes().state(1, term=0, role="other").state(1, term=1, role="leader")
+        for server in (2, 3):
+            run.state(server, term=1, role="other").state(server, term=term, role="leader")
+        return [it.partition("/")[0] for it in found(run)]
+
+    assert (two_leaders(2), two_leaders(3)) == (["ElectionSafety"], [])
+
+
+@pytest.mark.parametrize("is_set_up", [False, True])
+def test_a_first_voter_may_lead_alone_while_the_cluster_is_set_up(is_set_up, tmp_path):
+    script = Script()
+    script.vote(0, 1, term=1, granted=False)
+    script.append(0, 1, 1, (0, 0), [1, 1], commit=2)
+    run = WorldNotes(script).note("set_up", line=len(script.records) * is_set_up)
+    judged = run.judged(tmp_path)
+    assert (not judged.found, "voters" in judged.world.warnings) == (is_set_up, is_set_up)
+
+
 def test_a_leader_of_term_0_shows_by_its_first_entry(tmp_path):
     run = WorldNotes().state(1, term=0, role="leader", log="0").state(2, term=0, role="leader")
     assert "ElectionSafety" not in run.judged(tmp_path).world.checks

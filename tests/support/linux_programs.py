@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import platform
 import shutil
 import sys
 from collections.abc import Iterable, Iterator, Mapping
@@ -9,13 +10,21 @@ from itertools import chain, islice
 from pathlib import Path
 from textwrap import dedent
 
+import pytest
+
+from model_check.adapters import SOURCES
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.planning import seeds_from
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.scenes import scene_seeds
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import read_project
-from tests.support.edits import TextEdit
+from tests.support.edits import TextEdit, edits_in
+
+needs_supervisor = pytest.mark.skipif(
+    (sys.platform, platform.machine()) != ("linux", "x86_64") or not shutil.which("go"),
+    reason="needs go, on Linux for x86-64",
+)
 
 
 def program_harness(
@@ -34,6 +43,15 @@ def program_harness(
     project = read_project(folder / "raft-ref.toml")
     build_project(project, print)
     return Harness(project.command, is_world=True, is_program=True).with_profile(None)
+
+
+def example_harness(folder: Path, *changes: str | tuple[str, str, str]) -> Harness:
+    """Build the example of ``adapter new --program``. A change is a name in ``example_edits.toml``,
+    or a file with an old and a new text."""
+    named = edits_in(Path(__file__).parents[1] / "integration/programs/example_edits.toml")
+    edits = (named[it] if isinstance(it, str) else [TextEdit(*it)] for it in changes)
+    files = (SOURCES / "templates/program").glob("*.py")
+    return program_harness(folder, files, edits=chain(*edits))
 
 
 def runs_of(

@@ -1,8 +1,11 @@
 """A project with ``program = true``, as far as it needs no supervisor."""
 
+import json
 import sys
+from enum import IntEnum
 from pathlib import Path
 
+import numpy as np
 import pytest
 import yaml
 
@@ -107,6 +110,15 @@ def test_the_settings_describe_the_cluster():
 def test_a_wrong_setting_is_named(settings, problem):
     with pytest.raises(AdapterMistake, match=problem):
         description(program(**settings), 3)
+
+
+def test_a_setting_may_have_a_type_of_a_library():
+    wrapped = program(
+        servers=np.int64(1), spares=IntEnum("Size", "ONE").ONE, election_timeout=np.float32(0.5)
+    )
+    assert json.dumps(description(wrapped, 3)) == json.dumps(
+        description(program(servers=1, spares=1, election_timeout=0.5), 3)
+    )
 
 
 def test_an_adapter_needs_a_class_of_its_own():

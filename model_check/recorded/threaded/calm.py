@@ -114,8 +114,10 @@ def _calm_run(
     if harness.is_program and not (control or run.reached.get("committed entries")):
         # A wrong flag or port explains this far more often than a bug of the Raft.
         for stall in (harness.worded(it.summary) for it in run.found if it.rule == PROGRESS):
-            reason = f"no write succeeds: {stall}. Check the adapter's command and its write"
-            raise with_last_lines(reason, ended)
+            advice = (
+                "Check the adapter's command and its write, and whether it needs set_up_cluster"
+            )
+            raise with_last_lines(RefusedSettings, f"no write succeeds: {stall}. {advice}", ended)
     if harness.is_program and not (control or any(notes_of(StateNote, read_notes(ended.noted)))):
         for failure in re.findall("the adapter's state raises .*", ended.output())[-1:]:
             raise RefusedSettings(f"{failure}, and never returns: correct or delete that method")

@@ -16,14 +16,13 @@ from msgspec.structs import replace
 from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.runs import start_run
+from model_check.recorded.threaded.runs import RefusedSettings, start_run
 from model_check.recorded.threaded.sources import STALE_READ, RunFinding
 from model_check.recorded.threaded.world.effects import LOST_WRITE
 from model_check.recorded.threaded.world.judges import judge_run
 from model_check.recorded.threaded.world.notes import StateNote, notes_of, read_notes
 from model_check.recorded.threaded.world.scope import CheckScope
 from model_check.recorded.threaded.world.states import StateJudge
-from model_check.targets.errors import TargetError
 
 MOST_ATTEMPTS = 8
 """The most runs for one control. By chance, the same servers may lead the same terms twice."""
@@ -73,7 +72,7 @@ def _findings(harness: Harness, options: Mapping[str, str], name: str) -> Iterat
     settings, samples = {"OUTPUT": 0, "CONTROL": name}, list[StateNote]()
     for seed in range(MOST_ATTEMPTS):
         # The damage may look like a mistake of the adapter. Such a run shows nothing.
-        with TemporaryDirectory(prefix="raft-ref-runs-") as folder, suppress(TargetError):
+        with TemporaryDirectory(prefix="raft-ref-runs-") as folder, suppress(RefusedSettings):
             spec = RunSpec(seed=seed, is_calm=True)
             ended = start_run(harness, spec, Path(folder), options, settings=settings)
             run = judge_run(ended, harness, Path(folder, "history"))

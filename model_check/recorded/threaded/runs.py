@@ -12,6 +12,7 @@ promise corrupts nothing.
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -49,7 +50,7 @@ from model_check.recorded.threaded.world.judges import WorldRun, judge_run
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.recorded.wire.files import check_wire_file
-from model_check.targets.errors import TargetError
+from model_check.targets.errors import AdapterError, TargetError
 from model_check.targets.known_bugs import dependency_bugs
 from raft_ref.files.text import abridged, printable
 
@@ -61,7 +62,8 @@ _FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 request on, the wire suggests a consequence that may not exist."""
 _WORDED = "item", "aim", "event", "world"
 """The kinds of notes whose texts the user reads, other than in a finding."""
-_LAST_LINES = 6
+_OUTPUT_LINE = re.compile(r"(?m)^\[[\d.]+ ms server (?P<server>\d+)\] .*\S.*")
+_LAST_LINES = 5
 _SETTINGS_BITS = 40
 """The number of low bits of a seed from which a harness draws its settings."""
 
@@ -143,6 +145,7 @@ def start_run(
 
     Raises:
         RefusedSettings: if the harness does not take the options, or the world the adapter.
+        AdapterError: if the adapter cannot set up the cluster.
     """
     binary, *arguments = harness.command
     program = ClusterProgram(
@@ -177,19 +180,30 @@ def start_run(
         raise BadSchedule(msgspec.json.decode(text))
     for text in ended.notes.get("refused", ()):
         reason = harness.worded(msgspec.json.decode(text) if text.startswith('"') else text)
-        raise with_last_lines(reason, ended) if NOT_LISTENED in reason else RefusedSettings(reason)
+        if NOT_LISTENED in reason:
+            raise with_last_lines(RefusedSettings, reason, ended)
+        raise RefusedSettings(reason)
+    for text in ended.notes.get("set_up_failed", ()):
+        if variables.get("OUTPUT") == 0:  # the same run fails again, and keeps the output
+            start_run(harness, spec, work_directory, options, schedule, variables | {"OUTPUT": 1})
+        problem = printable(" ".join(msgspec.json.decode(text).split()))
+        reason = f"with seed {spec.seed}, the adapter's set_up_cluster {abridged(problem, 800)}"
+        raise with_last_lines(AdapterError, reason, ended)
     if harness.is_program:
         noted = [(kind, harness.worded(it) if kind in _WORDED else it) for kind, it in ended.noted]
         return replace(ended, noted=noted)
     return ended
 
 
-def with_last_lines(reason: str, ended: EndedRun) -> RefusedSettings:
-    """Return a refusal for this ``reason``, whose notes are the servers' last output."""
-    refusal = RefusedSettings(f"{reason}. The servers' last output:")
-    for line in ended.output().splitlines()[-_LAST_LINES:] or ["none"]:
-        refusal.add_note(f"  {abridged(printable(line), 200)}")
-    return refusal
+def with_last_lines(kind: type[TargetError], reason: str, ended: EndedRun) -> TargetError:
+    """Return an error for this ``reason``, whose notes are the last output of each server."""
+    error, last = kind(f"{reason}. The servers' last output:"), dict[str, list[str]]()
+    for line in _OUTPUT_LINE.finditer(ended.output()):
+        last.setdefault(line["server"], []).append(line[0])
+    shown = [line for server in sorted(last, key=int) for line in last[server][-_LAST_LINES:]]
+    for text in shown or ["none"]:
+        error.add_note(f"  {abridged(printable(text), 300)}")
+    return error
 
 
 def _worded(finding: RunFinding, harness: Harness) -> RunFinding:

@@ -142,7 +142,7 @@ def test_a_loose_crash_follows_the_leader_and_its_write_and_is_noted_as_a_plain_
     for made in islice((it for it in runs if leader_of(it) != 1), 3):
         *_, noted = made.world.schedule.items
         assert noted["servers"] == [leader_of(made)]
-        assert made.world.aims[-1].text.endswith("had just written to store/raft.log")
+        assert made.world.aims[-1].text == "had just written to store/raft.log"
         assert "aim" not in noted
         again = play("", made.world.schedule.items, made.seed, made.world.schedule.end)
         assert again.world.records == made.world.records

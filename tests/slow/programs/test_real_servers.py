@@ -67,6 +67,15 @@ def test_a_server_without_syncs_loses_a_write_in_a_short_story(name, tmp_path, m
     assert re.search(r"story 3 servers, [123] faults?", answer)
 
 
+def test_etcd_passes_with_members_that_are_added_one_by_one(tmp_path, monkeypatch, capsys):
+    harness = built("etcd", SERVERS["etcd"], tmp_path)
+    for made in runs_of(harness, tmp_path, 40, {"join": "yes"}):
+        assert (made.findings, made.inconclusive_reason) == ([], ""), made.seed
+    monkeypatch.chdir(tmp_path / "etcd")
+    assert run(["adapter", "test", "--option=join=yes"]) == 0
+    assert "on purpose: a lost entry" in flat(capsys.readouterr().out)
+
+
 def test_ratis_reads_at_a_deposed_leader_that_has_confirmed_its_commit_index_before(tmp_path):
     """A true bug of 3.1.3: ``ReadIndexHeartbeats`` sends none for an index that it has seen."""
     harness = built("ratis", SERVERS["ratis"], tmp_path)

@@ -160,6 +160,7 @@ func (p *Process) spawn() (err error) {
 	files := []uintptr{closed, uintptr(theirs[2]), uintptr(theirs[2]), uintptr(theirs[0]), uintptr(theirs[1])}
 	p.pid, err = syscall.ForkExec(program, p.options.Command, &syscall.ProcAttr{
 		Dir: p.options.Dir, Env: append(slices.Clip(p.options.Env), variable+"=1"), Files: files,
+		Sys: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL},
 	})
 	return err
 }

@@ -13,6 +13,8 @@ import (
 const (
 	SlowApply = "slow" // lets each command keep the state machine busy for up to Timeout
 	StepClock = "step" // adds Timeout, which may be negative, to the time of day
+	// SetUp forms the cluster, and may be repeated until Timeout. It is also a part of an adapter.
+	SetUp = "set-up"
 
 	Write   = "write"
 	Propose = "propose"
@@ -105,6 +107,8 @@ type Description struct {
 	DurableMachine, RecoversFromErrors, RepairsDamage, IgnoreMessages, BarePOSIX, AtLeastOnce bool
 	// DoubtsStates says that a sample may mix older and newer values, as the status page of a program may.
 	DoubtsStates bool `json:",omitempty"`
+	// IsProgram marks the supervisor. Only a program's adapter may have the step SetUp.
+	IsProgram, HasSetUp bool `json:",omitempty"`
 }
 
 // Faults is a set of kinds of faults.

@@ -34,6 +34,8 @@ const (
 	clientID = 999
 	// parkedRegisters is the address at which the fork server has the registers for its copies.
 	parkedRegisters = scratch + page
+	// watchedWorld is the address of its struct pollfd for the end of the world's process.
+	watchedWorld = parkedRegisters + page/2
 )
 
 var (
@@ -107,7 +109,9 @@ func forkServer(dir string, command []string) (pid int) {
 			link.Fail("the adapter starts a thread while it is imported: create its clients in its methods")
 		}
 		put(t.process, parkedRegisters, t.regs)
-		t.inject("prctl", allowTracer, uint64(raw(syscall.SYS_GETPPID)))
+		world := uint64(raw(syscall.SYS_GETPPID))
+		t.inject("prctl", allowTracer, world)
+		put(t.process, watchedWorld, int32(t.inject("pidfd_open", world)), int32(pollIn))
 		t.inject("prctl", syscall.PR_SET_PDEATHSIG, 0)
 		t.park()
 		parked <- t.pid
@@ -119,10 +123,10 @@ func forkServer(dir string, command []string) (pid int) {
 	return pid
 }
 
-// park stops tracing the fork server. The world kills it. Failing that, it crashes after a sleep that outlasts any run.
+// park stops tracing the fork server. The world kills it. If the world dies first, it wakes up, and crashes.
 func (t *thread) park() {
-	put(t.process, scratch, syscall.Timespec{Sec: 1000})
-	t.jump("nanosleep", scratch)
+	const longestRun = 1_000_000 // in milliseconds
+	t.jump("poll", watchedWorld, 1, longestRun)
 	check(syscall.PtraceDetach(t.tid))
 	delete(threads, t.tid)
 }

@@ -50,7 +50,8 @@ func (p *planner) forgetAll() {
 	for _, s := range w.servers {
 		w.start(s)
 	}
-	if p.warmUp() {
+	w.setUpCluster()
+	if p.findLeader(); p.warmUp() {
 		p.call(p.leader, atOnce, item{Kind: protocol.Read, Key: key})
 		p.changeLeaders()
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"raftref/goroutines/link"
+	"raftref/goroutines/protocol"
 	"raftref/goroutines/scheduler"
 )
 
@@ -42,6 +43,10 @@ var logTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
 
 func (w *world) exited(s *server, ending link.Ending) {
 	ending.Message = logTime.ReplaceAllString(ending.Message, "")
+	if w.isSettingUp && w.has[protocol.SetUp] {
+		w.exitedInSetUp(s, ending.Message)
+		return
+	}
 	kind := ifElse(w.isStarting(s.life, ending), "start", "exit")
 	// Before the first commit, a peer may not have started yet.
 	mayMissPeer := w.hasLostPeer(s, ending.Message) && (w.hasInjected || !w.hasCommitted)

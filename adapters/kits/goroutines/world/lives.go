@@ -46,6 +46,9 @@ type server struct {
 	looks      int
 	lastChange disk.Change // as far as its files are watched
 	changedAt  time.Duration
+	// emptyFile is its newest file, until that is written, renamed or removed.
+	emptyFile string
+	createdAt time.Duration
 	health
 }
 
@@ -278,7 +281,9 @@ func (w *world) stop(s *server, event string) {
 		w.noteCondition("bare POSIX")
 	}
 	for _, loss := range losses {
-		note("loss", object{"server": s.id, "life": s.lives, "at": now(), "file": loss.File, "form": formOf(loss.File)})
+		note("loss", object{
+			"server": s.id, "life": s.lives, "at": now(), "file": loss.File, "form": formOf(loss.File), "text": disk.Losses{loss}.String(),
+		})
 	}
 	if len(losses) > 0 {
 		w.noteCondition("lost write")
@@ -291,6 +296,8 @@ func (w *world) ended(s *server, ending link.Ending) {
 	switch {
 	case ending.Kind == link.Refused:
 		w.refuse("%s", refusalText(ending))
+	case (ending.Kind == link.Panic || ending.Kind == link.Fatal) && slices.ContainsFunc(ending.Stack, isOfSupervisor):
+		panic("the supervisor has crashed:\n" + ending.Output)
 	case (s.life.hasDiskError || s.isDamaged) && slices.Contains([]link.Kind{link.Exit, link.Panic, link.Fatal}, ending.Kind):
 		w.stopped(s, ending)
 	case ending.Kind == link.Exit:
@@ -306,6 +313,10 @@ func (w *world) ended(s *server, ending link.Ending) {
 	default:
 		w.fail(s, "panic", ending)
 	}
+}
+
+func isOfSupervisor(frame scheduler.Frame) bool {
+	return strings.HasPrefix(frame.Function, "raftref/goroutines/supervisor.")
 }
 
 // recovered handles a panic that a server has recovered. If the server then ends, that is the finding.

@@ -41,6 +41,11 @@ func (w *world) seeFileChange(s *server, change disk.Change) {
 		s.lastChange, s.changedAt = change, now()
 		onStep(s, verb+formOf(change.File))
 	}
+	if change.Kind == disk.Create {
+		s.emptyFile, s.createdAt = change.File, now()
+	} else if change.File == s.emptyFile && change.Kind < disk.Sync || change.Kind == disk.Rename {
+		s.emptyFile = ""
+	}
 	w.planner.afterFileChange(s, change)
 }
 
@@ -48,7 +53,7 @@ func (w *world) seeFileChange(s *server, change disk.Change) {
 func (w *world) takeAim(it *item) object {
 	// Any server may forward a write, so answers alone show no leader.
 	leaders := w.those(func(s *server) bool { return s.isUp() && s.life.seemsLeader && (s.life.role != "" || w.hasDecoded) })
-	found, text := aim{Leader: ids(leaders...)}, ""
+	found, text, file := aim{Leader: ids(leaders...)}, "", ""
 	if it.Aim != nil && len(it.Aim.Leader) == 1 && len(leaders) == 1 {
 		w.cast(it.Aim.Leader[0], leaders[0])
 	}
@@ -56,13 +61,21 @@ func (w *world) takeAim(it *item) object {
 		if s := w.standIn(id); it.Aim != nil && s != nil {
 			it.Servers[i] = s.id
 		}
-		if s := w.server(it.Servers[i]); (it.Kind == kill || it.Kind == power) && s != nil && s.changedAt > max(0, now()-time.Microsecond) {
-			verb, file := stepVerbs[s.lastChange.Kind], s.lastChange.File
-			found.Step, text = verb+formOf(file), serverNames(ids(s))+" had just "+verb+file
+		s := w.server(it.Servers[i])
+		if it.Kind != kill && it.Kind != power || s == nil {
+			continue
+		}
+		if verb := stepVerbs[s.lastChange.Kind]; s.changedAt > max(0, now()-time.Microsecond) {
+			file = s.lastChange.File
+			found.Step, text = verb+formOf(file), "had just "+verb+file
+		}
+		// A file that is still empty says more than the sync of its directory, which may take a while.
+		if s.emptyFile != "" && now()-s.createdAt < w.unit/10 && (text == "" || s.lastChange.Kind >= disk.Sync) {
+			file, text = s.emptyFile, "had just "+stepVerbs[disk.Create]+s.emptyFile
 		}
 	}
 	it.Aim, w.spared = nil, it.Spares
-	return object{"aim": found, "text": text}
+	return object{"aim": found, "text": text, "file": file}
 }
 
 func (w *world) standIn(id int) *server { return cmp.Or(standIns[id], w.server(id)) }

@@ -33,6 +33,7 @@
 //
 //	clock.go     timed actions, and streams of random numbers
 //	lives.go     starts and ends processes, with exits.go and settling.go; reports.go takes their reports
+//	setup.go     lets the adapter form the cluster
 //	schedule.go  the items; faults.go, clocks.go, upgrades.go, clients.go and members.go carry them out
 //	choices.go   the items for what Linux leaves open, such as the order of a directory
 //	loose.go     items that follow the leader, while a run is shortened
@@ -87,6 +88,7 @@ type world struct {
 	settling
 	minority
 	lateSnapshots
+	setUp
 	// firstProbe is the number of the first write that shows the current recovery.
 	firstProbe int
 	// traffic counts the packets of the current step of the fault-free phase.
@@ -124,6 +126,7 @@ func main() {
 		}
 	}
 	w.startCluster()
+	w.setUpCluster()
 	if path := steering.Setting("SCHEDULE"); path != "" {
 		w.replay(path)
 	} else {

@@ -33,6 +33,13 @@ func newSightings(first *server) sightings {
 	}
 }
 
+// findLeader takes the leader that was elected while the cluster was set up, if there is one.
+func (p *planner) findLeader() {
+	for _, s := range p.w.those(func(s *server) bool { return s.isUp() && s.life.seemsLeader }) {
+		p.leader = s
+	}
+}
+
 func (p *planner) setLeader(s *server) {
 	if s != p.leader {
 		p.leader, p.deposed = s, p.leader

@@ -6,6 +6,7 @@
 //	aim, loss         the circumstances of an item; a crash takes unsynced changes of a file
 //	event             a consequence of an item, or a step of the fault-free phase, in words; allocation hides it
 //	life              a server starts, or ends
+//	set_up            the adapter's step has formed the cluster; set_up_failed has the reason why not, as a JSON string
 //	disk_error        the first error of a life's storage
 //	state, applied    a server's reports; see reports.go
 //	acknowledged      a write has succeeded; history has all operations at the end

@@ -43,9 +43,10 @@ func (w *world) plan() {
 	p := &planner{w: w, features: w.drawFeatures(), aims: newAims(), sightings: newSightings(w.servers[0]), reads: 0.3}
 	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
 	w.planner = p
+	p.findLeader()
 	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
 	haveAllStarted := func() bool { return len(w.those(isStarting)) == 0 }
-	needsCommit := !p.beginsEarly || p.hasComeback || p.longLog > 0 || w.seed&isUpgrade != 0
+	needsCommit := !p.beginsEarly || p.hasComeback || p.longLog > 0 || w.seed&isUpgrade != 0 || w.HasSetUp
 	if !w.await(w.patience(), haveAllStarted) || needsCommit && !p.warmUp() {
 		w.wasTooSlow = true
 		return

@@ -37,10 +37,24 @@ type goal struct {
 
 func (w *world) reach(key string) { w.reached[key] = true }
 
+// isTooSmallFor reports whether the cluster lacks the servers for a key of the list.
+func (w *world) isTooSmallFor(key string) bool {
+	switch key {
+	case partition, cut, delays, reset, deadConnections:
+		return len(w.Members)+len(w.Spares) < 2
+	case downMinority, silentMinority, frozenMinority, slowMinority, readAtNewLeader, outdatedSnapshot:
+		return len(w.Members) < 3
+	}
+	return false
+}
+
 // goals returns the list, with the reasons that this run knows for each gap.
 func (w *world) goals() []goal {
 	var goals []goal
 	add := func(what, why, how string, keys ...string) {
+		if len(keys) > 0 && w.isTooSmallFor(keys[0]) { // its item may have been made, without an effect
+			why, how, keys = ifElse(len(w.Members) == 1, "the cluster has one server", "two servers cannot do without one"), "use 3 servers", nil
+		}
 		goals = append(goals, goal{keys, omission{What: what, Why: why, How: how}})
 	}
 	switchable := func(what string, fault protocol.Faults, name string, keys ...string) {
@@ -49,6 +63,9 @@ func (w *world) goals() []goal {
 		} else {
 			add(what, "", "", keys...)
 		}
+	}
+	if w.isTooSmallFor(partition) {
+		add("replication and contested elections", "", "", partition)
 	}
 	add("partitions", "", "", partition)
 	add("one-way cuts", "", "", cut)

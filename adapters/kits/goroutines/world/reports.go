@@ -51,6 +51,8 @@ func (w *world) receive(s *server, report protocol.Report) {
 	switch {
 	case report.Started != nil:
 		w.started(s, report.Started)
+	case report.Answer != nil && report.Answer.ID == setUpID:
+		w.setUpAnswer = report.Answer
 	case report.Answer != nil:
 		w.answered(s, report.Answer)
 	case report.Change != nil:

@@ -131,8 +131,9 @@ func (p *planner) loseMinority(number int, kind string) {
 
 // splitEvenly writes in both halves of a cluster. If its size is even, neither is a majority.
 func (p *planner) splitEvenly() {
-	members := p.w.those((*server).isMember)
-	p.stage(item{Kind: partition, Servers: ids(members[:len(members)/2]...), Lasts: 3 * p.w.unit})
+	if members := p.w.those((*server).isMember); len(members) > 1 {
+		p.stage(item{Kind: partition, Servers: ids(members[:len(members)/2]...), Lasts: 3 * p.w.unit})
+	}
 	p.serve(4*p.w.unit, workload{clientGap: 1})
 	p.awaitCalm()
 }

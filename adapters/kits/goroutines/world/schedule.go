@@ -182,6 +182,9 @@ func (w *world) replay(path string) {
 		if isChoice(it.Kind) {
 			continue
 		}
+		if previous == 0 && w.has[protocol.SetUp] { // with other code or timing, that step may end later
+			shift = max(0, now()-it.At)
+		}
 		it.At += shift
 		shift += w.scheduleLoosely(&it, previous)
 		previous = it.At

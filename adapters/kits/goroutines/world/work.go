@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"syscall"
 
 	"raftref/goroutines/steering"
 )
@@ -28,6 +29,7 @@ type work struct {
 }
 
 var (
+	checker     = syscall.Getppid()
 	currentWork work
 	// overrun is the share of the limits at which the faults were ended, if they were.
 	overrun float64
@@ -95,6 +97,9 @@ func (w *world) checkWork() {
 	}
 	if now() >= activity.writtenAt+w.unit || activity.steps > mostSteps/200 {
 		activity.write(k.phase)
+		if syscall.Getppid() != checker { // it was killed, and so cannot end this run
+			w.exit(1)
+		}
 	}
 	if w.planner == nil || !w.isAtLimit() {
 		return

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from itertools import chain
+from math import inf
+from posixpath import basename
 from typing import NamedTuple
 
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import without_numbers
+from model_check.recorded.threaded.world.story import StoryEvent
 
 MOST_CHOSEN = 3
 _LINE = re.compile(r"\[(?P<ms>[\d.]+) ms server (?P<id>\d+)\] (?:[\d/:.TZ+ -]{8,} )?(?P<text>.*)")
@@ -46,7 +50,7 @@ def chosen_lines(
     but no kind that the ``usual_output`` has. Exceptions count as the rarest kinds. Among equally
     rare kinds, the later ones are closer to the finding. The last lines of a server that has
     ``crashed`` without a stack follow."""
-    usual = {without_numbers(it["text"]) for it in _LINE.finditer(usual_output)}
+    usual = _kinds_in(usual_output)
     alarming = [it for it in lines if _is_alarming(it.text)]
     kinds = [without_numbers(line.text) for line in alarming]
     times, last = Counter(kinds), dict(zip(kinds, alarming, strict=True))
@@ -55,6 +59,41 @@ def chosen_lines(
     own = [it for it in lines if it.server == crashed and not _UNHELPFUL.match(it.text)]
     own = own[-MOST_CHOSEN:]
     return sorted({last[kind] for kind in rarest[:MOST_CHOSEN]} - {*own}) + own
+
+
+def warnings_after(
+    story: Sequence[StoryEvent], lines: Sequence[PrintedLine], usual_output: str
+) -> dict[StoryEvent, PrintedLine]:
+    """Return for some crashes the line in which the server's next life complains of their files.
+
+    A warning that names such a file counts even if the ``usual_output`` has it, since the same
+    damage to a single server often does no harm. Failing that, a line must be unusual, and either
+    a warning or about the file.
+    """
+    usual, found = _kinds_in(usual_output), {}
+    for crash in (it for it in story if it.files):
+        ends = (it.time for it in story if it.crashed == crash.crashed and it.time > crash.time)
+        end, names = min(ends, default=inf), (re.escape(basename(it)) for it in crash.files)
+        name = re.compile(rf"(?<![\w.-])(?:{'|'.join(names)})(?![\w-]|\.\w)")
+        own = [it for it in lines if it.server == crash.crashed and crash.time < it.time <= end]
+        unusual = [it for it in own if without_numbers(it.text) not in usual]
+        fitting = chain(
+            (it for it in own if name.search(it.text) and _ALARM.search(it.text)),
+            (it for it in unusual if name.search(it.text)),
+            (it for it in unusual if crash.losses and _is_alarming(it.text)),
+        )
+        if line := next(fitting, None):
+            found[crash] = line
+    return found
+
+
+def one_of_each_kind(lines: Iterable[PrintedLine]) -> list[PrintedLine]:
+    """Return the last line of each of the last few kinds."""
+    return sorted({without_numbers(it.text): it for it in lines}.values())[-MOST_CHOSEN:]
+
+
+def _kinds_in(output: str) -> set[str]:
+    return {without_numbers(it["text"]) for it in _LINE.finditer(output)}
 
 
 def _is_alarming(text: str) -> bool:

@@ -3,9 +3,16 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection, Sequence
 from operator import itemgetter
 
-from model_check.conform.output.views.printed import chosen_lines, printed_lines
+from model_check.conform.output.views.printed import (
+    MOST_CHOSEN,
+    chosen_lines,
+    one_of_each_kind,
+    printed_lines,
+    warnings_after,
+)
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import CONSEQUENCES, client_harm
 from model_check.findings.promises import is_promise
@@ -19,10 +26,11 @@ from model_check.present.text.linearizable_answer import wrong_answer_cause
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.summary import STATEMENTS, count
 from model_check.recorded.threaded.causes import FindingGroup, runs_of
+from model_check.recorded.threaded.examples.shorten import FEW_FAULTS
 from model_check.recorded.threaded.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding
 from model_check.recorded.threaded.steps import BrokenStep
 from model_check.recorded.threaded.world.effects import LOST_WRITE, REPEATED_WRITE
-from model_check.recorded.threaded.world.story import EventKind, story_of, time_text
+from model_check.recorded.threaded.world.story import EventKind, StoryEvent, story_of, time_text
 from model_check.recorded.wire.answer import wire_causes
 from model_check.recorded.wire.report import WireFinding
 
@@ -39,8 +47,13 @@ _WEIGHTS: dict[EventKind, int] = {
     "election": 2,
     "fault": 2,
     "evidence": 3,
-    "violation": 4,
+    "violation": 5,
 }
+_HARMFUL_WEIGHT, _WARNING_WEIGHT = 4.5, 4.25
+"""A crash whose files explain the violation, and the server's warning about them, come before all
+other evidence, which only shows the harm."""
+_NEEDED_WEIGHT = 3.5
+"""The weight of a fault that shortening has left, and of a crash amid a step on a file."""
 _PRINTED_WEIGHT = 2.5
 """Above an ordinary fault, but below a decisive fault."""
 _QUOTED_LENGTH = 60
@@ -71,27 +84,54 @@ def harm_words(finding: RunFinding) -> str:
 
 def timed_steps(group: FindingGroup) -> list[tuple[float, KeyStep]]:
     """Return the events of a run of the world up to its worst violation, each after its time."""
+    return _weighted(group, _story(group), ())
+
+
+def _story(group: FindingGroup) -> list[StoryEvent]:
+    events = group.run.world.events if group.run.world else None
+    return [] if events is None else story_of(group.finding, events, group.lost_files or ())
+
+
+def _weighted(
+    group: FindingGroup, story: Sequence[StoryEvent], warned: Collection[StoryEvent]
+) -> list[tuple[float, KeyStep]]:
+    """Return a step for each event. A server has ``warned`` of the files of some crashes."""
+    faults = group.run.world.schedule.faults if group.run.world and group.run.world.schedule else []
+    left = tuple(it["text"] for it in faults if it.get("text") and len(faults) <= FEW_FAULTS)
+    harmful = [it for it in story if it.losses or it in warned][-MOST_CHOSEN:]
+    aimed = [it for it in story if it.files][-MOST_CHOSEN:]
     steps = []
-    for event in story_of(group.finding, group.run.world.events) if group.run.world else ():
+    for event in story:
         mark = f"violates {event.violates}" if event.violates not in ("", TOTALITY) else ""
-        weight = _WEIGHTS[event.kind] + event.is_decisive
+        weight = max(
+            _WEIGHTS[event.kind] + event.is_decisive,
+            _HARMFUL_WEIGHT * (event in harmful),
+            _NEEDED_WEIGHT * (event in aimed or event.text.startswith(left)),
+        )
         steps.append((event.time, KeyStep(time_text(event.time), event.text, mark, weight)))
     return steps
 
 
+def _with_printed_lines(group: FindingGroup, story: Sequence[StoryEvent]) -> list[KeyStep]:
+    """Return the steps of ``story``, with a few of the lines that the servers have printed."""
+    finding, printed = group.finding, printed_lines(group.run, until=story[-1].time)
+    crashed = finding.server if finding.rule == TOTALITY and not finding.stack else None
+    warnings = warnings_after(story, printed, group.usual_output)
+    *timed, last = _weighted(group, story, [*warnings])
+    weights = dict.fromkeys(chosen_lines(printed, group.usual_output, crashed), _PRINTED_WEIGHT)
+    weights |= dict.fromkeys(one_of_each_kind(warnings.values()), _WARNING_WEIGHT)
+    for (time, server, text), weight in weights.items():
+        if not (crashed and " ".join(text.split())[:_QUOTED_LENGTH] in finding.summary):
+            said = f"server {server} prints: {text}"
+            timed.append((time, KeyStep(time_text(time), said, weight=weight)))
+    return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]
+
+
 def steps_of(group: FindingGroup) -> list[KeyStep]:
-    """Return the story of the example of ``group``. In the world, it has a few of the lines that
-    the servers have printed."""
+    """Return the story of the example of ``group``."""
     finding = group.finding
-    if timed := timed_steps(group):
-        *timed, last = timed
-        printed = printed_lines(group.run, until=last[0])
-        crashed = finding.server if finding.rule == TOTALITY and not finding.stack else None
-        for time, server, text in chosen_lines(printed, group.usual_output, crashed):
-            if not (crashed and " ".join(text.split())[:_QUOTED_LENGTH] in finding.summary):
-                said = f"server {server} prints: {text}"
-                timed.append((time, KeyStep(time_text(time), said, weight=_PRINTED_WEIGHT)))
-        return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]
+    if story := _story(group):
+        return _with_printed_lines(group, story)
     match evidence := finding.evidence:
         case WireFinding():
             return [*wire_causes([evidence], {})[0].steps]

@@ -18,7 +18,11 @@ from model_check.recorded.runner.series import keep_directory
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.merging import split_by_losses
 from model_check.recorded.threaded.examples.saved import saved_text
-from model_check.recorded.threaded.examples.shorten import shorter_examples, shown_by
+from model_check.recorded.threaded.examples.shorten import (
+    shorter_examples,
+    shown_by,
+    with_needed_losses,
+)
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.sources import FindingSource
@@ -100,6 +104,10 @@ def with_saved_runs(
     kept, unrepeated, usual = list[FindingGroup](), set[int](), ""
     file = keep if keep and names_file(keep) else None
     folder = findings_directory(None if file else keep) if groups else directory
+
+    def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
+        return played(run, harness, directory, RunManner(schedule))
+
     for number, group in enumerate(groups, start=1):
         assert group.run.world is not None
         manner, again = RunManner(group.run.world.schedule, is_detailed=True), None
@@ -112,6 +120,7 @@ def with_saved_runs(
                         None,
                     )
                     usual = made.files["harness"].read_text("utf-8", "replace")
+                again = again and with_needed_losses(again, partial(play, group.run))
             if again is None:
                 unrepeated.add(group.run.seed)
         except KeyboardInterrupt as interrupt:  # the finding must not be lost

@@ -25,9 +25,10 @@ PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
 _Item: TypeAlias = dict[str, Any]
 _T = TypeVar("_T")
 _MILLISECOND, _SHORT_PATIENCE = 1_000_000, 15  # in nanoseconds, and in election timeouts
-_RUNS_FOR_LOSSES = 16  # beyond the budget, since causes are told apart by their lost files
+_RUNS_FOR_LOSSES = 24  # beyond the budget, since stories and causes rest on the needed losses
 _RUNS_FOR_CHOICES = 12  # beyond the budget, too
-_FEW_FAULTS, _SAMPLING = 5, 3
+_MOST_COST = 8  # that of a stall, whose losses matter as much
+FEW_FAULTS, _SAMPLING = 5, 3
 """An example that keeps more faults gets this multiple of the budget, for random subsets."""
 
 
@@ -38,15 +39,33 @@ def shorter_examples(group: FindingGroup, play: PlayRun, most_runs: int) -> Iter
         shortener.shorten(most_runs)
         while shortener.sample(most_runs * _SAMPLING):
             shortener.shorten(shortener.runs + most_runs // 3 + 1)
+        if most_runs:
+            shortener.settle_losses()
     finally:
         yield shortener.confirmed
 
 
-class _Shortener:
-    """The shortest example so far, and the number of runs. A long run counts as several."""
+def with_needed_losses(group: FindingGroup, play: PlayRun) -> FindingGroup:
+    """Return ``group`` with the same example, and with the losses that this needs, if replays can
+    tell them within their budget."""
+    if group.lost_files is not None or not _losses(group):
+        return group
+    shortener = _Shortener(group, play, is_exact=True)
+    shortener.settle_losses()
+    if (left := shortener.confirmed.lost_files) is None:
+        return group
+    needed = {(it.at, it.server, it.form) for it in left}
+    own = (it for it in _losses(group) if (it.at, it.server, it.form) in needed)
+    return replace(group, lost_files=(*own,))
 
-    def __init__(self, group: FindingGroup, play: PlayRun) -> None:
+
+class _Shortener:
+    """The shortest example so far, and the number of runs. A long run counts as several. If
+    it ``is_exact``, no item is made loose."""
+
+    def __init__(self, group: FindingGroup, play: PlayRun, *, is_exact: bool = False) -> None:
         self.confirmed = self._group = group
+        self._is_exact = is_exact
         self._play, self._patience, self._tried = play, _SHORT_PATIENCE, list[RunSchedule]()
         self.runs = self._limit = 0
 
@@ -62,6 +81,7 @@ class _Shortener:
             (lambda: any(map(self._attempt, _lighter_loads(self._schedule))), 1),
             (self._start_later, 0.25),
             (lambda: _halve(lambda: self._schedule.faults, self._remove), 0.7),
+            (self._kill_instead, 0),
             (self._spare_files, 0),
             (lambda: _halve(lambda: self._items(COMMANDS), self._remove), 1),
         ]
@@ -75,6 +95,14 @@ class _Shortener:
                     self._confirm()  # an interrupt would lose much
             self._confirm()
 
+    def settle_losses(self) -> None:
+        """Find the needed losses, unless they are known for the present schedule."""
+        for _ in "with a short patience", "with the full one":
+            if self.confirmed.lost_files is None:
+                self._group, self._limit = self.confirmed, self.runs
+                self._spare_files()
+                self._confirm()
+
     def sample(self, most_runs: int) -> bool:
         """Return whether a random subset of the faults around a loss, or the last fault, will do.
         If a finding needs luck, too, removing one fault fails as often as removing many."""
@@ -82,7 +110,7 @@ class _Shortener:
         lossy = {loss.at for loss in _losses(self._group)}
         centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
         self._limit = most_runs
-        for _ in range(most_runs * (len(faults) > _FEW_FAULTS)):
+        for _ in range(most_runs * (len(faults) > FEW_FAULTS)):
             center, chance = max(random.choices(centers, k=2)), random.uniform(0.7, 0.95)
             far = [it for place, it in faults if random.random() > chance ** abs(place - center)]
             if far and self._remove(far, gap=0):
@@ -91,7 +119,9 @@ class _Shortener:
 
     def _confirm(self) -> None:
         """Repeat the example with the full patience. If it passes, begin again with that."""
-        if self._group is not self.confirmed:
+        if self._group.run is self.confirmed.run:
+            self.confirmed = self._group
+        else:
             if not (confirmed := shown_by(self._play(self._schedule), self._group)):
                 self._patience, self._tried, self.runs = 0, [], 1 if self._patience else self.runs
             self.confirmed = self._group = confirmed or self.confirmed
@@ -109,8 +139,18 @@ class _Shortener:
         return shorter is not None
 
     def _change(self, changed: Callable[[_Item, _T], _Item], parts: _T) -> bool:
-        items = tuple(changed(item, parts) for item in self._schedule.items)
-        return self._attempt(self._schedule._replace(items=items))
+        """Try with changed crashes. A later fault may only miss its aim then, as the server comes
+        back with other files, so that is made loose in a second attempt."""
+        schedule, world = self._schedule, self._group.run.world
+        items = tuple(changed(item, parts) for item in schedule.items)
+        first = min((it["at"] for it in items if it not in schedule.items), default=None)
+        if first is None or self._attempt(schedule._replace(items=items)):
+            return first is not None
+        if self._is_exact or not (world and world.aims) or schedule.faults[-1]["at"] <= first:
+            return False
+        aimed = zip(items, world.aims, strict=True)
+        loose = tuple(it | {"aim": note.aim} if it["at"] > first else it for it, note in aimed)
+        return self._attempt(schedule._replace(items=loose))
 
     def _items(self, kinds: Iterable[str]) -> list[_Item]:
         return [item for item in self._schedule.items if item["kind"] in kinds]
@@ -149,22 +189,30 @@ class _Shortener:
         self._limit += _RUNS_FOR_CHOICES
         _halve(lambda: self._items(CHOICES), self._remove)
 
+    def _kill_instead(self) -> None:
+        """Turn power losses into kills, which lose nothing."""
+
+        def killed(item: _Item, crashes: Sequence[_Item]) -> _Item:
+            return item | {"kind": "kill"} if item in crashes else item
+
+        self._limit = self.runs + _RUNS_FOR_LOSSES // 2
+        _halve(lambda: self._items(["power"]), partial(self._change, killed))
+
     def _spare_files(self) -> None:
-        """Spare lost files, and turn power losses into kills. The finding needs what remains."""
+        """Spare lost files, until the run passes without any one of those that remain."""
 
         def spared(item: _Item, losses: Sequence[LossNote]) -> _Item:
             crash = item["at"], item.get("servers")
             own = {it.form for it in losses if (it.at, [it.server]) == crash}
             return item | {"spares": sorted({*item.get("spares", ()), *own})} if own else item
 
-        def killed(item: _Item, crashes: Sequence[_Item]) -> _Item:
-            return item | {"kind": "kill"} if item in crashes else item
-
-        self._limit += _RUNS_FOR_LOSSES
-        _halve(lambda: _losses(self._group), partial(self._change, spared))
+        cost = self._group.run.world.cost if self._group.run.world else 1
+        self._limit, before = self.runs + _RUNS_FOR_LOSSES * min(cost, _MOST_COST), None
+        while self._schedule != before:  # a spared file changes what later crashes take
+            before = self._schedule
+            _halve(lambda: _losses(self._group), partial(self._change, spared))
         if self.runs < self._limit:
             self._group = replace(self._group, lost_files=_losses(self._group))
-        _halve(lambda: self._items(["power"]), partial(self._change, killed))
 
 
 def _halve(parts: Callable[[], Sequence[_T]], remove: Callable[[Sequence[_T]], bool]) -> None:
@@ -185,9 +233,11 @@ def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
         other = replace(group.with_example(run, finding), needs=group.needs & found.needs)
         is_alike = kind_of(found) == kind_of(wanted) and found.needs & run.unusual <= wanted.needs
         if is_alike and other.severity <= group.severity:
-            forms, losses = group.lost_forms, _losses(other)
-            needed = tuple(it for it in losses if it.form in forms)
-            return replace(other, lost_files=needed if needed or not losses else None)
+            if not _losses(other):
+                return replace(other, lost_files=())
+            # In another run, a loss of the same file may be idle.
+            is_same = _schedule(other) == _schedule(group) and _losses(other) == _losses(group)
+            return other if is_same else replace(other, lost_files=None)
     return None
 
 

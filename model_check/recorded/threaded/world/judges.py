@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from math import inf
 from pathlib import Path
+from signal import SIGINT, SIGTERM
 from typing import Any, NamedTuple
 
 import msgspec
@@ -38,6 +40,7 @@ from model_check.recorded.threaded.world.notes import (
     LossNote,
     Note,
     RunSchedule,
+    SetUpNote,
     StallNote,
     WorldNote,
     notes_of,
@@ -59,6 +62,16 @@ _USUAL_LOAD = 250
 """The same for the writes of a load."""
 _COST_OF_STALL, _COST_OF_LIMIT = 8, 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
+_OF_SERVER = re.compile(r"\[[\d.]+ ms server ")
+_SHORTAGE = re.compile(
+    r"(?i)out of memory|cannot allocate|no space left|quota exceeded|too many open files"
+    r"|file too large|failed to create new OS thread|temporarily unavailable"
+)
+"""Matches Go's words for a limit of the machine."""
+_KILLED = -9
+"""The exit code after SIGKILL, which the kernel sends if it lacks memory."""
+_MOST_WORDS = 8_000
+"""The number of characters that are shown of the world's crash."""
 _CHECKS_BY_KEY = {
     "wrong-value": "reads",
     "state": "ElectionSafety",
@@ -122,17 +135,27 @@ def judge_run(
     """Check a run, and write its history to ``history_file``.
 
     Raises:
-        TargetError: if the world itself has failed.
+        TargetError: if the machine has failed the world.
+        RuntimeError: if the world has failed by itself, which is a bug of raft-ref.
     """
     if "done" in ended.notes:
         return _Judges(ended, harness, history_file).verdict(is_detailed=is_detailed)
     if ended.stopped_by:
         return JudgedRun([], [ended.stopped_by], {}, WorldRun(checks=frozenset()))
-    last = abridged(" ".join(ended.output().strip().splitlines()[-3:]), 300) or "no message"
-    raise TargetError(
-        f"the run of seed {ended.spec.seed} has ended with code {ended.exit_code} ({last}): "
-        "check the free memory and disk space, and run the command again"
-    )
+    raise _failure_of_world(ended)
+
+
+def _failure_of_world(ended: EndedRun) -> Exception:
+    """Return the error for a run that has not come to its end."""
+    lines = ended.output().strip().splitlines()
+    words = "\n".join(it for it in lines if not _OF_SERVER.match(it)) or "no message"
+    what = f"the run of seed {ended.spec.seed} has ended with code {ended.exit_code}"
+    if ended.exit_code == _KILLED or _SHORTAGE.search(words):
+        advice = "check the free memory and disk space, and run the command again"
+        return TargetError(f"{what} ({abridged(' '.join(words.split()), 300)}): {advice}")
+    if ended.exit_code in (-SIGTERM, -SIGINT):
+        return TargetError(f"{what}, at a signal from outside: run the command again")
+    return RuntimeError(f"{what}:\n{words[:_MOST_WORDS]}")
 
 
 class _Judges:
@@ -143,10 +166,11 @@ class _Judges:
         self._notes = notes = read_notes(ended.noted)
         self._world = world = next(notes_of(WorldNote, notes), WorldNote())
         items = [*notes_of(ItemNote, notes)]
+        formed = next((it.line for it in notes_of(SetUpNote, notes)), 0)
         self._messages = (
             JudgedMessages(obstacle="the adapter sets Config.IgnoreMessages")
             if world.ignores_messages
-            else judge_messages(ended.wire, items, harness.allowed, harness.unchecked)
+            else judge_messages(ended.wire, items, harness.allowed, harness.unchecked, formed)
         )
         self._states = states = StateJudge(notes, has_disk_faults=bool(world.disk_faults))
         may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
@@ -196,7 +220,7 @@ class _Judges:
             lacks=world.lacks or (),
             scenes=world.scenes,
             disk_faults=frozenset(world.disk_faults or ()),
-            warnings=world.warnings,
+            warnings=world.warnings | self._messages.warnings,
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,
             doubted=self._doubted,

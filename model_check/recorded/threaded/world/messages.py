@@ -31,6 +31,10 @@ _SNAPSHOT_WORDS = b"snap", b"include", b"compact", b"checkpoint"
 UNELECTED = frozenset({"APPEND-LEADER", "ELECT-QUORUM"})
 """The rules that a server breaks if it sends entries without an election; as a candidate, the
 second."""
+_FEWER_VOTERS = (
+    "the cluster seems to begin with fewer voters, so its messages are not checked by the rules "
+    "that need a quorum"
+)
 NO_MESSAGES = "only those of net/rpc, of gRPC and of JSON over HTTP can be decoded"
 
 
@@ -46,16 +50,21 @@ class JudgedMessages:
     reached: dict[str, int] = field(default_factory=dict)
     deviations: frozenset[str] = frozenset()
     """The allowed deviations that the run has needed."""
+    warnings: dict[str, str] = field(default_factory=dict)
     has_snapshots: bool = False
     may_have_snapshots: bool = True
     """Whether some request has a snapshot, is of no known kind, or was not decoded at all."""
 
 
 def judge_messages(
-    wire: Path, items: Sequence[ItemNote], allowed: frozenset[str], unchecked: Collection[str]
+    wire: Path,
+    items: Sequence[ItemNote],
+    allowed: frozenset[str],
+    unchecked: Collection[str],
+    formed: int = 0,
 ) -> JudgedMessages:
     """Check the file ``wire``, with the ``allowed`` deviations and without the ``unchecked``
-    rules."""
+    rules. Up to the line ``formed``, the adapter may have been joining the voters."""
     text = wire.read_bytes().lower()
     if not re.search(rb'"e": ?"(?:send|gap)"', text):
         return JudgedMessages(obstacle=NO_MESSAGES)
@@ -72,10 +81,12 @@ def judge_messages(
     changed = min((item.line for item in applied if item.kind in CHANGES), default=None)
     # A call may force an election, by a message whose name says nothing.
     forced = {"PREVOTE-QUORUM"} if any(item.kind == "call" for item in applied) else set()
+    early = {it.rule for it in verdict.findings if it.line <= formed} - _OF_TERMS - _WHOEVER_VOTES
+    of_voters = REASONS.keys() - _OF_TERMS - _WHOEVER_VOTES if early else set()
     findings = [
         finding
         for finding in map(_timed, verdict.findings)
-        if finding.rule not in {*unchecked, *forced}
+        if finding.rule not in {*unchecked, *forced, *of_voters}
         and (changed is None or finding.line <= changed or finding.rule in _WHOEVER_VOTES)
     ]
     leaders: dict[int, tuple[int, str]] = {}
@@ -88,6 +99,7 @@ def judge_messages(
         leaders=leaders,
         reached=dict(verdict.reached),
         deviations=frozenset(allowance.used),
+        warnings={"voters": _FEWER_VOTERS} if early else {},
         has_snapshots="snapshot" in kinds,
         may_have_snapshots=bool(recording.gap or kinds & {"other", "snapshot"})
         or any(word in text for word in _SNAPSHOT_WORDS),

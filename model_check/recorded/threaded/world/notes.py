@@ -75,6 +75,7 @@ class ItemNote(Note, kw_only=True):
     at: int
     kind: str
     text: str
+    servers: list[int] = []
     key: str = ""
     value: str = ""
     skipped: bool = False
@@ -85,6 +86,8 @@ class AimNote(Note, kw_only=True):
 
     aim: dict[str, Any]
     text: str = ""
+    """That step in words, such as "had just created wal/7"."""
+    file: str = ""
 
 
 class EventNote(Note, kw_only=True):
@@ -93,6 +96,10 @@ class EventNote(Note, kw_only=True):
     text: str
     server: int | None = None
     value: str = ""
+
+
+class SetUpNote(Note, kw_only=True):
+    """The adapter has set up the cluster."""
 
 
 class ServerNote(Note, kw_only=True):
@@ -124,6 +131,7 @@ class LossNote(ServerNote, kw_only=True):
     at: int
     file: str
     form: str
+    text: str = ""
 
 
 class LogChange(Struct, gc=False):
@@ -214,6 +222,7 @@ _TYPES: dict[str, type[Note]] = {
     "item": ItemNote,
     "aim": AimNote,
     "event": EventNote,
+    "set_up": SetUpNote,
     "loss": LossNote,
     "life": LifeNote,
     "disk_error": DiskErrorNote,

@@ -182,7 +182,7 @@ class StateJudge:
         is_new_leader = life.role == "leader" and life.leads is None and has_started
         is_new_leader &= life.term is not None
         # Since the last sample, it can have won no term before the earliest.
-        has_won = life.vote == life.server or earliest is None or earliest >= (life.term or 0)
+        has_won = life.vote == life.server or not self._may_have_won(life, earliest)
         if is_new_leader and ((has_won and not was_leader) or self._creates_entry(life, added)):
             life.leaderships.append([note.t, note.t])
             self._elect(life, note)
@@ -196,6 +196,13 @@ class StateJudge:
         self._check_loaded(life, note, added)
         self._check_matching(life, note, added)
         self._take_commits(life, note)
+
+    def _may_have_won(self, life: ReportedLife, earliest: int | None) -> bool:
+        """Return whether a server may have won a term from ``earliest`` on, before its present one.
+        No election is held in term 0, and a term with another leader has had its winner."""
+        terms = range(max(earliest, 1), life.term or 0) if earliest is not None else ()
+        winners = (self.elections.get(term) for term in terms)
+        return any(it is None or it.server == life.server for it in winners)
 
     def _change_log(self, life: ReportedLife, note: StateNote, change: LogChange) -> list[int]:
         """Apply a change, check it if a leader makes it, and return the indexes of new entries."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import groupby
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import groupby, pairwise
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.kernel.monitor import TOTALITY
@@ -16,6 +16,7 @@ from model_check.recorded.threaded.world.notes import (
     AimNote,
     EventNote,
     ItemNote,
+    LossNote,
     Note,
     WorldNote,
     notes_of,
@@ -29,7 +30,10 @@ EventKind: TypeAlias = Literal[
 length already."""
 _OF_CLIENT = re.compile(r"a client reads |server \d+ answers ")
 _ENDING = re.compile(r" ends$| pass again ")
-_CRASH = re.compile(r" is killed$| loses power$| stops: ")
+_CRASHING = "kill", "power", "torn-record"
+"""The kinds of items that may interrupt a step on a file, or lose data."""
+_CRASH = re.compile(r" (?:is killed|loses power)(?:$| when |, and loses )| stops: ")
+_LOSS = re.compile(r"server \d+ loses (?!power)")
 _DISK_FAULT = re.compile(
     r"server \d+ (gets (E[A-Z]+ from|bad bytes|an error|damage)|loses (?!pow))"
 )
@@ -57,6 +61,12 @@ class StoryEvent(NamedTuple):
     """The winner of an election."""
     line: float = 0
     """The number of lines of the wire before it, which orders the events of an instant."""
+    crashed: int | None = None
+    """The server of a crash or of a loss."""
+    files: tuple[str, ...] = ()
+    """The files on which a crash has interrupted a step, or of which it has taken changes."""
+    losses: tuple[str, ...] = ()
+    """The unsynced changes that it has taken, in words."""
 
 
 def time_text(milliseconds: float) -> str:
@@ -73,16 +83,21 @@ def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[
     left_out = (it for world in notes_of(WorldNote, notes) for it in world.left_out or ())
     needs_no_sync = any(it.what == "power losses" and it.why for it in left_out)
     yield from (StoryEvent(it.t, "state", text, line=it.line) for it, text in state_changes(notes))
-    for note in notes:
-        if type(note) is ItemNote and note.kind in CHOICES:
-            yield StoryEvent(note.t, "evidence", note.text, is_decisive=True, line=note.line)
-        elif type(note) is ItemNote and not note.skipped:
-            kind: EventKind = "command" if note.kind in COMMANDS else "fault"
-            yield StoryEvent(note.t, kind, note.text, line=note.line)
-        elif isinstance(note, EventNote | AimNote) and note.text:
+    # The story chooses among the losses of a crash, so it needs them one by one.
+    lossy = {(it.t, it.server) for it in notes_of(LossNote, notes)}
+    for note, following in pairwise([*notes, None]):
+        if type(note) is ItemNote and not note.skipped:
+            yield _item_event(note, following if type(following) is AimNote else None)
+        elif type(note) is LossNote:
+            text = f"server {note.server} loses {note.text}"
+            event = StoryEvent(note.t, "fault", text, line=note.line, crashed=note.server)
+            yield event._replace(files=(note.file,), losses=(note.text,))
+        elif type(note) is EventNote and note.text:
             if needs_no_sync and " had not synced " in note.text:
                 continue
-            is_of_client = getattr(note, "value", "") or _OF_CLIENT.match(note.text)
+            if (note.t, note.server) in lossy and _LOSS.match(note.text):
+                continue
+            is_of_client = note.value or _OF_CLIENT.match(note.text)
             effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
             yield StoryEvent(
                 note.t, "command" if is_of_client else effect, note.text, line=note.line
@@ -93,11 +108,25 @@ def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[
     )
 
 
-def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEvent]:
+def _item_event(item: ItemNote, aim: AimNote | None) -> StoryEvent:
+    if item.kind in CHOICES:
+        return StoryEvent(item.t, "evidence", item.text, is_decisive=True, line=item.line)
+    event = StoryEvent(item.t, "command" if item.kind in COMMANDS else "fault", item.text)
+    if aim and aim.text:
+        event = event._replace(text=f"{item.text} when it {aim.text}", files=(aim.file,))
+    is_crash = item.kind in _CRASHING and item.servers
+    return event._replace(line=item.line, crashed=item.servers[0] if is_crash else None)
+
+
+def story_of(
+    finding: RunFinding, events: Sequence[StoryEvent], needed: Collection[LossNote] = ()
+) -> list[StoryEvent]:
     """Return the events up to ``finding`` and its consequence, with the evidence of both.
 
-    A command counts as evidence if the findings name its value.
+    A command counts as evidence if the findings name its value. Of the losses of unsynced data, the
+    story has only the ``needed`` ones, each as a part of its crash.
     """
+    events = [*_with_losses(events, needed)]
     told = [finding, *filter(None, [finding.harm])]
     end = max(each.time for each in told)
     texts = {moment.text for each in told for moment in each.moments}
@@ -135,6 +164,22 @@ def story_of(finding: RunFinding, events: Sequence[StoryEvent]) -> list[StoryEve
     places = {(it.time, it.text): place for place, it in enumerate(events)}
     story.sort(key=lambda it: (_order(it), places.get((it.time, it.text), len(events))))
     return [*dict.fromkeys(story)]
+
+
+def _with_losses(
+    events: Sequence[StoryEvent], needed: Collection[LossNote]
+) -> Iterator[StoryEvent]:
+    """Yield ``events``, in which each crash has its ``needed`` losses, and no other is left."""
+    told = {(it.t, it.server, it.text) for it in needed}
+    losses = [it for it in events if it.losses and (it.time, it.crashed, *it.losses) in told]
+    others = [it for it in events if not it.losses]
+    for event in others:
+        own = [it for it in losses if (it.time, it.crashed) == (event.time, event.crashed)]
+        losses = [it for it in losses if it not in own]
+        lost, files = [it.losses[0] for it in own], (it.files[0] for it in own)
+        text = f"{event.text}, and loses {' and '.join(lost)}" if own else event.text
+        yield event._replace(text=text, files=(*event.files, *files), losses=(*lost,))
+    yield from losses  # a server that stops after an error of its disk has no item
 
 
 def _order(event: StoryEvent) -> tuple[float, float, bool]:
@@ -201,5 +246,5 @@ def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryE
     crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
     since = own[crashes[-1] :] if crashes else own
     kept = {tuple(it.text.split()[:4]): it for it in reversed(since)}.values()
-    story = [it for it in story if it in kept or it not in since]
+    story = [it for it in story if it in kept or it.files or it not in since]
     return [it._replace(is_decisive=True) if it in kept else it for it in story]
