@@ -12,13 +12,13 @@ from textwrap import dedent
 
 import pytest
 
-from model_check.adapters import SOURCES
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.planning import seeds_from
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.scenes import scene_seeds
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import read_project
+from model_check.targets.projects.scaffold.plan import _around_example
 from tests.support.edits import TextEdit, edits_in
 
 needs_supervisor = pytest.mark.skipif(
@@ -50,8 +50,10 @@ def example_harness(folder: Path, *changes: str | tuple[str, str, str]) -> Harne
     or a file with an old and a new text."""
     named = edits_in(Path(__file__).parents[1] / "integration/programs/example_edits.toml")
     edits = (named[it] if isinstance(it, str) else [TextEdit(*it)] for it in changes)
-    files = (SOURCES / "templates/program").glob("*.py")
-    return program_harness(folder, files, edits=chain(*edits))
+    folder.mkdir(parents=True, exist_ok=True)
+    for path, text in _around_example(folder).files.items():
+        path.write_text(text)
+    return program_harness(folder, (), edits=chain(*edits))
 
 
 def runs_of(
