@@ -48,7 +48,8 @@ def test_all_processes_end_after_a_kill_of_only_the(tmp_path, victim):
     with subprocess.Popen(words, env=variables, start_new_session=True) as checker:  # noqa: S603
         try:
             await_that(lambda: '"leader"' in settings["NOTES"].read_text())
-            world = next(pid for pid, it in running_in(checker.pid).items() if it[0] == command[0])
+            running = running_in(checker.pid)
+            world = next(pid for pid, words in running.items() if words[0].endswith("/world"))
             os.kill(world if victim == "world" else checker.pid, signal.SIGKILL)
             await_that(lambda: not running_in(checker.pid))
         finally:
