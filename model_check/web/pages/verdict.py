@@ -41,7 +41,7 @@ def write_verdict(outcome: AnyOutcome, text: VerdictText, path: Path) -> None:
         command="conform",
         is_pass=outcome.status == "passed",
         causes=len(outcome.causes),
-        hidden=outcome.hidden,
+        hidden=outcome.hidden if isinstance(outcome, SteppedOutcome) else frozenset(),
         limits=outcome.availability_limits,
         name=view.name,
         word=word,
