@@ -57,6 +57,10 @@ class Program:
     """Whether to crash the servers even if they seem to store nothing."""
     ignore_messages: bool = False
     """Whether raft-ref misreads the messages between the servers, and must not judge them."""
+    harmless_calls: Mapping[str, int] = {}
+    """The system calls that are not modelled, but that the server can do without, as a verdict
+    names them. Each has the error with which it fails, or 0 if it succeeds without any effect:
+    ``{"inotify_init1": errno.ENOSYS, "setsockopt(1, 35)": 0}``."""
 
     id: int
     """This server's number, from 1."""

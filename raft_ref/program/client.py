@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NoReturn
 
 from raft_ref.program import Program, State, values
-from raft_ref.program.settings import defines, description, load_program
+from raft_ref.program.settings import defines, description, harmless_calls, load_program
 from raft_ref.program.values import AdapterMistake, plain, require
 
 _SUPERVISOR = 3
@@ -124,6 +124,8 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
         return int(setup["SnapshotThreshold"])
 
     adapter.snapshot_threshold = snapshot_threshold
+    if program.harmless_calls:
+        _report(Harmless=harmless_calls(program))
     command = adapter.command()
     require(
         isinstance(command, list | tuple) and command,

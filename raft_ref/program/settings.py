@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from difflib import get_close_matches
+from errno import errorcode
 from inspect import iscoroutinefunction
 
 from raft_ref.program import Program
@@ -106,6 +107,23 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         "IsProgram": True,
         "HasSetUp": defines(program, "set_up_cluster"),
     }
+
+
+def harmless_calls(program: type[Program]) -> dict[str, int]:
+    """Return that setting. The supervisor checks its names.
+
+    Raises:
+        AdapterMistake: if it has another form.
+    """
+    given: object = program.harmless_calls
+    calls = dict(given) if isinstance(given, Mapping) else {}
+    is_valid = (isinstance(it, str) and calls[it] in (0, *errorcode) for it in calls)
+    require(
+        calls and all(is_valid),
+        f"harmless_calls is {given!r}: give each call with its error, or with 0 to let it succeed, "
+        'as in {"inotify_init1": errno.ENOSYS}',
+    )
+    return {call: int(error) for call, error in calls.items()}
 
 
 def _bits(setting: str, given: Sequence[str], names: Sequence[str]) -> int:

@@ -46,7 +46,7 @@ from model_check.recorded.threaded.sources import (
 )
 from model_check.recorded.threaded.steps import broken_steps
 from model_check.recorded.threaded.world.dependency_bugs import with_dependency_bug
-from model_check.recorded.threaded.world.judges import WorldRun, judge_run
+from model_check.recorded.threaded.world.judges import WorldRun, excused_refusal, judge_run
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.recorded.wire.files import check_wire_file
@@ -178,6 +178,8 @@ def start_run(
     file.unlink(missing_ok=True)
     for text in ended.notes.get("bad_item", ()):
         raise BadSchedule(msgspec.json.decode(text))
+    if excused_refusal(ended):
+        return ended
     for text in ended.notes.get("refused", ()):
         reason = harness.worded(msgspec.json.decode(text) if text.startswith('"') else text)
         if NOT_LISTENED in reason:

@@ -113,7 +113,9 @@ def test_the_replay_of_a_seed_shows_the_output_of_a_run_that_passes(capsys):
 
 
 def test_no_part_is_called_missing_if_no_server_has_started(capsys):
-    edit("example.py", "journal.seek(0)", "__import__('ctypes').CDLL(None).inotify_init()")
+    edit(
+        "example.py", "journal.seek(0)", "sys.exit(__import__('ctypes').CDLL(None).inotify_init())"
+    )
     assert run(["adapter", "test"]) == 4
     answer = " ".join(capsys.readouterr().out.split())
     assert "inotify_init" in answer

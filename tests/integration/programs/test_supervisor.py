@@ -165,22 +165,6 @@ def test_a_program_cannot_reach_a_real_socket(supervised):
 @pytest.mark.parametrize(
     ("code", "reason"),
     [
-        (
-            "import signal; signal.setitimer(0, 1)",
-            "makes the system call setitimer, which is not modelled",
-        ),
-        (
-            "import socket; socket.send_fds(socket.socket(socket.AF_UNIX), [b'a'], [0])",
-            "sendmsg with control data other than descriptors for a socket pair",
-        ),
-        (
-            "import socket as s; a, b = s.socketpair(); s.send_fds(a, [b'a'], [0]); b.recvmsg(1)",
-            "recvmsg with too little room for the passed descriptors",
-        ),
-        (
-            "import os; os.open('DIR', os.O_TMPFILE | os.O_WRONLY)",
-            "ends after its system call openat has failed, which is not modelled in that form",
-        ),
         ("while True: pass", "computes for 5s without a system call: the loop is endless"),
         (  # the supervisor itself has been busy before
             "import os\nfor _ in range(50_000): os.getpid()\nwhile True: pass",
@@ -193,17 +177,6 @@ def test_what_is_not_modelled_is_no_finding(supervised, code, reason):
     run = supervised(*python(code)).run
     assert reason in run.inconclusive_reason
     assert run.findings == []
-
-
-def test_a_crash_after_a_fallback_is_not_blamed_on_the_unsupported_call(supervised):
-    code = """
-import contextlib, os, sys
-with contextlib.suppress(OSError):
-    os.open('DIR', os.O_TMPFILE | os.O_WRONLY)
-open('DIR/named', 'w').close()
-sys.exit('bad flag')"""
-    with pytest.raises(RefusedSettings, match="although there is no fault: bad flag"):
-        supervised(*python(code))
 
 
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")

@@ -66,11 +66,13 @@ func Busy() bool { return waiting > 0 }
 // intercept is wall.Intercept for a handler that may panic with an ioError.
 func intercept(trap uintptr, handler wall.Handler, pointers ...int) {
 	wall.Intercept(trap, func(c wall.Call) (uintptr, syscall.Errno) {
-		defer onIOError(func(err error) {
-			link.Fail("cannot keep a server's files: " + err.Error() + ". Check the free space in /dev/shm, and the limit on open files")
-		})
+		defer onIOError(cannotKeepFiles)
 		return handler(c)
 	}, pointers...)
+}
+
+func cannotKeepFiles(err error) {
+	link.Fail("cannot keep a server's files: " + err.Error() + ". Check the free space in /dev/shm, and the limit on open files")
 }
 
 // noteStore tells the world that the server means to survive a restart.

@@ -18,10 +18,14 @@ import (
 // so late a time alone, and it cannot be taken for a real one.
 const accessOffset = 100 * 365 * 24 * 60 * 60
 
+// Times returns the argument of utimensat(2) that gives a private file a time of modification.
+func Times(modified syscall.Timespec) [2]syscall.Timespec {
+	return [2]syscall.Timespec{{Sec: modified.Sec + accessOffset, Nsec: modified.Nsec}, modified}
+}
+
 // touch sets a file's time of modification to the virtual time.
 func touch(descriptor int) {
-	now := syscall.NsecToTimespec(time.Now().UnixNano())
-	times := [2]syscall.Timespec{{Sec: now.Sec + accessOffset, Nsec: now.Nsec}, now}
+	times := Times(syscall.NsecToTimespec(time.Now().UnixNano()))
 	syscall.Syscall6(syscall.SYS_UTIMENSAT, uintptr(descriptor), 0, uintptr(unsafe.Pointer(&times)), 0, 0, 0)
 }
 

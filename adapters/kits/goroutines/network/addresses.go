@@ -142,8 +142,9 @@ func (n *Network) hostsWith(fits func(*host) bool) (found []*host) {
 	return found
 }
 
-// listenerFor returns the socket that takes packets for an address. The best has the same IP, and
-// the next the same port. A socket on port 0 stands in for the server's declared port, so that the
+// listenerFor returns the socket that takes packets for an address. The best has the same IP, the
+// next all IPs of that version, and the next the same port.
+// A socket on port 0 stands in for the server's declared port, so that the
 // servers need not tell each other their ports.
 func (h *host) listenerFor(to address) (found listener, ok bool) {
 	best := 0
@@ -152,6 +153,8 @@ func (h *host) listenerFor(to address) (found listener, ok bool) {
 		switch {
 		case l.protocol != to.protocol || l.path != to.path:
 		case l.port == to.port && l.ip == to.ip:
+			rank = 4
+		case l.port == to.port && l.ip.IsUnspecified() && l.ip.Is4() == to.ip.Is4():
 			rank = 3
 		case l.port == to.port:
 			rank = 2

@@ -90,17 +90,19 @@ func (k *kernel) input(data []byte) {
 	}
 }
 
-func (k *kernel) isInUse(a address, mayShare bool) bool {
+// isInUse reports whether a listener keeps a socket from an address.
+func (k *kernel) isInUse(a address, by *socket) bool {
 	return slices.ContainsFunc(k.listeners, func(l *socket) bool {
 		b := l.local
-		return a.protocol == b.protocol && a.path == b.path && a.port == b.port && !(mayShare && l.sharesPort) &&
+		areApart := a.ip.Is4() && l.isOnlyIPv6 || b.ip.Is4() && by.isOnlyIPv6
+		return a.protocol == b.protocol && a.path == b.path && a.port == b.port && !(by.sharesPort && l.sharesPort) && !areApart &&
 			(a.ip == b.ip || a.ip.IsUnspecified() || b.ip.IsUnspecified())
 	})
 }
 
 // freePort returns a port for a listener on port 0. Each life of a server gets the same ones.
 func (k *kernel) freePort(a address) int {
-	for a.port = 33000 + k.Index%32*200; k.isInUse(a, false); {
+	for a.port = 33000 + k.Index%32*200; k.isInUse(a, &socket{}); {
 		a.port++
 	}
 	return a.port

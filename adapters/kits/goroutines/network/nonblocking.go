@@ -31,22 +31,20 @@ func errnoOf(err error) syscall.Errno {
 	return errno
 }
 
-// Bind is bind(2). The world does not tell the versions of IP apart, so a socket for all addresses of IPv6 alone
-// gets an address that no peer has.
+// Bind is bind(2). A socket for IPv6 alone may share its port with one for IPv4.
 func (s *socket) Bind(local syscall.Sockaddr, isOnlyIPv6 bool) syscall.Errno {
 	bound := addressOf(s.local.protocol, local)
+	s.isOnlyIPv6 = isOnlyIPv6
 	switch {
 	case s.isKnown || s.local.port != 0:
 		return syscall.EINVAL
-	case isOnlyIPv6 && bound.ip.IsUnspecified() && s.kernel.isInUse(bound, s.sharesPort):
-		bound.port = s.kernel.freePort(bound)
 	case bound.protocol == tcp && bound.port == 0:
 		bound.port = s.kernel.ephemeralPort()
 		s.kernel.opened++ // or the next socket may get the same port
-	case bound.protocol == tcp && s.kernel.isInUse(bound, s.sharesPort):
+	case bound.protocol == tcp && s.kernel.isInUse(bound, s):
 		return syscall.EADDRINUSE
 	}
-	if s.local = bound; bound.protocol != tcp { // only a Unix socket has a file from now on
+	if s.local = bound; bound.protocol != tcp {
 		return s.StartListening()
 	}
 	return 0
@@ -54,8 +52,11 @@ func (s *socket) Bind(local syscall.Sockaddr, isOnlyIPv6 bool) syscall.Errno {
 
 // StartListening is listen(2).
 func (s *socket) StartListening() syscall.Errno {
-	if s.isListening {
+	switch {
+	case s.isListening:
 		return 0
+	case s.isKnown:
+		return syscall.EINVAL
 	}
 	return errnoOf(s.Listen(s.local.sockaddr(s.family)))
 }
@@ -116,7 +117,10 @@ func (s *socket) Send(p []byte, receiver syscall.Sockaddr) (int, syscall.Errno) 
 		if s.StartListening(); receiver != nil {
 			to = addressOf(udp, receiver)
 		}
-	case s.isUnixgram, s.isConnected, s.isBroken:
+		if s.isWriteShut && to.port != 0 {
+			return 0, syscall.EPIPE
+		}
+	case s.isConnected, s.isBroken:
 	case s.isKnown && !s.isListening:
 		return 0, syscall.EAGAIN
 	default:
@@ -131,10 +135,18 @@ func (s *socket) HasPeer() bool { return s.isConnected && !s.hasEnded() }
 // Shut is shutdown(2). On a listener, it ends the calls that wait for a connection.
 func (s *socket) Shut(how int) syscall.Errno {
 	switch {
-	case s.isListening:
-		s.isReadShut = s.isReadShut || how != syscall.SHUT_WR
-		s.wake()
+	case s.isListening && s.local.protocol == tcp:
+		if how != syscall.SHUT_WR && !s.isClosed {
+			s.isReadShut = true
+			s.close(false)
+		}
 		return 0
+	case s.local.protocol == udp: // which wakes a reader, even if it fails
+		s.isReadShut, s.isWriteShut = s.isReadShut || how != syscall.SHUT_WR, s.isWriteShut || how != syscall.SHUT_RD
+		if s.wake(); s.isConnected {
+			return 0
+		}
+		return syscall.ENOTCONN
 	case !s.isConnected:
 		return syscall.ENOTCONN
 	}

@@ -49,6 +49,8 @@ type socket struct {
 	abortsOnClose bool
 	// sharesPort is SO_REUSEPORT. Of the listeners on one port, the first gets all connections.
 	sharesPort bool
+	// isOnlyIPv6 is IPV6_V6ONLY.
+	isOnlyIPv6 bool
 	// isWriting keeps the bytes of a blocked write together.
 	isWriting bool
 	// isUnixgram marks a socket for the journal or syslog. The machine has neither, so it reaches nobody.
@@ -231,7 +233,7 @@ func (s *socket) Listen(local syscall.Sockaddr) error {
 		} else {
 			s.local.port, isAnyPort = s.kernel.freePort(s.local), 1
 		}
-	} else if s.kernel.isInUse(s.local, s.sharesPort) || s.local.protocol == unix && !disk.Bind(s.local.path) {
+	} else if s.kernel.isInUse(s.local, s) || s.local.protocol == unix && !disk.Bind(s.local.path) {
 		return syscall.EADDRINUSE
 	}
 	s.isKnown, s.isListening = true, true

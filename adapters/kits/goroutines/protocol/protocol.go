@@ -80,6 +80,8 @@ type Report struct {
 	// Recovered is a Recovered in JSON. The encoder makes maps for each type of struct in a Report, and each map
 	// takes a random number from the Raft. So a new field of such a type would change all saved runs.
 	Recovered []byte `json:",omitempty"`
+	// Declined is a Declined in JSON, for the same reason.
+	Declined []byte `json:",omitempty"`
 	// UsesThreshold tells that the adapter has called Server.SnapshotThreshold.
 	UsesThreshold bool `json:",omitempty"`
 	// TornCommit is the commit index in a sample that is dropped, since some mutex is held. A mutex may
@@ -156,6 +158,15 @@ type Started struct{ Has, Calls []string }
 type Recovered struct {
 	Message string
 	Stack   []scheduler.Frame
+}
+
+// Declined is a system call that the supervisor does not model, such as "fcntl(1024)".
+type Declined struct {
+	Call, Program string
+	// Errno is the error with which it fails, or 0 if it succeeds.
+	Errno int
+	// IsOptional says that some kernels lack it too, and IsHarmless that the adapter declares it harmless.
+	IsOptional, IsHarmless bool
 }
 
 // An Answer ends a client's call.

@@ -2,7 +2,11 @@
 
 package supervisor
 
-import "syscall"
+import (
+	"cmp"
+	"fmt"
+	"syscall"
+)
 
 // An aioRequest is a struct iocb.
 type aioRequest struct {
@@ -26,19 +30,20 @@ type aioEvent struct {
 var aioEvents = map[uint64][]aioEvent{}
 
 // submit carries out a request in the background.
-func (t *thread) submit(context, address uint64) {
-	const read, write, sync, dataSync, readVectors, writeVectors = 0, 1, 2, 3, 7, 8
-	const mustNotWait, signalsResult = 8, 1
+func (t *thread) submit(context, address uint64) int64 {
+	const read, write, sync, syncData, readVectors, writeVectors = 0, 1, 2, 3, 7, 8
+	const signalsResult = 1
 	request := get[aioRequest](t.process, address)
 	f, vectors := t.file(int(request.descriptor)), []vector{{request.buffer, request.size}}
 	real := streamOf[*kernelFile](t.process, int(request.descriptor), syscall.EINVAL)
 	switch request.operation {
 	case readVectors, writeVectors:
 		vectors = getAll[vector](t.process, request.buffer, request.size)
-	case read, write, sync, dataSync:
+	case read, write, sync, syncData:
 	default:
-		t.refuse(" with such an operation")
+		decline(fmt.Sprint("operation ", request.operation), syscall.EINVAL)
 	}
+	flags(0, transferFlags).or(syscall.EOPNOTSUPP).check(args{uint64(request.transferFlags)})
 	var counter *pipe
 	if request.flags&signalsResult != 0 {
 		counter = streamOf[*pipe](t.process, int(request.resultFile), syscall.EINVAL)
@@ -48,7 +53,7 @@ func (t *thread) submit(context, address uint64) {
 	go func() {
 		defer f.release()
 		result := worker.attempt(func() int64 {
-			if request.operation == sync || request.operation == dataSync {
+			if request.operation == sync || request.operation == syncData {
 				return hooked(syscall.SYS_FSYNC, real.number)
 			}
 			isWrite := request.operation == write || request.operation == writeVectors
@@ -59,6 +64,7 @@ func (t *thread) submit(context, address uint64) {
 			counter.write(bytesOf(uint64(1)))
 		}
 	}()
+	return 0
 }
 
 func init() {
@@ -69,9 +75,12 @@ func init() {
 		return 0
 	})
 	on("io_destroy", returns(0))
+	on("io_cancel", returns(failure(syscall.EINVAL))) // as for all requests on files
 	on("io_submit", func(t *thread, a args) int64 {
-		for _, address := range getAll[uint64](t.process, a[2], a[1]) {
-			t.submit(a[0], address)
+		for count, address := range getAll[uint64](t.process, a[2], a[1]) {
+			if result := t.attempt(func() int64 { return t.submit(a[0], address) }); result < 0 {
+				return cmp.Or(int64(count), result)
+			}
 		}
 		return int64(a[1])
 	})

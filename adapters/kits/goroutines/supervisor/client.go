@@ -23,6 +23,8 @@ import (
 type launch struct {
 	Command, Env []string
 	Started      protocol.Started
+	// Harmless comes earlier, in a message of its own.
+	Harmless map[string]syscall.Errno
 }
 
 // A mailbox is the client's descriptor 3. It reads the protocol.Setup and then each protocol.Request as a line.
@@ -61,6 +63,8 @@ func (m *mailbox) write(data []byte) (int, syscall.Errno) {
 	var given launch
 	if check(json.Unmarshal(data, &given)); given.Command != nil {
 		launches <- given
+	} else if given.Harmless != nil {
+		declareHarmless(given.Harmless)
 	} else {
 		link.Send(link.Server, data)
 	}

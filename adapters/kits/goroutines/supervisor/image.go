@@ -35,7 +35,11 @@ const (
 		"\x31\xc0" + systemCall // xor eax, eax
 	// clockCode is clock_gettime. Most stops would be for this call, so it copies the time. Each reading adds a
 	// nanosecond, and every 256th makes the call too, so that time passes in a loop that waits for it.
-	clockCode = "\xb8\x21\x08\x00\x00" + // mov eax, timesOfDay
+	// Other clocks, such as those of the processor, always make the call.
+	clockCode = "\x83\xff\x1f\x77\x0a" + // cmp edi, 31; ja to the call
+		"\xb8\xf3\x08\x00\x00\x0f\xa3\xf8\x72\x08" + // mov eax, timesOfDay|steadyClocks; bt eax, edi; jc past the ret
+		"\xb8\xe4\x00\x00\x00" + systemCall + "\xc3" + // mov eax, clock_gettime; syscall; ret
+		"\xb8\x21\x08\x00\x00" + // mov eax, timesOfDay
 		"\x0f\xa3\xf8\x0f\x92\xc0\x0f\xb6\xc0" + // bt eax, edi; setc al; movzx eax, al
 		"\x48\x8b\x04\xc5\x00\x10\x07\x00" + // mov rax, [clocks + 8*rax]
 		"\x48\xff\x04\x25\x10\x10\x07\x00" + // inc qword [clockReadings]
@@ -46,12 +50,12 @@ const (
 		"\xb8\xe4\x00\x00\x00" + systemCall + "\xc3" // mov eax, clock_gettime; syscall; ret
 )
 
-// filter returns the seccomp filter, which stops a thread at each call that is not harmless.
+// filter returns the seccomp filter, which stops a thread at each call that is not direct.
 func filter() []syscall.SockFilter {
 	const (
-		load, ifEqual, ifSet, finish             = 0x20, 0x15, 0x45, 0x06
-		number, architecture, address, fourthArg = 0, 4, 8, 40 // in struct seccomp_data
-		allow, stop, kill, amd64                 = 0x7fff0000, 0x7ff00000, 0x80000000, 0xc000003e
+		load, ifEqual, ifSet, finish                       = 0x20, 0x15, 0x45, 0x06
+		number, architecture, address, thirdArg, fourthArg = 0, 4, 8, 32, 40 // in struct seccomp_data
+		allow, stop, kill, amd64                           = 0x7fff0000, 0x7ff00000, 0x80000000, 0xc000003e
 	)
 	code := []syscall.SockFilter{
 		{Code: load, K: architecture}, {Code: ifEqual, K: amd64, Jt: 1}, {Code: finish, K: kill},
@@ -59,10 +63,12 @@ func filter() []syscall.SockFilter {
 		{Code: load, K: address + 4}, {Code: ifEqual, Jf: 1}, {Code: finish, K: allow},
 		{Code: load, K: number},
 	}
-	for _, name := range strings.Fields(harmless) {
+	for _, name := range strings.Fields(direct) {
 		code = append(code, syscall.SockFilter{Code: ifEqual, K: uint32(numberOf(name)), Jf: 1}, syscall.SockFilter{Code: finish, K: allow})
 	}
 	return append(code, []syscall.SockFilter{
+		{Code: ifEqual, K: uint32(numberOf("madvise")), Jf: 4},
+		{Code: load, K: thirdArg}, {Code: ifEqual, K: syscall.MADV_REMOVE, Jf: 1}, {Code: finish, K: stop}, {Code: finish, K: allow},
 		{Code: ifEqual, K: uint32(numberOf("mmap")), Jf: 3},
 		{Code: load, K: fourthArg}, {Code: ifSet, K: syscall.MAP_ANONYMOUS, Jf: 1}, {Code: finish, K: allow},
 		{Code: finish, K: stop},
@@ -110,7 +116,7 @@ func (t *thread) patch(address uint64, code []byte) {
 
 func (t *thread) prepareImage() {
 	const noReplace, vdsoAddress, randomBytes = 0x100000, 33, 25 // MAP_FIXED_NOREPLACE, AT_SYSINFO_EHDR, AT_RANDOM
-	t.hasImage, t.mappings = false, nil
+	t.hasImage = false
 	if t.transfer(readsMemory, t.regs.rip, make([]byte, 1)) == 0 {
 		unsupported("this kernel forbids reading the memory of "+t.name(), "make that file readable; or "+tracingRemedy)
 	}

@@ -58,10 +58,15 @@ type device struct {
 
 const largestPacket = 1500
 
+// ownIP returns the address of this machine. The fork server has none.
+func ownIP() netip.Addr {
+	own, _ := netip.ParseAddr(setup.Addresses[setup.ID])
+	return own
+}
+
 func devices() []device {
 	const up = syscall.IFF_UP | syscall.IFF_RUNNING
-	own, _ := netip.ParseAddr(setup.Addresses[setup.ID]) // the fork server has none
-	return []device{{"lo", []byte{127, 0, 0, 1}, 8, up | syscall.IFF_LOOPBACK}, {"eth0", own.AsSlice(), 24, up | syscall.IFF_BROADCAST}}
+	return []device{{"lo", []byte{127, 0, 0, 1}, 8, up | syscall.IFF_LOOPBACK}, {"eth0", ownIP().AsSlice(), 24, up | syscall.IFF_BROADCAST}}
 }
 
 func (d device) hardware() []byte { return append([]byte{2, 0}, d.address...) }
@@ -83,6 +88,12 @@ func (p *process) askDevice(request int, at uint64) int64 {
 		}
 		return 0
 	}
+	if request == syscall.SIOCGIFNAME {
+		index := get[uint32](p, at+nameSize) - 1
+		require(int(index) < len(devices()), syscall.ENODEV)
+		p.poke(at, []byte(devices()[index].name+"\x00"))
+		return 0
+	}
 	name, _, _ := strings.Cut(string(getAll[byte](p, at, nameSize)), "\x00")
 	index := slices.IndexFunc(devices(), func(d device) bool { return d.name == name })
 	require(index >= 0, syscall.ENODEV)
@@ -92,41 +103,13 @@ func (p *process) askDevice(request int, at uint64) int64 {
 		syscall.SIOCGIFADDR: inet(d.address...), syscall.SIOCGIFBRDADDR: inet(10, 0, 0, 255), syscall.SIOCGIFHWADDR: append([]byte{1, 0}, d.hardware()...),
 		syscall.SIOCGIFNETMASK: inet([]byte{0, 0, 0, 255, 255, 255}[6-d.prefixLength/8:]...),
 	}[request]
-	require(answer != nil, syscall.ENOTTY)
 	p.poke(at+nameSize, append(answer, make([]byte, nameSize-len(answer))...))
 	return 0
 }
 
-// A routing is a netlink socket, which lists the interfaces and their addresses; see rtnetlink(7).
-type routing struct{ queue }
-
-func (r *routing) write(request []byte) (int, syscall.Errno) {
-	require(len(request) >= syscall.SizeofNlMsghdr, syscall.EINVAL)
-	add := func(kind uint16, parts ...[]byte) {
-		body := slices.Concat(parts...)
-		header := syscall.NlMsghdr{Len: uint32(syscall.SizeofNlMsghdr + len(body)), Type: kind, Flags: syscall.NLM_F_MULTI, Seq: order.Uint32(request[8:])}
-		r.unread = slices.Concat(r.unread, bytesOf(header), body)
-	}
-	attribute := func(kind uint16, value []byte) []byte {
-		return slices.Concat(bytesOf(uint16(4+len(value)), kind), value, make([]byte, -len(value)&3))
-	}
-	for i, d := range devices() {
-		switch name := []byte(d.name + "\x00"); order.Uint16(request[4:]) {
-		case syscall.RTM_GETLINK:
-			add(syscall.RTM_NEWLINK, bytesOf(syscall.IfInfomsg{Type: syscall.ARPHRD_ETHER, Index: int32(i + 1), Flags: d.flags}), attribute(syscall.IFLA_IFNAME, name),
-				attribute(syscall.IFLA_MTU, bytesOf[int32](largestPacket)), attribute(syscall.IFLA_ADDRESS, d.hardware()))
-		case syscall.RTM_GETADDR:
-			add(syscall.RTM_NEWADDR, bytesOf(syscall.IfAddrmsg{Family: syscall.AF_INET, Prefixlen: d.prefixLength, Index: uint32(i + 1)}),
-				attribute(syscall.IFA_ADDRESS, d.address), attribute(syscall.IFA_LOCAL, d.address), attribute(syscall.IFA_LABEL, name))
-		}
-	}
-	add(syscall.NLMSG_DONE, make([]byte, 4))
-	return len(request), 0
-}
-
 func init() {
 	for name, output := range map[string]struct{ position, size int }{
-		"getrusage": {1, 144}, "getcpu": {0, 4}, "sched_getparam": {1, 4}, "getitimer": {1, 32}, "capget": {1, 12},
+		"getcpu": {0, 4}, "sched_getparam": {1, 4}, "capget": {1, 12},
 	} {
 		on(name, func(t *thread, a args) int64 {
 			put(t.process, a[output.position], make([]byte, output.size)...)
@@ -134,8 +117,24 @@ func init() {
 		})
 	}
 	on("times", func(t *thread, a args) int64 {
-		put(t.process, a[0], syscall.Tms{})
-		return t.readClock(monotonic) / 1e7 // in ticks of 10 ms
+		const tick = 1e7
+		put(t.process, a[0], syscall.Tms{Utime: int64(t.process.spent) / tick})
+		return t.readClock(monotonic) / tick
+	})
+	on("getrusage", func(t *thread, a args) int64 {
+		spent := when(a.int(0) == syscall.RUSAGE_SELF, t.process.spent) + when(a.int(0) == syscall.RUSAGE_THREAD, t.spent)
+		put(t.process, a[1], syscall.Rusage{Utime: syscall.NsecToTimeval(int64(spent))})
+		return 0
+	})
+	on("getrandom", func(t *thread, a args) int64 { return t.fillRandomly(a[0], a[1]) })
+	on("membarrier", func(_ *thread, a args) int64 {
+		const query, allCommands = 0, 0x1ff
+		return when[int64](a.int(0) == query, allCommands)
+	})
+	// A thread never leaves its processor, and is preempted only in a system call, which no restartable sequence has.
+	on("rseq", func(t *thread, a args) int64 {
+		put(t.process, a[0], 0, -int32(a[2]&1))
+		return 0
 	})
 	on("sched_getaffinity", func(t *thread, a args) int64 {
 		put(t.process, a[2], uint64(1))

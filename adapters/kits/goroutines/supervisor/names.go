@@ -45,3 +45,13 @@ func numberOf(name string) uint64 {
 	}
 	return uint64(number)
 }
+
+// unknownCall is the name of each call that is newer than this list.
+const unknownCall = "syscall"
+
+func nameOf(number uint64) string {
+	if number >= uint64(len(names)) || names[number] == "" {
+		return unknownCall
+	}
+	return names[number]
+}

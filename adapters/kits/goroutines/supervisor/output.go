@@ -49,8 +49,6 @@ func (o *output) write(data []byte) (int, syscall.Errno) {
 var (
 	// colour matches a terminal's code for a colour, which many loggers print even into a file.
 	colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
-	// unsupportedError matches the usual words for ENOSYS and EOPNOTSUPP.
-	unsupportedError = regexp.MustCompile(`(?i)operation not supported|function not implemented|ENOSYS|ENOTSUP|EOPNOTSUPP`)
 	// goPanic matches the start of Go's report of a crash, which the world can read.
 	goPanic = regexp.MustCompile(`(?m)^(panic|fatal error): `)
 	// crashLine matches the line by which a program in C, C++, Rust, Java or Python explains its crash, and lastError a logged error before a farewell.
@@ -66,10 +64,6 @@ func (o *output) end(status syscall.WaitStatus, isClient bool) {
 	text := strings.TrimSpace(colour.ReplaceAllString(string(o.last), ""))
 	if isClient {
 		link.Fail(cmp.Or(text[strings.LastIndexByte(text, '\n')+1:], "the adapter has ended: let its methods raise instead"))
-	}
-	if status != 0 && declined.explains(text[max(len(text)-1000, 0):]) {
-		unsupported("the server ends after its system call "+declined.name+" has failed, which is not modelled in that form",
-			"switch off the feature that needs it, or use a kit")
 	}
 	if found := goPanic.FindAllStringIndex(text, -1); found != nil && status.ExitStatus() == 2 {
 		link.End("panic: " + text[found[len(found)-1][1]:])

@@ -1,20 +1,31 @@
-// This file hands the calls on paths and on memory maps to package disk, which gives each server private files.
+// This file hands the calls on paths to package disk, which gives each server private files.
 
 package supervisor
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"raftref/goroutines/disk"
+)
+
+// The flags that package syscall lacks.
+const (
+	largeFile, onlyPath, unnamed               = 0x8000, 0x200000, 0x400000 // of open(2)
+	noFollow, removeDir, byEffectiveID, follow = 0x100, 0x200, 0x200, 0x400
+	noMount, emptyPath, syncsStatus            = 0x800, 0x1000, 0x6000
+	noReplace, exchange                        = 1, 2       // of rename(2)
+	keepSize, punchHole, zeroRange             = 1, 2, 0x10 // of fallocate(2)
+	memoryFileClosesOnExec, memoryFileFlags    = 1, 0x1b
 )
 
 // workingDir is AT_FDCWD.
@@ -24,14 +35,11 @@ const workingDir = 1<<64 - 100
 //
 //	n     a number                      at    a directory's descriptor, and a path: two arguments
 //	fd    a descriptor                  path  a path
-//	text  a C string                    <32   32 bytes that the call reads, or null
-//	>144  144 bytes that it writes      >n    a buffer that it fills, and its size: two arguments
+//	text  a C string                    >120  120 bytes that the call writes
+//	>n    a buffer that it fills, and its size: two arguments
 var forwarded = map[string]string{
-	"newfstatat": "at >144 n", "fstat": "fd >144", "statfs": "path >120", "fstatfs": "fd >120", "faccessat": "at n",
-	"mkdirat": "at n", "unlinkat": "at n", "renameat2": "at at n", "linkat": "at at n", "symlinkat": "text at",
-	"readlinkat": "at >n", "truncate": "path n", "ftruncate": "fd n", "fallocate": "fd n n n", "lseek": "fd n n",
-	"fsync": "fd", "fdatasync": "fd", "syncfs": "fd", "sync": "", "getdents64": "fd >n", "umask": "n",
-	"fchmod": "fd n", "fchmodat": "at n", "fchown": "fd n n", "fchownat": "at n n n", "utimensat": "at <32 n",
+	"statfs": "path >120", "fstatfs": "fd >120", "truncate": "path n", "lseek": "fd n n",
+	"syncfs": "fd", "sync": "", "fchmod": "fd n", "fchown": "fd n n", "fchownat": "at n n n",
 }
 
 // forwardBy returns the handler for a call with such a signature.
@@ -49,7 +57,7 @@ func forwardBy(name, signature string) handler {
 			position := len(own)
 			size, _ := strconv.Atoi(word[1:])
 			switch {
-			case word == "n", word[0] == '<' && a[position] == 0:
+			case word == "n":
 				own = append(own, uintptr(a[position]))
 			case word == "fd":
 				own = append(own, t.real(a.int(position)))
@@ -57,18 +65,12 @@ func forwardBy(name, signature string) handler {
 				pass([]byte(t.text(a[position]) + "\x00"))
 			case word == "path":
 				pass([]byte(t.resolve(workingDir, a[position]) + "\x00"))
-			case word == "at" && a.int(position) >= 0 && (a[position+1] == 0 || t.text(a[position+1]) == ""): // the descriptor itself
+			case word == "at" && t.isItself(a[position], a[position+1]):
 				own = append(own, t.real(a.int(position)))
-				if a[position+1] == 0 {
-					own = append(own, 0)
-				} else {
-					pass([]byte{0})
-				}
+				pass([]byte{0})
 			case word == "at":
 				own = append(own, workingDir)
 				pass([]byte(t.resolve(a[position], a[position+1]) + "\x00"))
-			case word[0] == '<':
-				pass(t.peek(a[position], make([]byte, size)))
 			case word == ">n":
 				output, outputAt = t.room([]vector{{size: uint64(uint32(a[position+1]))}}), a[position]
 				pass(output)
@@ -97,30 +99,40 @@ var standIns = sync.OnceValue(func() (ends [2][2]int32) {
 })
 
 // real returns the supervisor's descriptor for one of the process.
-func (p *process) real(number int) uintptr {
-	switch s := p.file(number).stream.(type) {
-	case interface{ kernel() *kernelFile }:
-		return s.kernel().number
-	case *socket:
+func (p *process) real(number int) uintptr { return p.file(number).real() }
+
+func (f *file) real() uintptr {
+	if k := f.kernel(); k != nil {
+		return k.number
+	}
+	if _, isSocket := f.stream.(*socket); isSocket {
 		return uintptr(standIns()[0][0])
 	}
 	return uintptr(standIns()[1][0])
 }
 
-func (k *kernelFile) kernel() *kernelFile { return k }
+// kernel returns the real file or pipe behind a file, or nil.
+func (f *file) kernel() *kernelFile {
+	if s, isReal := f.stream.(interface{ itself() *kernelFile }); isReal {
+		return s.itself()
+	}
+	return nil
+}
 
-var (
-	ownProc       = regexp.MustCompile(`^/proc/(self|thread-self|\d+)(/task/\d+)?(/|$)`)
-	ownDescriptor = regexp.MustCompile(`^/(?:dev|proc/\d+)/(?:fd/(\d+)|(stdin)|(stdout)|(stderr))$`)
-)
+func (k *kernelFile) itself() *kernelFile { return k }
 
-// resolve returns the absolute path for a path in the memory of the process, which may be relative to a directory.
-func (t *thread) resolve(dir, address uint64) string {
-	name, base := t.text(address), t.dir
+// isItself reports whether a directory and a path stand for the descriptor itself, as with AT_EMPTY_PATH.
+func (t *thread) isItself(dir, address uint64) bool {
+	return int32(dir) >= 0 && (address == 0 || t.text(address) == "")
+}
+
+// absolute returns the absolute form of a path, which may be relative to a directory.
+func (t *thread) absolute(dir uint64, name string) string {
+	base := t.dir
 	require(name != "", syscall.ENOENT)
 	if path.IsAbs(name) {
 		base = "/"
-	} else if int32(dir) >= 0 {
+	} else if uint32(dir) != workingDir&math.MaxUint32 {
 		base = streamOf[*kernelFile](t.process, int(int32(dir)), syscall.ENOTDIR).path
 	}
 	if end := strings.LastIndex(name+"/", "/../"); end > 0 { // after a symbolic link, that is the parent of its target
@@ -128,157 +140,244 @@ func (t *thread) resolve(dir, address uint64) string {
 			base, name = target, name[end:]
 		}
 	}
-	if name = path.Join(base, name); !strings.HasPrefix(name, "/proc/") {
-		return name
-	}
-	if found := ownProc.FindStringSubmatch(name); found != nil {
-		id, _ := strconv.Atoi(found[1])
-		require(id == 0 || id == t.process.id || id == t.pid, syscall.ENOENT) // no other process is visible
-		return path.Join("/proc", strconv.Itoa(t.pid), name[len(found[0]):])
-	}
-	return name
+	return t.inProc(path.Join(base, name))
 }
 
-func openat(t *thread, a args) int64 {
-	name, flags := t.resolve(a[0], a[1]), a.int(2)
-	closesOnExec, isKernels := flags&syscall.O_CLOEXEC != 0, strings.HasPrefix(name, "/proc/") || strings.HasPrefix(name, "/sys/")
-	if isKernels || strings.HasPrefix(name, "/dev/") {
-		if found := ownDescriptor.FindStringSubmatch(name); found != nil {
-			number, err := strconv.Atoi(found[1])
-			if err != nil {
-				number = slices.IndexFunc(found[2:], func(it string) bool { return it != "" })
-			}
-			return t.install(t.file(number), 0, closesOnExec)
-		}
-		require(!hiddenFile.MatchString(name), syscall.ENOENT)
-		require(flags&syscall.O_ACCMODE == syscall.O_RDONLY || !isKernels, syscall.EACCES)
+// locate is absolute, but follows the links of /proc to the process's files.
+func (t *thread) locate(dir uint64, name string) string { return t.followProc(t.absolute(dir, name)) }
+
+// resolve is locate for a path in the memory of the process.
+func (t *thread) resolve(dir, address uint64) string { return t.locate(dir, t.text(address)) }
+
+// onPath makes a call whose arguments begin with a directory and a path.
+//
+//go:uintptrescapes
+func (p *process) onPath(trap uintptr, name string, rest ...uintptr) int64 {
+	var a [3]uintptr
+	copy(a[:], rest)
+	return p.onDisk(func() int64 {
+		return hooked(trap, workingDir, uintptr(unsafe.Pointer(unsafe.StringData(name+"\x00"))), a[0], a[1], a[2])
+	})
+}
+
+// unnamedDir has the files of O_TMPFILE until they get a name, or are closed.
+const unnamedDir = "/raft-ref/unnamed/"
+
+var unnamedFiles int
+
+func isUnnamed(name string) bool { return strings.HasPrefix(name, unnamedDir) }
+
+func (t *thread) open(name string, flags int, mode uint64) int64 {
+	const usedUp = syscall.O_CREAT | syscall.O_EXCL | syscall.O_NOCTTY | syscall.O_TRUNC | syscall.O_CLOEXEC
+	t.requireFreeDescriptor()
+	closesOnExec, kept, own := flags&syscall.O_CLOEXEC != 0, flags&^usedUp|largeFile, t.descriptorAt(name)
+	if own != nil && own.isStream {
+		return t.install(own, 0, closesOnExec)
 	}
 	var number int64
-	if text, exists := machineFile(name); exists {
-		number = newMemoryFile()
+	isTemporary := flags&unnamed != 0
+	if name = t.followProc(name); own != nil && !isTemporary {
+		k := own.stream.(*kernelFile)
+		number = t.onDisk(func() int64 { return k.reopen(flags) })
+	} else if text, exists := machineFile(name); exists {
+		number = newMemoryFile(0)
 		syscall.Pwrite(int(number), []byte(text), 0)
 	} else {
-		// O_NONBLOCK keeps a real named pipe or device from stopping the supervisor.
-		number = succeeded(t.onDisk(func() int64 {
-			return hooked(syscall.SYS_OPENAT, workingDir, uintptr(unsafe.Pointer(unsafe.StringData(name+"\x00"))), uintptr(flags|privately), uintptr(a[3]))
-		}))
+		if isTemporary {
+			require(flags&syscall.O_ACCMODE != syscall.O_RDONLY, syscall.EINVAL)
+			require(t.statusOf(name, 0).Mode&syscall.S_IFMT == syscall.S_IFDIR, syscall.ENOTDIR)
+			disk.Sparing(func() { os.MkdirAll(unnamedDir, 0o700) })
+			unnamedFiles++
+			name, flags = fmt.Sprint(unnamedDir, setup.Life, "-", unnamedFiles), flags&^(unnamed|syscall.O_DIRECTORY)|syscall.O_CREAT
+		}
+		if number = t.openReally(name, flags, mode&^t.umask); number < 0 {
+			return number
+		}
 	}
-	const usedUp = syscall.O_CREAT | syscall.O_EXCL | syscall.O_NOCTTY | syscall.O_TRUNC | syscall.O_CLOEXEC
-	return t.install(&file{stream: &kernelFile{uintptr(number), name}, flags: flags &^ usedUp}, 0, closesOnExec)
+	k := newKernelFile(number, name)
+	k.isTemporary = isTemporary
+	if k.kind == syscall.S_IFIFO && flags&onlyPath == 0 {
+		return t.joinNamedPipe(k, kept, closesOnExec)
+	}
+	return t.install(&file{stream: k, flags: kept}, 0, closesOnExec)
 }
 
-func newMemoryFile() int64 {
-	const closesOnExec = 1
-	return succeeded(raw(uintptr(numberOf("memfd_create")), uintptr(unsafe.Pointer(new(byte))), closesOnExec))
+// openReally returns a descriptor of the supervisor's own, or else the result of the call.
+func (t *thread) openReally(name string, flags int, mode uint64) int64 {
+	isKernels := strings.HasPrefix(name, "/proc/") || strings.HasPrefix(name, "/sys/")
+	require(!hiddenFile.MatchString(name), syscall.ENOENT)
+	require(flags&syscall.O_ACCMODE == syscall.O_RDONLY || !isKernels, syscall.EACCES)
+	if name == "/dev/ptmx" {
+		decline(name, syscall.ENOENT)
+	}
+	isNew := false
+	if flags&syscall.O_CREAT != 0 {
+		disk.Sparing(func() { isNew = syscall.Access(name, syscall.F_OK) != nil })
+	}
+	for {
+		// O_NONBLOCK keeps a named pipe or a device from stopping the supervisor.
+		number := t.onPath(syscall.SYS_OPENAT, name, uintptr(flags|privately), uintptr(mode))
+		if number >= 0 && isNew {
+			touchParent(name)
+		}
+		if number != failure(syscall.ENXIO) || flags&syscall.O_NONBLOCK != 0 {
+			return number
+		}
+		status := t.statusOf(name, 0)
+		require(status.Mode&syscall.S_IFMT == syscall.S_IFIFO, syscall.ENXIO)
+		if t.await(never, func() bool { return namedPipes[idOf(status)].has(false) }) != 0 {
+			return t.restartOrFail()
+		}
+	}
 }
 
-func (p *process) changeDir(name string) int64 {
-	info, err := os.Stat(name)
-	require(err == nil, syscall.ENOENT)
-	require(info.IsDir(), syscall.ENOTDIR)
-	p.dir = must(filepath.EvalSymlinks(name))
+// reopen returns a descriptor of the supervisor's own for the same file, with a position and flags of its own.
+func (k *kernelFile) reopen(flags int) int64 {
+	if flags&unnamed != 0 {
+		flags &^= unnamed | syscall.O_DIRECTORY
+	}
+	flags = flags&^(syscall.O_CREAT|syscall.O_EXCL|syscall.O_NOFOLLOW) | privately
+	open := func(call func(uintptr, ...uintptr) int64, name *byte) int64 {
+		defer runtime.KeepAlive(name)
+		return succeeded(call(syscall.SYS_OPENAT, workingDir, uintptr(unsafe.Pointer(name)), uintptr(flags)))
+	}
+	if k.rawStatus().Nlink == 0 { // nothing of it can outlast a crash
+		return open(raw, must(syscall.BytePtrFromString(fmt.Sprint("/proc/self/fd/", k.number))))
+	}
+	var named syscall.Stat_t
+	if disk.Sparing(func() { syscall.Stat(k.path, &named) }); idOf(named) != k.fileID {
+		decline("of a file that has lost its name", syscall.ENOENT)
+	}
+	return open(hooked, must(syscall.BytePtrFromString(k.path)))
+}
+
+// openat2 serves the calls that restrict nothing.
+func openat2(t *thread, a args) int64 {
+	how := get[struct{ flags, mode, restrictions uint64 }](t.process, a[2])
+	if how.restrictions != 0 {
+		decline(fmt.Sprintf("%#x", how.restrictions), syscall.ENOSYS)
+	}
+	return handlers[syscall.SYS_OPENAT](t, args{a[0], a[1], how.flags, how.mode})
+}
+
+func newMemoryFile(flags uint64) int64 {
+	return succeeded(raw(uintptr(numberOf("memfd_create")), uintptr(unsafe.Pointer(new(byte))), uintptr(flags|memoryFileClosesOnExec)))
+}
+
+func (t *thread) changeDir(name string) int64 {
+	require(t.statusOf(name, 0).Mode&syscall.S_IFMT == syscall.S_IFDIR, syscall.ENOTDIR)
+	t.dir = must(filepath.EvalSymlinks(name))
 	return 0
 }
 
-// followRenames returns a handler for renameat2 that keeps open and working directories, since they are known by their paths.
-func followRenames(rename handler) handler {
-	const exchange = 2
+// changesNames returns the handler for a call that changes directories, given the positions of its paths.
+func changesNames(serve handler, positions ...int) handler {
 	return func(t *thread, a args) int64 {
-		from, to, result := t.resolve(a[0], a[1]), t.resolve(a[2], a[3]), rename(t, a)
-		paths := map[*string]bool{} // threads share directories, and descriptors share files
-		for _, other := range threads {
-			paths[&other.dir] = true
-			for _, d := range other.descriptors {
-				if d.file == nil {
-					continue
-				}
-				if k, isReal := d.stream.(*kernelFile); isReal {
-					paths[&k.path] = true
-				}
-			}
-		}
-		for name := range paths {
-			if strings.HasPrefix(*name+"/", from+"/") {
-				*name = to + (*name)[len(from):]
-			} else if a[4]&exchange != 0 && strings.HasPrefix(*name+"/", to+"/") {
-				*name = from + (*name)[len(to):]
-			}
+		result := succeeded(serve(t, a))
+		for _, position := range positions {
+			touchParent(t.resolve(a[position-1], a[position]))
 		}
 		return result
 	}
 }
 
-// A mapping is a shared memory map of a file. The supervisor has the same at mirror, for package disk to see.
-type mapping struct {
-	address, length uint64
-	mirror          uintptr
+func (t *thread) makeNode(name string, mode uint64) int64 {
+	result := t.onPath(syscall.SYS_MKNODAT, name, uintptr(mode&^t.umask))
+	if result == 0 {
+		touchParent(name)
+	}
+	return result
 }
 
-func mmap(t *thread, a args) int64 {
-	f := t.file(a.int(4))
-	require(a[1] > 0, syscall.EINVAL)
-	real := streamOf[*kernelFile](t.process, a.int(4), syscall.ENODEV)
-	isWritable := f.flags&syscall.O_ACCMODE == syscall.O_RDWR
-	t.poke(scratch, fmt.Appendf(nil, "/proc/%d/fd/%d\x00", raw(syscall.SYS_GETPID), real.number))
-	number := uint64(succeeded(t.inject("open", scratch, uint64(f.flags&syscall.O_ACCMODE)))) // the process has no real descriptor
-	address := t.inject("mmap", a[0], a[1], a[2], a[3], number, a[5])
-	t.inject("close", number)
-	if address == failure(syscall.EPERM) && a[2]&syscall.PROT_EXEC != 0 {
-		unsupported(t.name()+" loads the library "+real.path+" from a file system with the option noexec", "mount /dev/shm with exec")
+var renameTrap = uintptr(numberOf("renameat2"))
+
+// rename keeps open files and working directories, which are known by their paths.
+func (t *thread) rename(from, to string, flags uint64) int64 {
+	target := must(syscall.BytePtrFromString(to))
+	succeeded(t.onPath(renameTrap, from, workingDir, uintptr(unsafe.Pointer(target)), uintptr(flags)))
+	paths := map[*string]bool{} // descriptors share files
+	for _, p := range processes {
+		paths[&p.dir] = true
+		for _, d := range p.descriptors {
+			if d.file == nil {
+				continue
+			}
+			if k, isReal := d.stream.(*kernelFile); isReal {
+				paths[&k.path] = true
+			}
+		}
 	}
-	if address >= 0 && a[2]&syscall.PROT_EXEC != 0 && strings.HasPrefix(path.Base(real.path), "libstdc++.so") {
-		t.patchRandomDevice(real.path, uint64(address)-a[5])
+	for name := range paths {
+		if strings.HasPrefix(*name+"/", from+"/") {
+			*name = to + (*name)[len(from):]
+		} else if flags&exchange != 0 && strings.HasPrefix(*name+"/", to+"/") {
+			*name = from + (*name)[len(to):]
+		}
 	}
-	if address >= 0 && isWritable && a[3]&syscall.MAP_SHARED != 0 {
-		// The process may allow itself to write later, without a stop.
-		mirror := hooked(syscall.SYS_MMAP, 0, uintptr(a[1]), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED, real.number, uintptr(a[5]))
-		t.mappings = slices.Insert(t.mappings, 0, mapping{uint64(address), a[1], uintptr(succeeded(mirror))})
-	}
-	return address
+	touchParent(from)
+	touchParent(to)
+	return 0
 }
 
-// mappingAt returns the newest mapping that has had an address, or nil.
-func (p *process) mappingAt(address uint64) *mapping {
-	if index := slices.IndexFunc(p.mappings, func(m mapping) bool { return address-m.address < m.length }); index >= 0 {
-		return &p.mappings[index]
+func linkat(t *thread, a args) int64 {
+	from, to := t.pathOf(a[0], a[1], a[4]), t.resolve(a[2], a[3])
+	if isUnnamed(from) {
+		return t.rename(from, to, noReplace)
 	}
-	return nil
+	target := must(syscall.BytePtrFromString(to))
+	succeeded(t.onPath(syscall.SYS_LINKAT, from, workingDir, uintptr(unsafe.Pointer(target)), uintptr(a[4]&follow)))
+	touchParent(to)
+	return 0
 }
 
-func mremap(t *thread, a args) int64 {
-	const mayMove = 1
-	address := t.inject("mremap", a[:]...)
-	if m := t.mappingAt(a[0]); m != nil && address >= 0 {
-		*m = mapping{uint64(address), a[2], uintptr(hooked(syscall.SYS_MREMAP, m.mirror, uintptr(m.length), uintptr(a[2]), mayMove))}
+// pathOf is resolve for a call that may have the flag AT_EMPTY_PATH.
+func (t *thread) pathOf(dir, address, flags uint64) string {
+	switch {
+	case flags&emptyPath == 0 || address != 0 && t.text(address) != "":
+		return t.resolve(dir, address)
+	case int32(dir) < 0:
+		return t.dir
 	}
-	return address
+	return t.followProc(fmt.Sprintf("/proc/%d/fd/%d", t.pid, int32(dir)))
 }
 
 func init() {
 	for name, signature := range forwarded {
 		on(name, forwardBy(name, signature))
 	}
-	on("renameat2", followRenames(handlers[numberOf("renameat2")]))
-	on("openat", openat)
-	const noFollow, removeDir, here = 0x100, 0x200, workingDir
-	for older, general := range map[string]string{"open": "openat", "access": "faccessat", "mkdir": "mkdirat", "readlink": "readlinkat", "chmod": "fchmodat"} {
-		alias(older, general, func(a args) args { return args{here, a[0], a[1], a[2]} })
-	}
-	alias("creat", "open", func(a args) args { return args{a[0], syscall.O_CREAT | syscall.O_WRONLY | syscall.O_TRUNC, a[1]} })
-	alias("stat", "newfstatat", func(a args) args { return args{here, a[0], a[1]} })
-	alias("lstat", "newfstatat", func(a args) args { return args{here, a[0], a[1], noFollow} })
-	alias("chown", "fchownat", func(a args) args { return args{here, a[0], a[1], a[2]} })
-	alias("unlink", "unlinkat", func(a args) args { return args{here, a[0]} })
-	alias("rmdir", "unlinkat", func(a args) args { return args{here, a[0], removeDir} })
-	alias("rename", "renameat2", func(a args) args { return args{here, a[0], here, a[1]} })
-	alias("renameat", "renameat2", func(a args) args { return args{a[0], a[1], a[2], a[3]} })
-	alias("link", "linkat", func(a args) args { return args{here, a[0], here, a[1]} })
-	alias("symlink", "symlinkat", func(a args) args { return args{a[0], here, a[1]} })
-	on("getxattr lgetxattr fgetxattr setxattr lsetxattr fsetxattr listxattr llistxattr flistxattr", returns(failure(syscall.ENOTSUP)))
-	on("memfd_create", func(t *thread, a args) int64 {
-		return t.install(&file{stream: &kernelFile{number: uintptr(newMemoryFile())}, flags: syscall.O_RDWR}, 0, a[1]&1 != 0)
+	on("openat", func(t *thread, a args) int64 { return t.open(t.absolute(a[0], t.text(a[1])), a.int(2), a[3]) })
+	on("openat2", openat2)
+	on("renameat2", func(t *thread, a args) int64 { return t.rename(t.resolve(a[0], a[1]), t.resolve(a[2], a[3]), a[4]) })
+	on("linkat", linkat)
+	on("unlinkat", changesNames(forwardBy("unlinkat", "at n"), 1))
+	on("symlinkat", changesNames(forwardBy("symlinkat", "text at"), 2))
+	on("mknodat", func(t *thread, a args) int64 { return t.makeNode(t.resolve(a[0], a[1]), a[2]) })
+	on("mkdirat", func(t *thread, a args) int64 {
+		name := t.resolve(a[0], a[1])
+		succeeded(t.onPath(syscall.SYS_MKDIRAT, name, uintptr(a[2]&^t.umask)))
+		touch(name)
+		touchParent(name)
+		return 0
 	})
-	on("chdir", func(t *thread, a args) int64 { return t.changeDir(t.resolve(here, a[0])) })
+	on("readlinkat", readsProcLinks(forwardBy("readlinkat", "at >n")))
+	on("getdents64", listsProc(forwardBy("getdents64", "fd >n")))
+	for _, name := range []string{"fsync", "fdatasync"} {
+		forward := forwardBy(name, "fd")
+		on(name, func(t *thread, a args) int64 {
+			f := t.file(a.int(0))
+			require(f.flags&onlyPath == 0, syscall.EBADF)
+			return forward(t, a)
+		})
+	}
+	on("umask", func(t *thread, a args) int64 {
+		defer func() { t.umask = a[0] & 0o777 }()
+		return int64(t.umask)
+	})
+	on("memfd_create", func(t *thread, a args) int64 {
+		created := &file{stream: newKernelFile(newMemoryFile(a[1]), ""), flags: syscall.O_RDWR | largeFile}
+		return t.install(created, 0, a[1]&memoryFileClosesOnExec != 0)
+	})
+	on("chdir", func(t *thread, a args) int64 { return t.changeDir(t.resolve(workingDir, a[0])) })
 	on("fchdir", func(t *thread, a args) int64 {
 		return t.changeDir(streamOf[*kernelFile](t.process, a.int(0), syscall.ENOTDIR).path)
 	})
@@ -287,12 +386,18 @@ func init() {
 		t.poke(a[0], []byte(t.dir+"\x00"))
 		return int64(len(t.dir) + 1)
 	})
-	on("mmap", mmap)
-	on("mremap", mremap)
-	on("msync", func(t *thread, a args) int64 {
-		if m := t.mappingAt(a[0]); m != nil {
-			return hooked(syscall.SYS_MSYNC, m.mirror+uintptr(a[0]-m.address), uintptr(min(a[1], m.address+m.length-a[0])), uintptr(a[2]))
-		}
-		return byKernel
-	})
+
+	const here = workingDir
+	for older, general := range map[string]string{"open": "openat", "mkdir": "mkdirat", "mknod": "mknodat", "readlink": "readlinkat"} {
+		alias(older, general, func(a args) args { return args{here, a[0], a[1], a[2]} })
+	}
+	alias("creat", "open", func(a args) args { return args{a[0], syscall.O_CREAT | syscall.O_WRONLY | syscall.O_TRUNC, a[1]} })
+	alias("chown", "fchownat", func(a args) args { return args{here, a[0], a[1], a[2]} })
+	alias("lchown", "fchownat", func(a args) args { return args{here, a[0], a[1], a[2], noFollow} })
+	alias("unlink", "unlinkat", func(a args) args { return args{here, a[0]} })
+	alias("rmdir", "unlinkat", func(a args) args { return args{here, a[0], removeDir} })
+	alias("rename", "renameat2", func(a args) args { return args{here, a[0], here, a[1]} })
+	alias("renameat", "renameat2", func(a args) args { return args{a[0], a[1], a[2], a[3]} })
+	alias("link", "linkat", func(a args) args { return args{here, a[0], here, a[1]} })
+	alias("symlink", "symlinkat", func(a args) args { return args{a[0], here, a[1]} })
 }

@@ -1,17 +1,17 @@
-// This file has threads, processes and signals. Their real ids differ between runs, so the programs see others.
+// This file has threads and processes. Their real ids differ between runs, so the programs see others.
 
 package supervisor
 
 import (
 	"cmp"
 	"fmt"
-	"math/bits"
 	"math/rand/v2"
-	"runtime"
+	"path"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
+
+	"raftref/goroutines/wall"
 )
 
 // A process is a traced process.
@@ -22,19 +22,32 @@ type process struct {
 	parent   *process
 	children []*process // until it has waited for them
 	members  []*thread
+	handles  []*file // its pidfds
 	// status is nil while it lives. onEnd is nil unless the supervisor has started it.
 	status *syscall.WaitStatus
 	onEnd  func(syscall.WaitStatus)
 	// hasImage is set once prepareImage has given it its pages, and sharesMemory from a vfork up to an execve.
 	hasImage, sharesMemory bool
 	published              [2]int64
-	counted                uint64 // the readings of the processor's counter
-	readsSignals           bool
-	futexWaits             []*futexWait
+	counted                uint64        // the readings of the processor's counter
+	spent                  time.Duration // on the processor
+	futexWaits             []*futexWaiter
+	// alarm is the timer of setitimer(2), and signalTimers has those of timer_create(2) by their ids.
+	alarm        *timer
+	signalTimers []*signalTimer
 
-	dir         string
+	inherited
 	descriptors []descriptor
 	mappings    []mapping
+}
+
+// inherited has the settings that a child gets from its parent.
+type inherited struct {
+	dir                      string
+	umask                    uint64
+	group, session, niceness int
+	// mostDescriptors is RLIMIT_NOFILE, once a program has set it. The real machine's limit would differ between users.
+	mostDescriptors int
 }
 
 // A thread is a traced thread.
@@ -42,7 +55,9 @@ type thread struct {
 	*process
 	tid, id int
 	regs    registers
-	isGone  bool
+	// isLeaving is set while a first thread that has exited waits for the others.
+	isGone, isLeaving bool
+	spent             time.Duration
 	// clearedAtExit is the address at which other threads wait for its end.
 	clearedAtExit uint64
 	// maskAt is the address of the signal mask that the current call waits with, or 0 for the thread's own.
@@ -60,7 +75,9 @@ type thread struct {
 var (
 	// threads has the living threads by their real ids.
 	threads = map[int]*thread{}
-	lastID  int
+	// processes has the living processes, and those for which their parents have yet to wait.
+	processes []*process
+	lastID    int
 )
 
 func newID() int {
@@ -71,16 +88,38 @@ func newID() int {
 // newProcess returns a process without threads. It is a copy of its parent, if it has one.
 func newProcess(parent *process) *process {
 	p := &process{id: newID(), parent: parent}
+	p.inherited, processes = inherited{umask: 0o022, group: p.id, session: p.id, mostDescriptors: 1 << 16}, append(processes, p)
 	if parent != nil {
-		p.isClient, p.hasImage, p.dir, p.mappings = parent.isClient, true, parent.dir, slices.Clone(parent.mappings)
-		for number, each := range parent.descriptors {
+		p.isClient, p.hasImage, p.inherited = parent.isClient, true, parent.inherited
+		p.descriptors, p.mappings = slices.Clone(parent.descriptors), slices.Clone(parent.mappings)
+		for _, each := range p.descriptors {
 			if each.file != nil {
-				p.install(each.file, number, each.closesOnExec)
+				each.users++
 			}
+		}
+		for _, each := range p.mappings {
+			each.file.users++
 		}
 		parent.children = append(parent.children, p)
 	}
 	return p
+}
+
+// processWithID returns the process with an id, or the caller's for 0.
+func (t *thread) processWithID(id int) *process {
+	index := slices.IndexFunc(processes, func(p *process) bool { return p.id == cmp.Or(id, t.process.id) && p.pid != 0 })
+	require(index >= 0, syscall.ESRCH)
+	return processes[index]
+}
+
+// threadWithID returns the living thread with an id, or nil.
+func threadWithID(id int) *thread {
+	for _, t := range threads {
+		if t.id == id {
+			return t
+		}
+	}
+	return nil
 }
 
 func (p *process) newThread(tid, id int) *thread {
@@ -91,8 +130,36 @@ func (p *process) newThread(tid, id int) *thread {
 	return t
 }
 
+const (
+	threadFlags = syscall.CLONE_THREAD | syscall.CLONE_VM | syscall.CLONE_SIGHAND | syscall.CLONE_FS | syscall.CLONE_FILES
+	wantsPidfd  = 0x1000
+)
+
+// cloneArguments is the start of a struct clone_args.
+type cloneArguments struct{ flags, pidfd, childsCopy, parentsCopy, signal, stack, stackSize, storage uint64 }
+
+func clone3(t *thread, a args) int64 {
+	const clearsHandlers = 1 << 32
+	given := get[cloneArguments](t.process, a[0])
+	if others := given.flags &^ (cloneFlags&^wantsPidfd | clearsHandlers); others != 0 {
+		decline(fmt.Sprintf("%#x", others), syscall.ENOSYS)
+	}
+	return t.clone(given.flags, given.parentsCopy, given.childsCopy)
+}
+
 func clone(t *thread, a args) int64 {
-	flags, parentsCopy, childsCopy := a[0], a[2], a[3]
+	if a[0]&wantsPidfd != 0 { // the process has no real descriptors
+		t.regs.rdi &^= wantsPidfd
+		t.setRegisters(&t.regs)
+	}
+	return t.clone(a[0], a[2], a[3])
+}
+
+// clone lets the kernel make the thread's call, which starts a thread or a process.
+func (t *thread) clone(flags, parentsCopy, childsCopy uint64) int64 {
+	if shared := flags & threadFlags; shared != threadFlags && shared&^syscall.CLONE_VM != 0 { // neither of the two
+		decline(fmt.Sprintf("%#x", shared), syscall.EINVAL)
+	}
 	if !t.resume(syscall.PTRACE_SYSCALL) {
 		return byKernel // it has failed, or is made again after a signal
 	}
@@ -109,6 +176,9 @@ func clone(t *thread, a args) int64 {
 	child.clearedAtExit = when(flags&syscall.CLONE_CHILD_CLEARTID != 0, childsCopy)
 	put(child.process, when(flags&syscall.CLONE_CHILD_SETTID != 0, childsCopy), int32(child.id))
 	put(t.process, when(flags&syscall.CLONE_PARENT_SETTID != 0, parentsCopy), int32(child.id))
+	if flags&wantsPidfd != 0 {
+		put(t.process, parentsCopy, int32(t.installHandle(child.process, 0)))
+	}
 	go child.run()
 	for flags&syscall.CLONE_VFORK != 0 && t.await(never, func() bool { return !child.sharesMemory }) != 0 {
 		t.hasSignal = false // a signal waits for the end of the call
@@ -119,10 +189,16 @@ func clone(t *thread, a args) int64 {
 
 func execve(t *thread, a args) int64 {
 	if len(t.members) > 1 {
-		t.refuse(" while other threads run")
+		decline("while other threads run", syscall.ENOSYS)
 	}
-	if name := t.text(a[0]); !strings.HasPrefix(name, "/") { // the real working directory has never changed
-		t.poke(scratch, []byte(t.dir+"/"+name+"\x00"))
+	name := t.locate(workingDir, t.text(a[0])) // the real working directory has never changed
+	var real syscall.Stat_t
+	wall.Directly(func() { syscall.Stat(name, &real) })
+	if own := t.statusOf(name, 0); idOf(own) != idOf(real) && own.Mode&syscall.S_IFMT == syscall.S_IFREG {
+		decline("of a file that was written in the run", syscall.EACCES)
+	}
+	if !path.IsAbs(t.text(a[0])) {
+		t.poke(scratch, []byte(name+"\x00"))
 		t.regs.rdi = scratch
 		t.setRegisters(&t.regs)
 	}
@@ -132,6 +208,8 @@ func execve(t *thread, a args) int64 {
 	t.hasImage, t.sharesMemory = false, false
 	t.resume(syscall.PTRACE_SYSCALL)
 	t.prepareImage()
+	t.dropMappings(func(mapping) bool { return true })
+	t.deleteTimers()
 	for number, each := range t.descriptors {
 		if each.closesOnExec {
 			t.closeDescriptor(number)
@@ -143,11 +221,12 @@ func execve(t *thread, a args) int64 {
 
 // exit ends a thread. The kernel would not report the end of a first thread before that of the others.
 func exit(t *thread, a args) int64 {
-	if t.tid != t.pid || len(t.members) == 1 {
+	if t.releaseRobustLocks(); t.tid != t.pid || len(t.members) == 1 {
 		return byKernel
 	}
+	t.isLeaving = true
 	put(t.process, t.clearedAtExit, int32(0))
-	t.wakeFutex(t.clearedAtExit, 1, anyBit)
+	t.wakeOwn(t.clearedAtExit, 1, anyBit)
 	for t.await(never, func() bool { return len(t.members) == 1 }) != 0 {
 		t.hasSignal = false
 	}
@@ -160,7 +239,7 @@ func (t *thread) ended(status syscall.WaitStatus) {
 		t.members = slices.DeleteFunc(t.members, func(other *thread) bool { return other == t })
 		t.isGone = true
 		delete(threads, t.tid)
-		t.wakeFutex(t.clearedAtExit, 1, anyBit)
+		t.wakeOwn(t.clearedAtExit, 1, anyBit)
 		changed()
 		return
 	}
@@ -186,32 +265,89 @@ func (p *process) end(status syscall.WaitStatus) {
 	for number := range p.descriptors {
 		p.closeDescriptor(number)
 	}
+	endedIDs[p.pid] = p.id
+	p.dropMappings(func(mapping) bool { return true })
+	p.deleteTimers()
+	if p.alarm != nil {
+		p.alarm.set(never)
+	}
+	for _, child := range p.children { // which may have asked for a signal
+		child.notify()
+	}
+	if parent := p.parent; parent.status != nil || parent.members[0].signals("SigIgn")&bit(syscall.SIGCHLD) != 0 {
+		p.reap()
+	}
 	p.parent.notify()
+	for _, each := range p.handles {
+		each.edges++
+	}
 	changed()
 }
 
-// awaitChild returns a child that has ended, or else the result of the call. Any negative id means all.
-func (t *thread) awaitChild(id int, options uint64) (child *process, result int64) {
-	isMeant := func(p *process) bool { return id <= 0 || p.id == id }
-	require(slices.ContainsFunc(t.children, isMeant), syscall.ECHILD)
-	index := -1
-	switch t.await(when(options&syscall.WNOHANG == 0, never), func() bool {
-		index = slices.IndexFunc(t.children, func(p *process) bool { return isMeant(p) && p.status != nil })
-		return index >= 0
-	}) {
+// reap forgets a process that has ended.
+func (p *process) reap() {
+	isOwn := func(other *process) bool { return other == p }
+	processes, p.parent.children = slices.DeleteFunc(processes, isOwn), slices.DeleteFunc(p.parent.children, isOwn)
+}
+
+// beforeEnd is called before all threads of a process end. The end of a server or of the client ends the life.
+func (p *process) beforeEnd() {
+	if p.onEnd == nil {
+		for _, t := range p.members {
+			t.releaseRobustLocks()
+		}
+	}
+}
+
+// A processHandle is the stream of a pidfd; see pidfd_open(2).
+type processHandle struct {
+	silence
+	target *process
+}
+
+func (h *processHandle) events() uint32 { return when(h.target.status != nil, pollIn) }
+
+func (p *process) installHandle(target *process, flags uint64) int64 {
+	number := p.installStream(&processHandle{target: target}, flags|syscall.O_CLOEXEC)
+	target.handles = append(target.handles, p.file(int(number)))
+	return number
+}
+
+// selects returns the test for the processes that an id means in kill(2) and wait4(2).
+func (t *thread) selects(id int) func(*process) bool {
+	return func(p *process) bool { return id == -1 || id == p.id || cmp.Or(-id, t.group) == p.group }
+}
+
+// awaitChild returns a child that has ended, or else the result of the call.
+func (t *thread) awaitChild(isMeant func(*process) bool, options uint64) (child *process, result int64) {
+	const leavesNoZombies = 2 // SA_NOCLDWAIT
+	isReaped := slices.ContainsFunc(t.children, isMeant) && t.action(syscall.SIGCHLD).flags&leavesNoZombies != 0
+	errno := t.await(when(options&syscall.WNOHANG == 0, never), func() bool {
+		child = nil
+		isWaiting := false
+		for _, p := range t.children {
+			if isMeant(p) && p.status == nil {
+				isWaiting = true
+			} else if isMeant(p) && !isReaped {
+				child = cmp.Or(child, p)
+			}
+		}
+		return child != nil || !isWaiting
+	})
+	switch errno {
 	case syscall.ETIMEDOUT:
 		return nil, 0
 	case syscall.EINTR:
 		return nil, t.restartOrFail()
 	}
-	if child = t.children[index]; options&syscall.WNOWAIT == 0 {
-		t.children = slices.Delete(t.children, index, index+1)
+	if require(child != nil, syscall.ECHILD); options&syscall.WNOWAIT == 0 {
+		child.reap()
 	}
 	return child, 0
 }
 
 func wait4(t *thread, a args) int64 {
-	child, result := t.awaitChild(a.int(0), a[2])
+	child, result := t.awaitChild(t.selects(a.int(0)), a[2])
 	if child == nil {
 		return result
 	}
@@ -221,145 +357,49 @@ func wait4(t *thread, a args) int64 {
 }
 
 func waitid(t *thread, a args) int64 {
-	const byID, hasExited, isKilled = 1, 1, 2
-	var info struct{ signal, _, code, _, id, _, status int32 }
-	child, result := t.awaitChild(when(a.int(0) == byID, a.int(1)), a[3])
+	const ofAll, byID, byGroup, byHandle, hasExited, isKilled = 0, 1, 2, 3, 1, 2
+	id := a.int(1)
+	switch a.int(0) {
+	case ofAll:
+		id = -1
+	case byGroup:
+		id = -id
+	case byHandle:
+		id = streamOf[*processHandle](t.process, id, syscall.EBADF).target.id
+	}
+	var info struct{ signal, _, code, _, id, user, status int32 }
+	child, result := t.awaitChild(t.selects(id), a[3])
 	if child != nil {
 		info.signal, info.code, info.id, info.status = int32(syscall.SIGCHLD), hasExited, int32(child.id), int32(child.status.ExitStatus())
-		if child.status.Signaled() {
+		if info.user = int32(syscall.Getuid()); child.status.Signaled() {
 			info.code, info.status = isKilled, int32(child.status.Signal())
 		}
 	}
 	put(t.process, a[2], info)
+	put(t.process, a[4], syscall.Rusage{})
 	return result
-}
-
-// notify lets the threads of a process look for a new signal.
-func (p *process) notify() {
-	if p.readsSignals {
-		unsupported("a signal arrives at a program that has called signalfd, which is not modelled", "use a signal handler")
-	}
-	for _, t := range p.members {
-		t.hasSignal = true
-		t.wake()
-	}
-}
-
-// signals returns the union of some sets in the thread's status; see proc_pid_status(5).
-func (t *thread) signals(sets ...string) (union uint64) {
-	status := t.proc("status")
-	for _, name := range sets {
-		var set uint64
-		_, rest, _ := strings.Cut(status, "\n"+name+":")
-		fmt.Sscanf(strings.TrimSpace(rest), "%x", &set)
-		union |= set
-	}
-	return union
-}
-
-// pending returns the pending signals that the thread neither ignores nor blocks.
-func (t *thread) pending() uint64 {
-	const ignoredByDefault = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1) | 1<<(syscall.SIGCONT-1)
-	blocked := t.signals("SigBlk")
-	if t.maskAt != 0 {
-		blocked = get[uint64](t.process, t.maskAt)
-	}
-	return t.signals("SigPnd", "ShdPnd") &^ blocked &^ t.signals("SigIgn") &^ (ignoredByDefault &^ t.signals("SigCgt"))
-}
-
-func (t *thread) isInterrupted() bool {
-	t.hasSignal = t.hasSignal && t.pending() != 0
-	return t.hasSignal
-}
-
-// restartOrFail returns the result of a call that a signal interrupts, as that signal's handler asks; see signal(7).
-func (t *thread) restartOrFail() int64 {
-	t.inject("rt_sigaction", uint64(bits.TrailingZeros64(t.pending())+1), 0, scratch, 8)
-	require(get[signalAction](t.process, scratch).flags&restartsCalls != 0, syscall.EINTR)
-	return restart
-}
-
-// masked serves a call that waits with the signal mask to which one of its arguments points, unless that is null.
-func masked(position int, serve handler) handler {
-	return func(t *thread, a args) int64 {
-		address := a[position]
-		if address != 0 && t.regs.call == numberOf("pselect6") { // which has a pointer to a pointer
-			address = get[uint64](t.process, address)
-		}
-		t.maskAt, t.hasSignal = address, t.hasSignal || address != 0
-		result := t.attempt(func() int64 { return serve(t, a) })
-		if t.maskAt = 0; address != 0 && result == failure(syscall.EINTR) { // only the kernel can restore the mask after the handler
-			t.regs.call, t.regs.rdi, t.regs.rsi = numberOf("rt_sigsuspend"), address, 8
-			t.setRegisters(&t.regs)
-			t.resume(syscall.PTRACE_SYSCALL)
-		}
-		return result
-	}
-}
-
-// signal sends a signal to the thread or the process with an id. Only the traced ones can be reached.
-func (t *thread) signal(id int, signal syscall.Signal, isForThread bool) int64 {
-	var target *thread
-	for _, other := range threads {
-		if other.id == id {
-			target = other
-		}
-	}
-	require(target != nil, syscall.ESRCH)
-	switch {
-	case signal == syscall.SIGSTOP:
-		t.refuse(" with SIGSTOP")
-	case signal == syscall.SIGKILL:
-		if target.process.end(syscall.WaitStatus(signal)); t.isGone {
-			runtime.Goexit()
-		}
-		return 0
-	case isForThread, signal > 0 && target.signals("SigBlk")>>(signal-1)&1 == 0: // Linux prefers the first thread
-		target.hasSignal = true
-		target.wake()
-		return raw(syscall.SYS_TGKILL, uintptr(target.pid), uintptr(target.tid), uintptr(signal))
-	}
-	target.notify()
-	return raw(syscall.SYS_KILL, uintptr(target.pid), uintptr(signal))
 }
 
 func init() {
 	on("clone", clone)
+	on("clone3", clone3)
 	alias("fork", "clone", func(args) args { return args{} })
 	alias("vfork", "clone", func(args) args { return args{syscall.CLONE_VFORK} })
 	on("execve", execve)
 	on("exit", exit)
-	on("exit_group", returns(byKernel))
+	on("exit_group", func(t *thread, _ args) int64 {
+		t.beforeEnd()
+		return byKernel
+	})
 	on("wait4", wait4)
 	on("waitid", waitid)
-	on("getpid getpgrp getpgid getsid setsid", func(t *thread, _ args) int64 { return int64(t.process.id) })
-	on("gettid", func(t *thread, _ args) int64 { return int64(t.id) })
-	on("getppid", func(t *thread, _ args) int64 {
-		if t.parent == nil {
-			return 2 // an orphan would have 1
-		}
-		return int64(t.parent.id)
+	on("pidfd_open", func(t *thread, a args) int64 {
+		require(a.int(0) > 0, syscall.EINVAL)
+		return t.installHandle(t.processWithID(a.int(0)), a[1])
 	})
 	on("set_tid_address", func(t *thread, a args) int64 {
 		t.clearedAtExit = a[0]
 		t.inject("set_tid_address", a[0])
 		return int64(t.id)
-	})
-	on("kill", func(t *thread, a args) int64 {
-		return t.signal(max(a.int(0), -a.int(0)), syscall.Signal(a.int(1)), false)
-	})
-	on("tkill", func(t *thread, a args) int64 { return t.signal(a.int(0), syscall.Signal(a.int(1)), true) })
-	alias("tgkill", "tkill", func(a args) args { return args{a[1], a[2]} })
-	on("signalfd4", func(t *thread, a args) int64 {
-		t.readsSignals = true
-		return t.installStream(&silence{}, a[3])
-	})
-	on("rt_sigsuspend", masked(0, func(t *thread, _ args) int64 { return t.sleep(never, 0) }))
-	on("rt_sigtimedwait", func(t *thread, a args) int64 {
-		wanted := get[uint64](t.process, a[0])
-		errno := t.block(t.deadlineAt(a[2], relative), func() bool { return t.signals("SigPnd", "ShdPnd")&wanted != 0 })
-		require(errno != syscall.ETIMEDOUT, syscall.EAGAIN)
-		require(errno == 0, errno)
-		return byKernel // which no longer blocks
 	})
 }

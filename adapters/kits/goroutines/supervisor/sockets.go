@@ -1,74 +1,125 @@
-// This file hands the calls on sockets to package network.
+// This file has the calls on sockets of all families. See inet.go, unix.go and netlink.go for each family.
 
 package supervisor
 
 import (
 	"cmp"
 	"encoding/binary"
-	"os"
-	"path"
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
-	"raftref/goroutines/network"
+	"raftref/goroutines/scheduler"
 )
 
-// A socket is a socket of package network.
+const (
+	// socketKind covers the kind in the second argument of socket(2).
+	socketKind = 0xf
+	// multipathTCP falls back on TCP by itself.
+	multipathTCP = 262
+	// withoutCopy is MSG_ZEROCOPY, which Linux ignores without SO_ZEROCOPY.
+	withoutCopy = 0x4000000
+	// pollEnd says that no more bytes will arrive.
+	pollEnd = syscall.EPOLLRDHUP | pollFailed
+)
+
+// An endpoint is the part of a socket that depends on its family. No method blocks.
+type endpoint interface {
+	bind(t *thread, local syscall.Sockaddr) syscall.Errno
+	listen(t *thread) syscall.Errno
+	// connect returns EINPROGRESS or EALREADY until the socket has an event. A nil address dissolves the association.
+	connect(t *thread, remote syscall.Sockaddr) syscall.Errno
+	accept() (*socket, syscall.Errno)
+	receive(data []byte, isPeek bool) (delivery, syscall.Errno)
+	// send takes the receiver and the passed files from an envelope.
+	send(t *thread, data []byte, with envelope) (int, syscall.Errno)
+	shutdown(how int) syscall.Errno
+	// addresses returns nil for the peer unless there is one.
+	addresses() (local, remote syscall.Sockaddr)
+	// available returns the number of bytes that the next read can get.
+	available() int
+	isListening() bool
+	takeError() syscall.Errno
+	events() uint32
+	close()
+}
+
+// An envelope has the address of the other side of a message, and the files that it passes; see unix(7).
+type envelope struct {
+	address syscall.Sockaddr
+	files   []*file
+}
+
+// A delivery is the result of a read. The reader must release its files.
+type delivery struct {
+	envelope
+	// count bytes were read, of a datagram with this length.
+	count, length int
+}
+
+// A socket is an endpoint with its options. Its reads and writes are receiveFrom and sendTo.
 type socket struct {
-	*network.Socket
+	silence
+	endpoint     endpoint
 	family, kind int
-	// options has the values that the program has set, by level and name.
-	options map[[2]int]int32
+	own          *file
+	// options has the values that the program has set.
+	options map[option][]byte
 }
 
-// socketFiles has the file of each open socket.
-var socketFiles = map[*network.Socket]*file{}
-
-func (s *socket) events() uint32 { return s.Events() }
-
-func (s *socket) read(data []byte) (int, syscall.Errno) {
-	count, _, errno := s.Receive(data, false)
-	return count, errno
+func newSocket(family, kind int) *socket {
+	s := &socket{family: family, kind: kind, options: map[option][]byte{}}
+	s.own = &file{stream: s, isStream: true, flags: syscall.O_RDWR}
+	return s
 }
 
-func (s *socket) write(data []byte) (int, syscall.Errno) { return s.Send(data, nil) }
+func (s *socket) close()         { s.endpoint.close() }
+func (s *socket) isStream() bool { return s.kind == syscall.SOCK_STREAM }
 
-func (s *socket) close() {
-	delete(socketFiles, s.Socket)
-	s.Close()
+func (s *socket) events() uint32 {
+	events := s.endpoint.events()
+	if count := s.endpoint.available(); count > 0 && events&pollEnd == 0 && s.protocol() == syscall.IPPROTO_TCP && count < s.value(leastToRead) {
+		return events &^ pollIn
+	}
+	return events
+}
+
+// wake tells the waiting threads that the socket may have become ready.
+func (s *socket) wake() {
+	s.own.edges++
+	changed()
 }
 
 func (p *process) installSocket(s *socket, flags uint64) int64 {
-	s.options = map[[2]int]int32{}
-	number := p.installStream(s, flags)
-	socketFiles[s.Socket] = p.file(int(number))
-	return number
+	s.own.flags |= int(flags & syscall.O_NONBLOCK)
+	return p.install(s.own, 0, flags&syscall.O_CLOEXEC != 0)
 }
 
 func (p *process) socket(number int) *socket { return streamOf[*socket](p, number, syscall.ENOTSOCK) }
 
-// address returns a struct sockaddr, or nil for a null pointer.
+// address returns a struct sockaddr, or nil for a null pointer or AF_UNSPEC. An abstract name begins with a null byte.
 func (p *process) address(at, size uint64) syscall.Sockaddr {
-	if at == 0 {
+	if at == 0 || uint32(size) == 0 {
 		return nil
 	}
 	data := getAll[byte](p, at, uint64(uint32(size)))
 	require(len(data) >= 2, syscall.EINVAL)
-	switch family := order.Uint16(data); {
-	case family == syscall.AF_INET && len(data) >= syscall.SizeofSockaddrInet4:
+	switch order.Uint16(data) {
+	case syscall.AF_UNSPEC:
+		return nil
+	case syscall.AF_INET:
+		require(len(data) >= syscall.SizeofSockaddrInet4, syscall.EINVAL)
 		return &syscall.SockaddrInet4{Port: int(binary.BigEndian.Uint16(data[2:])), Addr: [4]byte(data[4:])}
-	case family == syscall.AF_INET6 && len(data) >= syscall.SizeofSockaddrInet6:
+	case syscall.AF_INET6:
+		require(len(data) >= syscall.SizeofSockaddrInet6-4, syscall.EINVAL) // the scope may be missing
 		return &syscall.SockaddrInet6{Port: int(binary.BigEndian.Uint16(data[2:])), Addr: [16]byte(data[8:])}
-	case family == syscall.AF_UNIX && (len(data) == 2 || data[2] == 0): // without a name, or with an abstract one
-		return &syscall.SockaddrUnix{Name: "@" + strings.Trim(string(data[2:]), "\x00")}
-	case family == syscall.AF_NETLINK:
+	case syscall.AF_NETLINK:
 		return &syscall.SockaddrNetlink{}
-	case family == syscall.AF_UNIX:
-		name, _, _ := strings.Cut(string(data[2:]), "\x00")
-		if !path.IsAbs(name) {
-			name = path.Join(p.dir, name)
+	case syscall.AF_UNIX:
+		name := string(data[2:])
+		if !isAbstract(name) {
+			name, _, _ = strings.Cut(name, "\x00")
 		}
 		return &syscall.SockaddrUnix{Name: name}
 	}
@@ -92,8 +143,8 @@ func (p *process) putAddress(at, sizeAt uint64, address syscall.Sockaddr) {
 	case *syscall.SockaddrNetlink:
 		data = bytesOf(syscall.RawSockaddrNetlink{Family: syscall.AF_NETLINK})
 	case *syscall.SockaddrUnix:
-		if data = bytesOf(uint16(syscall.AF_UNIX)); path.IsAbs(given.Name) {
-			data = append(data, given.Name+"\x00"...)
+		if data = append(bytesOf(uint16(syscall.AF_UNIX)), given.Name...); given.Name != "" && !isAbstract(given.Name) {
+			data = append(data, 0)
 		}
 	}
 	p.putSized(at, sizeAt, data)
@@ -108,281 +159,210 @@ func (p *process) putSized(at, sizeAt uint64, data []byte) {
 }
 
 func openSocket(t *thread, a args) int64 {
-	family, kind := a.int(0), a.int(1)&0xf
-	if family == syscall.AF_NETLINK && a.int(2) == syscall.NETLINK_ROUTE {
-		return t.installStream(&routing{}, a[1])
+	s, protocol := newSocket(a.int(0), a.int(1)&socketKind), a.int(2)
+	switch {
+	case s.family == syscall.AF_NETLINK && protocol == syscall.NETLINK_ROUTE:
+		s.endpoint = &routing{socket: s}
+	case s.family == syscall.AF_UNIX:
+		newUnix(s)
+	case s.family != syscall.AF_NETLINK && (s.isStream() || s.kind == syscall.SOCK_DGRAM):
+		require(protocol == 0 || protocol == s.protocol() || protocol == multipathTCP && s.isStream(), syscall.EPROTONOSUPPORT)
+		newInet(s)
+	default:
+		decline(fmt.Sprint(s.family, ", ", s.kind, ", ", protocol), syscall.EPROTONOSUPPORT)
 	}
-	// A kernel may lack any other family or protocol.
-	require(family == syscall.AF_INET || family == syscall.AF_INET6 || family == syscall.AF_UNIX, syscall.EAFNOSUPPORT)
-	require(a.int(2) == 0 || a.int(2) == syscall.IPPROTO_TCP || a.int(2) == syscall.IPPROTO_UDP, syscall.EPROTONOSUPPORT)
-	opened := network.OpenSocket(family, kind)
-	if opened == nil {
-		t.refuse(" for a kind other than a stream or datagrams")
-	}
-	return t.installSocket(&socket{Socket: opened, family: family, kind: kind}, a[1])
+	return t.installSocket(s, a[1])
 }
 
 func connect(t *thread, a args) int64 {
 	s, remote := t.socket(a.int(0)), t.address(a[1], a[2])
-	local, isLocal := remote.(*syscall.SockaddrUnix)
-	if isLocal && path.IsAbs(local.Name) {
-		_, err := os.Stat(local.Name)
-		require(err == nil, syscall.ENOENT)
-	}
 	t.pause()
-	errno, f := s.Dial(remote), t.file(a.int(0))
-	if errno != syscall.EINPROGRESS || f.flags&syscall.O_NONBLOCK != 0 && !isLocal {
+	errno := s.endpoint.connect(t, remote)
+	if errno != syscall.EINPROGRESS && errno != syscall.EALREADY || s.own.flags&syscall.O_NONBLOCK != 0 {
 		return failure(errno)
 	}
-	deadline := deadlineAfter(cmp.Or(f.writeTimeout, endless))
-	for errno = syscall.EINTR; errno == syscall.EINTR; t.hasSignal = false { // a signal waits for the end of the call
-		errno = t.await(deadline, func() bool { return s.events() != 0 })
+	switch t.await(deadlineAfter(cmp.Or(s.own.writeTimeout, endless)), func() bool { return s.events() != 0 }) {
+	case syscall.ETIMEDOUT:
+		return failure(errno)
+	case syscall.EINTR:
+		require(s.own.writeTimeout == 0, syscall.EINTR)
+		return t.restartOrFail()
 	}
-	require(errno == 0, syscall.EINPROGRESS)
-	return failure(s.TakeError())
+	return failure(s.endpoint.connect(t, remote))
 }
 
 func accept4(t *thread, a args) int64 {
 	s := t.socket(a.int(0))
-	var accepted *network.Socket
-	if result := t.persist(t.file(a.int(0)), pollIn, false, func() (errno syscall.Errno) {
-		accepted, errno = s.TryAccept()
+	require(s.kind != syscall.SOCK_DGRAM, syscall.EOPNOTSUPP)
+	t.requireFreeDescriptor()
+	var accepted *socket
+	if result := t.persist(s.own, pollIn, false, func() (errno syscall.Errno) {
+		accepted, errno = s.endpoint.accept()
 		return errno
 	}); accepted == nil {
 		return result
 	}
-	_, remote := accepted.Addresses()
+	_, remote := accepted.endpoint.addresses()
+	if i, isInet := accepted.endpoint.(*inet); isInet { // whose connection may be over already
+		_, remote = i.Addresses()
+	}
 	t.putAddress(a[1], a[2], remote)
-	return t.installSocket(&socket{Socket: accepted, family: s.family, kind: s.kind}, a[3])
+	return t.installSocket(accepted, a[3])
+}
+
+// receiveFrom is any call that reads a socket.
+func (t *thread) receiveFrom(s *socket, vectors []vector, flags uint64) (got delivery, result int64) {
+	require(flags&syscall.MSG_ERRQUEUE == 0, syscall.EAGAIN)
+	require(flags&syscall.MSG_OOB == 0, syscall.EINVAL) // nobody can send such a byte
+	data, isPeek, least := t.room(vectors), flags&syscall.MSG_PEEK != 0, 0
+	if s.isStream() && (!isPeek || s.family != syscall.AF_UNIX) {
+		least = min(max(s.value(leastToRead), when(flags&syscall.MSG_WAITALL != 0, len(data))), len(data))
+	}
+	hasEnded := func() bool { return s.endpoint.events()&pollEnd != 0 }
+	isReady := func() bool {
+		return hasEnded() || s.endpoint.events()&pollIn != 0 && (!isPeek || got.count == 0 || s.endpoint.available() > got.count)
+	}
+	result = t.persistUntil(s.own, s.own.readTimeout, flags&syscall.MSG_DONTWAIT != 0, isReady, func() syscall.Errno {
+		if got.count > 0 && s.endpoint.available() == 0 && hasEnded() { // an error is left for the next call
+			return 0
+		}
+		done := when(!isPeek, got.count)
+		next, errno := s.endpoint.receive(data[done:], isPeek)
+		if errno != 0 {
+			return errno
+		}
+		got = next
+		if got.count += done; next.count > 0 && got.count < least && got.files == nil && !(isPeek && hasEnded()) {
+			return syscall.EAGAIN
+		}
+		return 0
+	})
+	if got.count == 0 && result < 0 {
+		return got, result
+	}
+	if got.count > 0 {
+		t.idleCalls = 0
+	}
+	wantsLength := flags&syscall.MSG_TRUNC != 0
+	if !wantsLength || s.protocol() != syscall.IPPROTO_TCP {
+		t.scatter(vectors, data[:got.count])
+	}
+	return got, int64(max(got.count, when(wantsLength, got.length)))
+}
+
+// sendTo is any call that writes a socket.
+func (t *thread) sendTo(s *socket, data []byte, flags uint64, with envelope) int64 {
+	if flags&syscall.MSG_MORE != 0 && s.protocol() == syscall.IPPROTO_UDP { // which joins datagrams
+		decline("MSG_MORE", syscall.EOPNOTSUPP)
+	}
+	return t.send(s.own, data, flags|when[uint64](!s.isStream(), syscall.MSG_NOSIGNAL), func(data []byte) (int, syscall.Errno) {
+		count, errno := s.endpoint.send(t, data, with)
+		if count > 0 {
+			with.files = nil
+		}
+		return count, errno
+	})
 }
 
 // A message is a struct msghdr.
 type message struct {
-	name, nameSize, vectors, vectorCount, control, controlSize uint64
-	flags                                                      int32
-}
-
-// receiveFrom is any call that reads a socket. It stores the sender's address as putAddress does, and hands over
-// each file that has been passed.
-func (t *thread) receiveFrom(number int, vectors []vector, flags, at, sizeAt uint64, take func(*file)) int64 {
-	f := t.file(number)
-	var sender syscall.Sockaddr
-	require(flags&(syscall.MSG_OOB|syscall.MSG_ERRQUEUE) == 0, syscall.EAGAIN)
-	result := t.receive(f, vectors, flags, func(data []byte) (count int, errno syscall.Errno) {
-		switch s := f.stream.(type) {
-		case *socket:
-			count, sender, errno = s.Receive(data, flags&syscall.MSG_PEEK != 0)
-			return count, errno
-		case *routing:
-			if sender = (&syscall.SockaddrNetlink{}); flags&syscall.MSG_PEEK != 0 {
-				return copy(data, s.unread), 0
-			}
-			return s.read(data)
-		case *pipe:
-			return s.receive(data, flags&syscall.MSG_PEEK, take)
-		}
-		return 0, syscall.ENOTSOCK
-	})
-	t.putAddress(when(result >= 0, at), sizeAt, sender)
-	return result
-}
-
-func (t *thread) sendTo(number int, vectors []vector, flags uint64, receiver syscall.Sockaddr) int64 {
-	f := t.file(number)
-	require(f.isStream, syscall.ENOTSOCK)
-	if flags&syscall.MSG_OOB != 0 {
-		t.refuse(" with MSG_OOB")
-	}
-	return t.send(f, t.gather(vectors), flags, func(data []byte) (int, syscall.Errno) {
-		if s, isSocket := f.stream.(*socket); isSocket {
-			return s.Send(data, receiver)
-		}
-		return f.write(data)
-	})
-}
-
-// sendFiles passes descriptors through a socket pair; see unix(7). The kernel carries a stand-in, and so decides which read gets them.
-func (t *thread) sendFiles(f *file, m message, flags uint64) int64 {
-	control := getAll[int32](t.process, m.control, m.controlSize/4) // a struct cmsghdr, and the descriptors
-	end, isPair := f.stream.(*pipe)
-	if !isPair || control[2] != syscall.SOL_SOCKET || control[3] != syscall.SCM_RIGHTS || int(control[0])/4+1 < len(control) {
-		t.refuse(" with control data other than descriptors for a socket pair")
-	}
-	var files []*file
-	for _, number := range control[4 : control[0]/4] {
-		files = append(files, t.file(int(number)))
-	}
-	return t.send(f, t.gather(getAll[vector](t.process, m.vectors, m.vectorCount)), flags, func(data []byte) (int, syscall.Errno) {
-		if files == nil || len(data) == 0 {
-			return end.write(data)
-		}
-		defer end.refresh()
-		count, err := syscall.SendmsgN(int(end.number), data, syscall.UnixRights(int(standIns()[1][0])), nil, syscall.MSG_NOSIGNAL)
-		if err != nil {
-			return 0, err.(syscall.Errno)
-		}
-		for _, each := range files {
-			each.users++
-		}
-		end.peer.passed, files = append(end.peer.passed, files), nil
-		end.peer.own.edges++
-		return count, 0
-	})
-}
-
-// receive reads from a socket pair, and hands over the files that come with the bytes.
-func (p *pipe) receive(data []byte, peek uint64, take func(*file)) (int, syscall.Errno) {
-	defer p.refresh()
-	count, _, flags, _, err := syscall.Recvmsg(int(p.number), data, nil, int(peek))
-	if flags&syscall.MSG_CTRUNC != 0 { // the stand-in has found no room
-		for _, f := range p.passed[0] {
-			take(f)
-		}
-		p.drop(when(peek == 0, 1))
-	}
-	errno, _ := err.(syscall.Errno)
-	return max(count, 0), errno
-}
-
-// drop releases the files of the oldest messages.
-func (p *pipe) drop(messages int) {
-	files := slices.Concat(p.passed[:messages]...)
-	p.passed = p.passed[messages:]
-	for _, f := range files {
-		f.release()
-	}
+	name                                       uint64
+	nameSize, _                                uint32
+	vectors, vectorCount, control, controlSize uint64
+	flags                                      int32
 }
 
 func sendmsg(t *thread, a args) int64 {
-	m := get[message](t.process, a[1])
-	if m.controlSize > 0 {
-		return t.sendFiles(t.file(a.int(0)), m, a[2])
+	s, m := t.socket(a.int(0)), get[message](t.process, a[1])
+	with := envelope{address: t.address(m.name, uint64(m.nameSize))}
+	parts, err := syscall.ParseSocketControlMessage(getAll[byte](t.process, m.control, m.controlSize))
+	require(err == nil, syscall.EINVAL)
+	for _, part := range parts {
+		switch kind := (option{int(part.Header.Level), int(part.Header.Type)}); kind {
+		case option{syscall.SOL_SOCKET, syscall.SCM_RIGHTS}:
+			for number := range slices.Chunk(part.Data[:len(part.Data)&^3], 4) {
+				with.files = append(with.files, t.file(int(int32(order.Uint32(number)))))
+			}
+		case option{syscall.IPPROTO_IP, syscall.IP_PKTINFO}, option{syscall.IPPROTO_IPV6, syscall.IPV6_PKTINFO}, // there is one way out
+			option{syscall.IPPROTO_IP, syscall.IP_TOS}, option{syscall.IPPROTO_IPV6, syscall.IPV6_TCLASS}:
+		default:
+			decline("control message "+kind.String(), syscall.EINVAL)
+		}
 	}
-	return t.sendTo(a.int(0), getAll[vector](t.process, m.vectors, m.vectorCount), a[2], t.address(m.name, m.nameSize))
+	return t.sendTo(s, t.gather(getAll[vector](t.process, m.vectors, m.vectorCount)), a[2], with)
 }
 
 func recvmsg(t *thread, a args) int64 {
-	const nameSizeAt, controlSizeAt = 8, 40
-	m := get[message](t.process, a[1])
-	put(t.process, a[1]+controlSizeAt, make([]byte, 12)...) // and the flags
-	var numbers []int
-	return t.receiveFrom(a.int(0), getAll[vector](t.process, m.vectors, m.vectorCount), a[2], m.name, a[1]+nameSizeAt, func(f *file) {
-		numbers = append(numbers, int(t.install(f, 0, a[2]&syscall.MSG_CMSG_CLOEXEC != 0)))
-		control := syscall.UnixRights(numbers...)[:syscall.CmsgLen(4*len(numbers))]
-		if uint64(len(control)) > m.controlSize {
-			t.refuse(" with too little room for the passed descriptors")
+	const nameSizeAt, controlSizeAt, flagsAt = 8, 40, 48
+	s, m := t.socket(a.int(0)), get[message](t.process, a[1])
+	got, result := t.receiveFrom(s, getAll[vector](t.process, m.vectors, m.vectorCount), a[2])
+	defer releaseAll(got.files)
+	if result < 0 {
+		return result
+	}
+	t.putAddress(m.name, a[1]+nameSizeAt, got.address)
+	flags := when(got.length > got.count, syscall.MSG_TRUNC) | a.int(2)&syscall.MSG_CMSG_CLOEXEC
+	control := s.destinationOf(got)
+	if got.files != nil {
+		var numbers []int
+		for _, f := range got.files[:min(len(got.files), max(int(m.controlSize)-syscall.SizeofCmsghdr, 0)/4)] {
+			numbers = append(numbers, int(t.install(f, 0, a[2]&syscall.MSG_CMSG_CLOEXEC != 0)))
 		}
-		t.poke(m.control, control)
-		put(t.process, a[1]+controlSizeAt, len(control))
-	})
-}
-
-// firstOnly serves a call for several messages by a handler for one. Callers must expect such a short count.
-func firstOnly(serve handler) handler {
-	return func(t *thread, a args) int64 {
-		const lengthAt = 56 // in struct mmsghdr
-		if t.file(a.int(0)); a.int(2) == 0 {
-			return 0
+		if flags |= when(len(numbers) < len(got.files), syscall.MSG_CTRUNC); numbers != nil {
+			control = syscall.UnixRights(numbers...)
 		}
-		length := serve(t, args{a[0], a[1], a[3]})
-		put(t.process, when(length >= 0, a[1]+lengthAt), int32(length))
-		return min(length, 0) + when[int64](length >= 0, 1)
+	} else if uint64(len(control)) > m.controlSize {
+		control, flags = nil, flags|syscall.MSG_CTRUNC
 	}
+	control = control[:min(uint64(len(control)), m.controlSize)]
+	t.poke(m.control, control)
+	put(t.process, a[1]+controlSizeAt, len(control))
+	put(t.process, a[1]+flagsAt, int32(flags))
+	return result
 }
 
-func setsockopt(t *thread, a args) int64 {
-	f, option := t.file(a.int(0)), [2]int{a.int(1), a.int(2)}
-	require(f.isStream, syscall.ENOTSOCK)
-	value := append(getAll[int32](t.process, a[3], uint64(uint32(a[4]))/4), 0, 0)
-	switch option {
-	case [2]int{syscall.SOL_SOCKET, syscall.SO_RCVTIMEO}:
-		f.readTimeout = t.durationAt(a[3], time.Microsecond)
-	case [2]int{syscall.SOL_SOCKET, syscall.SO_SNDTIMEO}:
-		f.writeTimeout = t.durationAt(a[3], time.Microsecond)
-	case [2]int{syscall.SOL_SOCKET, syscall.SO_LINGER}:
-		isOn, seconds := value[0] != 0, value[1]
-		if value[0] = seconds; !isOn {
-			value[0] = -1
-		}
-	case [2]int{syscall.IPPROTO_IP, syscall.IP_ADD_MEMBERSHIP}, [2]int{syscall.IPPROTO_IPV6, syscall.IPV6_JOIN_GROUP}:
-		t.refuse(" to join a multicast group")
-	}
-	s, isSocket := f.stream.(*socket)
-	if !isSocket {
-		return 0
-	}
-	if option != [2]int{syscall.SOL_SOCKET, syscall.SO_LINGER} {
-		s.options[option] = value[0]
-	}
-	errno, _ := s.SetOption(option[0], option[1], int(value[0])).(syscall.Errno)
-	return failure(errno)
-}
-
-func getsockopt(t *thread, a args) int64 {
-	const usualBuffer = 212992
-	s, isSocket := t.file(a.int(0)).stream.(*socket)
-	if !isSocket {
-		streamOf[*pipe](t.process, a.int(0), syscall.ENOTSOCK)
-		s = &socket{Socket: new(network.Socket), family: syscall.AF_UNIX, kind: syscall.SOCK_STREAM}
-	}
-	require([2]int{a.int(1), a.int(2)} != [2]int{syscall.IPPROTO_TCP, syscall.TCP_INFO}, syscall.ENOPROTOOPT)
-	value := make([]int32, 4) // enough for a struct such as timeval, whose other fields are 0
-	value[0] = s.options[[2]int{a.int(1), a.int(2)}]
-	switch when(a.int(1) == syscall.SOL_SOCKET, a.int(2)) {
-	case syscall.SO_ERROR:
-		value[0] = int32(s.TakeError())
-	case syscall.SO_TYPE:
-		value[0] = int32(s.kind)
-	case syscall.SO_DOMAIN:
-		value[0] = int32(s.family)
-	case syscall.SO_SNDBUF, syscall.SO_RCVBUF:
-		value[0] = max(value[0], usualBuffer)
-	case syscall.SO_PEERCRED:
-		value = []int32{int32(t.process.id), int32(os.Getuid()), int32(os.Getgid())}
-	}
-	t.putSized(a[3], a[4], bytesOf(value...))
-	return 0
-}
-
-// nameOf returns a handler that tells the local or the remote address of a socket.
-func nameOf(isRemote bool) handler {
-	return func(t *thread, a args) int64 {
-		var address syscall.Sockaddr = &syscall.SockaddrUnix{} // of a socket pair
-		switch t.file(a.int(0)).stream.(type) {
-		case *pipe:
-		case *routing:
-			address = &syscall.SockaddrNetlink{}
-		default:
-			s := t.socket(a.int(0))
-			require(!isRemote || s.HasPeer(), syscall.ENOTCONN)
-			local, remote := s.Addresses()
-			if address = local; isRemote {
-				address = remote
+// eachMessage serves sendmmsg or recvmmsg by the handler for one message.
+func eachMessage(serve handler, isRead bool) handler {
+	const size, lengthAt = 64, 56 // of struct mmsghdr
+	return func(t *thread, a args) (count int64) {
+		s, flags, deadline := t.socket(a.int(0)), a[3]&^syscall.MSG_WAITFORONE, t.deadlineAt(when(isRead, a[4]), relative)
+		for at := a[1]; count < int64(uint32(a[2])); at += size {
+			if count > 0 && (deadline <= scheduler.Now() || s.events()&syscall.EPOLLERR != 0) {
+				break
+			}
+			length := t.attempt(func() int64 { return serve(t, args{a[0], at, flags}) })
+			if length < 0 {
+				return cmp.Or(count, length)
+			}
+			put(t.process, at+lengthAt, int32(length))
+			flags |= when[uint64](a[3]&syscall.MSG_WAITFORONE != 0, syscall.MSG_DONTWAIT)
+			if count++; !isRead && length < t.sizeOf(get[message](t.process, at)) {
+				break
 			}
 		}
-		t.putAddress(a[1], a[2], address)
-		return 0
+		return count
 	}
+}
+
+func (t *thread) sizeOf(m message) int64 {
+	return int64(len(t.room(getAll[vector](t.process, m.vectors, m.vectorCount))))
 }
 
 func init() {
-	network.OnInput = func(s *network.Socket) {
-		if f := socketFiles[s]; f != nil {
-			f.edges++
-			changed()
-		}
-	}
 	on("socket", openSocket)
 	on("connect", connect)
 	on("bind", func(t *thread, a args) int64 {
-		if _, isRouting := t.file(a.int(0)).stream.(*routing); isRouting {
-			return 0
+		s, local := t.socket(a.int(0)), t.address(a[1], a[2])
+		errno := s.endpoint.bind(t, local)
+		if errno == 0 && !t.isClient && s.protocol() == syscall.IPPROTO_UDP && addrPort(local).Port() != 0 {
+			onListen() // a server may use only datagrams
 		}
-		s := t.socket(a.int(0))
-		return failure(s.Bind(t.address(a[1], a[2]), s.options[[2]int{syscall.IPPROTO_IPV6, syscall.IPV6_V6ONLY}] != 0))
+		return failure(errno)
 	})
 	on("listen", func(t *thread, a args) int64 {
-		errno := t.socket(a.int(0)).StartListening()
+		s := t.socket(a.int(0))
+		require(s.kind != syscall.SOCK_DGRAM, syscall.EOPNOTSUPP)
+		errno := s.endpoint.listen(t)
 		if errno == 0 && !t.isClient {
 			onListen()
 		}
@@ -391,24 +371,32 @@ func init() {
 	on("accept4", accept4)
 	alias("accept", "accept4", func(a args) args { return args{a[0], a[1], a[2]} })
 	on("recvfrom", func(t *thread, a args) int64 {
-		return t.receiveFrom(a.int(0), []vector{{a[1], a[2]}}, a[3], a[4], a[5], func(*file) {})
+		got, result := t.receiveFrom(t.socket(a.int(0)), []vector{{a[1], a[2]}}, a[3])
+		releaseAll(got.files)
+		t.putAddress(when(result >= 0, a[4]), a[5], got.address)
+		return result
 	})
 	on("sendto", func(t *thread, a args) int64 {
-		return t.sendTo(a.int(0), []vector{{a[1], a[2]}}, a[3], t.address(a[4], a[5]))
+		return t.sendTo(t.socket(a.int(0)), t.gather([]vector{{a[1], a[2]}}), a[3], envelope{address: t.address(a[4], a[5])})
 	})
 	on("recvmsg", recvmsg)
 	on("sendmsg", sendmsg)
-	on("recvmmsg", firstOnly(recvmsg))
-	on("sendmmsg", firstOnly(sendmsg))
+	on("recvmmsg", eachMessage(recvmsg, true))
+	on("sendmmsg", eachMessage(sendmsg, false))
 	on("shutdown", func(t *thread, a args) int64 {
-		if end, isPair := t.file(a.int(0)).stream.(*pipe); isPair {
-			defer end.refresh()
-			return raw(syscall.SYS_SHUTDOWN, end.number, uintptr(a[1]))
-		}
-		return failure(t.socket(a.int(0)).Shut(a.int(1)))
+		s := t.socket(a.int(0))
+		require(uint32(a[1]) <= syscall.SHUT_RDWR, syscall.EINVAL)
+		return failure(s.endpoint.shutdown(a.int(1)))
 	})
-	on("setsockopt", setsockopt)
-	on("getsockopt", getsockopt)
-	on("getsockname", nameOf(false))
-	on("getpeername", nameOf(true))
+	on("getsockname", func(t *thread, a args) int64 {
+		local, _ := t.socket(a.int(0)).endpoint.addresses()
+		t.putAddress(a[1], a[2], local)
+		return 0
+	})
+	on("getpeername", func(t *thread, a args) int64 {
+		_, remote := t.socket(a.int(0)).endpoint.addresses()
+		require(remote != nil, syscall.ENOTCONN)
+		t.putAddress(a[1], a[2], remote)
+		return 0
+	})
 }

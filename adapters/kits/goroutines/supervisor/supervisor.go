@@ -7,15 +7,17 @@
 //
 // Each of their threads is a goroutine here. It lets the thread run up to its next system call, and serves that call
 // by the kit's own clock, sockets and files. So one thread runs at a time, the seed chooses their order, and all
-// faults are those of a Raft with goroutines. A call without a handler ends the run without a verdict.
+// faults are those of a Raft with goroutines. A call that is not modelled is declined, and the world is told.
 //
 //	client.go       starts the client, and carries its messages
 //	tracing.go      stops and resumes a thread; image.go prepares a new program
-//	calls.go        the table of handlers; machine.go has those that describe the machine
-//	waiting.go      clocks, sleeps and futexes; processes.go has threads, children and signals
-//	descriptors.go  the table of open files, and reads and writes; polling.go waits for them
-//	paths.go        calls on paths and memory maps, for package disk; aio.go has asynchronous writes
-//	sockets.go      calls on sockets, for package network
+//	table.go        what is modelled; calls.go serves that, and declines.go all else
+//	machine.go      the calls that describe the machine, with netlink.go; procfs.go has a process's files in /proc
+//	processes.go    threads and children; identity.go has their ids and limits
+//	waiting.go      clocks and sleeps; also futexes.go, signals.go and timers.go
+//	descriptors.go  the table of open files; transfers.go and splice.go read and write, and polling.go waits
+//	paths.go        calls on paths, for package disk; also status.go, locks.go, mappings.go, aio.go and pipes.go
+//	sockets.go      calls on sockets, with options.go; inet.go hands them to package network, and unix.go has the local ones
 //	output.go       what the programs print, and the words for their end
 package supervisor
 

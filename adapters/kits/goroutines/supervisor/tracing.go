@@ -92,6 +92,7 @@ func prepareTracing() {
 	}
 	const fixedAddresses = 0x40000
 	raw(syscall.SYS_PERSONALITY, fixedAddresses) // Docker forbids that. If runs then differ, the check says so.
+	syscall.Umask(0)                             // each process has its own
 	check(syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{}))
 	// Only one thread runs at a time, and a switch between processors costs more than a stop.
 	var cpu uint32
@@ -137,6 +138,8 @@ func (t *thread) resume(request int) (isEvent bool) {
 			return false
 		case signal == syscall.SIGSEGV && t.readCounter():
 			signal = 0
+		default:
+			t.prepareDelivery(signal)
 		}
 	}
 }
@@ -260,6 +263,12 @@ func require(holds bool, errno syscall.Errno) {
 	if !holds {
 		panic(errno)
 	}
+}
+
+// succeeded returns the result of a call, and fails with its error.
+func succeeded(result int64) int64 {
+	require(result >= 0, syscall.Errno(-result))
+	return result
 }
 
 func (p *process) peek(address uint64, data []byte) []byte {

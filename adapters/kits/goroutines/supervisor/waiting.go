@@ -1,8 +1,9 @@
-// This file blocks threads in virtual time, and has the clocks, sleeps and futexes.
+// This file blocks threads in virtual time, and has the clocks and sleeps.
 
 package supervisor
 
 import (
+	"fmt"
 	"runtime"
 	"slices"
 	"syscall"
@@ -17,9 +18,14 @@ const (
 	// timerSlack is how late Linux wakes a thread by default.
 	timerSlack = 50 * time.Microsecond
 	// timesOfDay has a bit for each clock that tells the date: CLOCK_REALTIME, its coarse form, and CLOCK_TAI.
-	timesOfDay     = 0x821
-	realTime       = 0
-	monotonic      = 1
+	timesOfDay = 0x821
+	// steadyClocks has one for each form of the monotonic clock.
+	steadyClocks = 0xd2
+
+	realTime, monotonic, processTime, threadTime, bootTime, atomicTime = 0, 1, 2, 3, 7, 11
+	// isAbsolute is the flag of a deadline that is a reading of its clock.
+	isAbsolute = 1
+
 	never          = scheduler.Never
 	longestTimeout = 50 * 365 * 24 * time.Hour
 )
@@ -29,6 +35,8 @@ var (
 	wallClock time.Duration
 	// waiters are the threads that wait for a descriptor, a child or a signal.
 	waiters []*thread
+	// current is the thread for which a condition is tested, or a stream is read.
+	current *thread
 )
 
 func readWallClock() { wallClock = time.Duration(time.Now().UnixNano()) - scheduler.Now() }
@@ -51,6 +59,17 @@ func (p *process) publishTime() {
 // readClock is clockCode for a thread that has made a system call.
 func (t *thread) readClock(clock int) int64 {
 	t.dawdle(1)
+	switch {
+	case clock == processTime, clock < 0 && clock&4 == 0: // see clock_getcpuclockid(3)
+		return int64(t.process.spent)
+	case clock == threadTime, clock < 0:
+		if other := threadWithID(^(clock >> 3)); clock < 0 && other != nil {
+			return int64(other.spent)
+		}
+		return int64(t.spent)
+	case clock > 31 || (timesOfDay|steadyClocks)>>clock&1 == 0:
+		decline(fmt.Sprint(clock), syscall.EINVAL)
+	}
 	readings := get[int64](t.process, clockReadings) + 1
 	put(t.process, clockReadings, readings)
 	return int64(reading(clock)) + readings
@@ -60,14 +79,22 @@ func (t *thread) readClock(clock int) int64 {
 func (t *thread) dawdle(weight int) {
 	const mostInARow = 64
 	if t.idleCalls += weight; t.idleCalls > mostInARow {
-		time.Sleep(min(time.Duration(t.idleCalls)*time.Microsecond, time.Millisecond))
+		busy := min(time.Duration(t.idleCalls)*time.Microsecond, time.Millisecond)
+		t.spend(busy)
+		time.Sleep(busy)
 	}
+}
+
+// spend counts time on the processor. Only system calls take any.
+func (t *thread) spend(busy time.Duration) {
+	t.spent += busy
+	t.process.spent += busy
 }
 
 // durationAt returns a struct timespec, or with a unit of microseconds a struct timeval.
 func (p *process) durationAt(address uint64, unit time.Duration) time.Duration {
 	given := get[syscall.Timespec](p, address)
-	require(given.Sec >= 0 && given.Nsec >= 0, syscall.EINVAL)
+	require(given.Sec >= 0 && given.Nsec >= 0 && (given.Nsec < 1e9 || unit != time.Nanosecond), syscall.EINVAL)
 	return time.Duration(min(given.Sec, int64(2*longestTimeout/time.Second)))*time.Second + time.Duration(given.Nsec)*unit
 }
 
@@ -96,7 +123,7 @@ func deadlineAfter(timeout time.Duration) time.Duration {
 // block returns 0 once a condition holds, or else ETIMEDOUT or EINTR. Whoever makes it hold must wake the thread.
 func (t *thread) block(deadline time.Duration, holds func() bool) syscall.Errno {
 	for {
-		switch {
+		switch current = t; {
 		case t.isGone:
 			runtime.Goexit()
 		case holds():
@@ -133,8 +160,9 @@ func (t *thread) await(deadline time.Duration, holds func() bool) syscall.Errno 
 
 // changed wakes the threads whose conditions hold by now.
 func changed() {
+	defer func(caller *thread) { current = caller }(current)
 	for _, t := range waiters {
-		if len(t.wakeup) == 0 && t.awaits() {
+		if current = t; len(t.wakeup) == 0 && !t.isGone && t.awaits() {
 			t.wake()
 		}
 	}
@@ -148,68 +176,7 @@ func (t *thread) sleep(deadline time.Duration, remainder uint64) int64 {
 	return failure(syscall.EINTR)
 }
 
-// A futexWait is a thread that waits at an address; see futex(2).
-type futexWait struct {
-	*thread
-	address uint64
-	bits    uint32
-	isWoken bool
-}
-
-const anyBit = ^uint32(0)
-
-// wakeFutex wakes some of the threads that wait at an address, and returns their number.
-func (p *process) wakeFutex(address uint64, most int, bits uint32) (count int64) {
-	for _, wait := range p.futexWaits {
-		if wait.address == address && wait.bits&bits != 0 && !wait.isWoken && count < int64(uint32(most)) {
-			wait.isWoken, count = true, count+1
-			wait.wake()
-		}
-	}
-	return count
-}
-
-func futex(t *thread, a args) int64 {
-	const wait, wake, requeue, compareAndRequeue, waitForBits, wakeBits, isPrivate, byRealTime = 0, 1, 3, 4, 9, 10, 128, 256
-	operation, bits, clock := a.int(1)&127, anyBit, relative
-	if operation == waitForBits || operation == wakeBits {
-		bits, clock = uint32(a[5]), when(a[1]&byRealTime == 0, monotonic)
-	}
-	switch t.pause(); operation {
-	case wake, wakeBits:
-		// A process may share the memory with its parent and its children. An early wake-up does them no harm.
-		for _, other := range append([]*process{t.parent}, t.children...) {
-			if other != nil && a[1]&isPrivate == 0 {
-				other.wakeFutex(a[0], -1, bits)
-			}
-		}
-		return t.wakeFutex(a[0], a.int(2), bits)
-	case requeue, compareAndRequeue:
-		require(operation == requeue || get[uint32](t.process, a[0]) == uint32(a[5]), syscall.EAGAIN)
-		count, moved := t.wakeFutex(a[0], a.int(2), bits), 0
-		for _, other := range t.futexWaits {
-			if other.address == a[0] && !other.isWoken && moved < a.int(3) {
-				other.address, moved = a[4], moved+1
-			}
-		}
-		return count + int64(moved)
-	case wait, waitForBits:
-	default:
-		t.refuse(" with priority inheritance or FUTEX_WAKE_OP")
-	}
-	require(get[uint32](t.process, a[0]) == uint32(a[2]), syscall.EAGAIN)
-	own, deadline := &futexWait{thread: t, address: a[0], bits: bits}, t.deadlineAt(a[3], clock)
-	t.futexWaits = append(t.futexWaits, own)
-	errno := t.block(deadline, func() bool { return own.isWoken })
-	t.futexWaits = slices.DeleteFunc(t.futexWaits, func(other *futexWait) bool { return other == own })
-	if own.isWoken { // perhaps while it has dawdled
-		return 0
-	}
-	return failure(errno)
-}
-
 func init() {
-	on("futex", futex)
 	on("clock_gettime", func(t *thread, a args) int64 {
 		put(t.process, a[1], syscall.NsecToTimespec(t.readClock(a.int(0))))
 		return 0
@@ -227,7 +194,7 @@ func init() {
 	})
 	on("nanosleep", func(t *thread, a args) int64 { return t.sleep(t.deadlineAt(a[0], relative), a[1]) })
 	on("clock_nanosleep", func(t *thread, a args) int64 {
-		if isAbsolute := a[1]&1 != 0; isAbsolute {
+		if a[1]&isAbsolute != 0 {
 			return t.sleep(t.deadlineAt(a[2], a.int(0)), 0)
 		}
 		return t.sleep(t.deadlineAt(a[2], relative), a[3])

@@ -203,6 +203,7 @@ func (w *world) start(s *server) {
 	}
 	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
 	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
+	options.Answer[link.Network] = func(data []byte) []byte { return w.network.Answer(s.id, data) }
 	sync := min(w.unit/300, time.Millisecond)
 	if w.scene != nil && w.scene.hasHardDisks {
 		sync, s.disk.LosesAll = 15*sync, true

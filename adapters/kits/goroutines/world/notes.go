@@ -13,6 +13,7 @@
 //	read              a client asks for the value of a key, or compares it
 //	held              the result of Raft.ReadAll at the end
 //	settled           the time until which a life that ends has had the time to store its state
+//	declined          a program makes a system call that is not modelled
 //	failure, stall    a server panics or cannot start; the cluster does not recover
 //	finding           another violation
 //	condition         the first fault of a kind that helps to tell bugs apart

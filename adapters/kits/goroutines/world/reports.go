@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -66,6 +67,8 @@ func (w *world) receive(s *server, report protocol.Report) {
 		w.applied(s, report.Applied)
 	case report.Recovered != nil:
 		w.recovered(s, report.Recovered)
+	case report.Declined != nil:
+		noteDeclined(s, report.Declined)
 	case report.UsesThreshold:
 		if !w.reached[variedThreshold] {
 			noteEvent(object{}, "the snapshot threshold is %d entries", w.snapshotThreshold())
@@ -226,4 +229,16 @@ func (w *world) observeMessage(message messages.Message) {
 		sender.life.seemsLeader = false
 	}
 	w.planner.seeMessage(message, isNewLeader)
+}
+
+// noteDeclined notes a protocol.Declined. The checker decides what it means for the verdict.
+func noteDeclined(s *server, data []byte) {
+	var call protocol.Declined
+	if err := json.Unmarshal(data, &call); err != nil {
+		giveUp("cannot read a server's report: %v", err)
+	}
+	note("declined", object{
+		"server": s.id, "life": s.lives, "call": call.Call, "program": call.Program, "errno": call.Errno,
+		"is_optional": call.IsOptional, "is_harmless": call.IsHarmless,
+	})
 }

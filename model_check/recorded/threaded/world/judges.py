@@ -16,9 +16,11 @@ import msgspec
 from model_check.linearizability.judging import verdict_of
 from model_check.recorded.runner.process import EndedRun
 from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.program_terms import in_program_terms
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ClientJudge, ValueOrder, with_repetitions
+from model_check.recorded.threaded.world.declines import DeclinedCalls
 from model_check.recorded.threaded.world.effects import (
     LOST_WRITE,
     REPEATED_WRITE,
@@ -138,6 +140,8 @@ def judge_run(
         TargetError: if the machine has failed the world.
         RuntimeError: if the world has failed by itself, which is a bug of raft-ref.
     """
+    if reason := excused_refusal(ended):
+        return JudgedRun([], [reason], {}, WorldRun(checks=frozenset(), cost=_COST_OF_LIMIT))
     if "done" in ended.notes:
         return _Judges(ended, harness, history_file).verdict(is_detailed=is_detailed)
     if ended.stopped_by:
@@ -156,6 +160,15 @@ def _failure_of_world(ended: EndedRun) -> Exception:
     if ended.exit_code in (-SIGTERM, -SIGINT):
         return TargetError(f"{what}, at a signal from outside: run the command again")
     return RuntimeError(f"{what}:\n{words[:_MOST_WORDS]}")
+
+
+def excused_refusal(ended: EndedRun) -> str:
+    """Return why a run has no verdict, if the world has refused it after a declined call."""
+    if "declined" in ended.notes:
+        for text in (*ended.notes.get("refused", ()), *ended.notes.get("set_up_failed", ())):
+            refusal = in_program_terms(_decoded(text))
+            return DeclinedCalls(read_notes(ended.noted)).reason_for_refusal(refusal)
+    return ""
 
 
 class _Judges:
@@ -212,6 +225,8 @@ class _Judges:
     def verdict(self, *, is_detailed: bool) -> JudgedRun:
         ended, world = self._ended, self._world
         found = [with_remarks(it, self._states, self._notes) for it in self._findings()]
+        declined = DeclinedCalls(self._notes)
+        found, reasons = declined.findings(found), [*declined.reasons(found), *self._reasons()]
         is_detailed = is_detailed or bool(found)
         run = WorldRun(
             checks=self._checks(),
@@ -220,7 +235,7 @@ class _Judges:
             lacks=world.lacks or (),
             scenes=world.scenes,
             disk_faults=frozenset(world.disk_faults or ()),
-            warnings=world.warnings | self._messages.warnings,
+            warnings=world.warnings | self._messages.warnings | declined.warnings(),
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,
             doubted=self._doubted,
@@ -228,14 +243,14 @@ class _Judges:
             skips_repetitions=self._skips_repetitions,
             servers=len(world.servers),
             spares=len(world.spares or ()),
-            cost=_cost(world, self._notes),
+            cost=_COST_OF_LIMIT if declined.prevents_pass else _cost(world, self._notes),
             schedule=_schedule(ended) if is_detailed else None,
             aims=[*notes_of(AimNote, self._notes)] if is_detailed else (),
             losses=[*notes_of(LossNote, self._notes)],
             events=_events(ended, self._notes, self._states, self._messages) if is_detailed else (),
             records=records_of(ended) if is_detailed else (),
         )
-        return JudgedRun(found, [*self._reasons()], self._reached(), run)
+        return JudgedRun(found, reasons, self._reached(), run)
 
     def _findings(self) -> Iterator[RunFinding]:
         # Unlike messages, states show whether a leader that lacks an entry is still there.

@@ -200,6 +200,19 @@ class FailureNote(ServerNote, kw_only=True):
     stack: str = ""
 
 
+class DeclinedNote(ServerNote, kw_only=True):
+    """A ``program`` makes a system call that is not modelled, such as ``fcntl(1024)``."""
+
+    call: str
+    program: str
+    errno: int
+    """The error with which it fails, or 0 if it succeeds."""
+    is_optional: bool = False
+    """Whether some kernels lack it too, so that runtimes try it and can do without."""
+    is_harmless: bool = False
+    """Whether the adapter declares it harmless."""
+
+
 class FindingNote(Note, kw_only=True):
     """The world has seen a violation itself."""
 
@@ -233,6 +246,7 @@ _TYPES: dict[str, type[Note]] = {
     "held": HeldNote,
     "settled": SettledNote,
     "failure": FailureNote,
+    "declined": DeclinedNote,
     "finding": FindingNote,
     "stall": StallNote,
 }

@@ -1,0 +1,67 @@
+// This file has the netlink socket that lists the machine's interfaces and their addresses; see rtnetlink(7).
+
+package supervisor
+
+import (
+	"fmt"
+	"slices"
+	"syscall"
+)
+
+// A routing is the endpoint of such a socket. The interfaces never change, so it only answers requests.
+type routing struct {
+	socket *socket
+	unread []byte
+}
+
+func (*routing) bind(*thread, syscall.Sockaddr) syscall.Errno    { return 0 }
+func (*routing) connect(*thread, syscall.Sockaddr) syscall.Errno { return 0 }
+func (*routing) listen(*thread) syscall.Errno                    { return syscall.EOPNOTSUPP }
+func (*routing) accept() (*socket, syscall.Errno)                { return nil, syscall.EOPNOTSUPP }
+func (*routing) shutdown(int) syscall.Errno                      { return syscall.EOPNOTSUPP }
+func (*routing) isListening() bool                               { return false }
+func (*routing) takeError() syscall.Errno                        { return 0 }
+func (*routing) close()                                          {}
+func (r *routing) available() int                                { return len(r.unread) }
+func (r *routing) events() uint32                                { return pollOut | when(len(r.unread) > 0, pollIn) }
+
+func (*routing) addresses() (local, remote syscall.Sockaddr) {
+	return &syscall.SockaddrNetlink{}, &syscall.SockaddrNetlink{}
+}
+
+func (r *routing) receive(data []byte, isPeek bool) (got delivery, errno syscall.Errno) {
+	if len(r.unread) == 0 {
+		return got, syscall.EAGAIN
+	}
+	if got = (delivery{envelope{address: &syscall.SockaddrNetlink{}}, copy(data, r.unread), len(r.unread)}); !isPeek {
+		r.unread = nil
+	}
+	return got, 0
+}
+
+func (r *routing) send(_ *thread, request []byte, _ envelope) (int, syscall.Errno) {
+	require(len(request) >= syscall.SizeofNlMsghdr, syscall.EINVAL)
+	add := func(kind uint16, parts ...[]byte) {
+		body := slices.Concat(parts...)
+		header := syscall.NlMsghdr{Len: uint32(syscall.SizeofNlMsghdr + len(body)), Type: kind, Flags: syscall.NLM_F_MULTI, Seq: order.Uint32(request[8:])}
+		r.unread = slices.Concat(r.unread, bytesOf(header), body)
+	}
+	attribute := func(kind uint16, value []byte) []byte {
+		return slices.Concat(bytesOf(uint16(4+len(value)), kind), value, make([]byte, -len(value)&3))
+	}
+	for i, d := range devices() {
+		switch name, kind := []byte(d.name+"\x00"), order.Uint16(request[4:]); kind {
+		case syscall.RTM_GETLINK:
+			add(syscall.RTM_NEWLINK, bytesOf(syscall.IfInfomsg{Type: syscall.ARPHRD_ETHER, Index: int32(i + 1), Flags: d.flags}), attribute(syscall.IFLA_IFNAME, name),
+				attribute(syscall.IFLA_MTU, bytesOf[int32](largestPacket)), attribute(syscall.IFLA_ADDRESS, d.hardware()))
+		case syscall.RTM_GETADDR:
+			add(syscall.RTM_NEWADDR, bytesOf(syscall.IfAddrmsg{Family: syscall.AF_INET, Prefixlen: d.prefixLength, Index: uint32(i + 1)}),
+				attribute(syscall.IFA_ADDRESS, d.address), attribute(syscall.IFA_LOCAL, d.address), attribute(syscall.IFA_LABEL, name))
+		default:
+			decline(fmt.Sprint("netlink request ", kind), syscall.EOPNOTSUPP)
+		}
+	}
+	add(syscall.NLMSG_DONE, make([]byte, 4))
+	r.socket.wake()
+	return len(request), 0
+}
