@@ -26,6 +26,7 @@ from model_check.findings.baseline_file import (
     read_baseline,
 )
 from model_check.findings.signature import Baseline
+from model_check.outputs.failures import saving
 from model_check.outputs.writer import require_room
 from model_check.targets.known_bugs import harness_conditions, signatures_of
 from model_check.targets.target import Target
@@ -127,13 +128,14 @@ class BaselineOptions:
             raise click.ClickException(f"there is no baseline {path}; {remedy}")
         return ()
 
-    def extend(self, target: Target, entries: Sequence[NewEntry]) -> Baseline:
-        """Append ``entries`` to the file, and return all its entries."""
+    def extend(self, target: Target, entries: Sequence[NewEntry]) -> Baseline | None:
+        """Append ``entries`` to the file, and return all its entries; None if it is not written."""
         path, conditions = self.baseline_path, harness_conditions()
         assert path is not None
-        with usable(path):
+        with saving(path):
             extend_baseline(path, entries, _library_name(target), conditions)
             return _entries_for(target, read_baseline(path, conditions))
+        return None
 
     def given(self, target: Target) -> GivenBaseline:
         """Return the baseline for a check, which may extend it; see `read`."""

@@ -7,6 +7,7 @@ Only ``--max-term`` narrows the check to the exploration, so no pass rests on a 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -20,7 +21,12 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import BudgetOptions, deadline_of
 from model_check.cli.options.checkpoints import CheckpointOptions
-from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
+from model_check.cli.options.common import (
+    html_option,
+    json_option,
+    refuse_to_share_stdout,
+    show_option,
+)
 from model_check.cli.options.groups import (
     group_field,
     names_in,
@@ -41,6 +47,7 @@ from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionE
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import GRAPH, SAVED_RUN
 from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
@@ -52,7 +59,8 @@ from model_check.plan.verdict import PlanResult
 from model_check.plan.watchdog import watchdog
 from model_check.present.graph import FORMATS, graph_file
 from model_check.present.json.check import report
-from model_check.present.text.check_answer import check_answer, core_name
+from model_check.present.text.answer import ShortAnswer
+from model_check.present.text.check_answer import WorstFindings, check_answer, core_name
 from model_check.present.text.runs import Rendering
 from model_check.present.text.summary import as_rows, count, describe_bounds, summary
 from model_check.raft.bounds import Bounds
@@ -170,6 +178,11 @@ class CheckOptions:
     )
     show: Rendering = parameter_field(show_option)
     json_path: Path | None = parameter_field(json_option)
+    html_path: Path | None = parameter_field(
+        html_option(
+            "the verdict, and a diagram of each counterexample with the command that replays it"
+        )
+    )
     schedule_path: Path | None = option_field(
         "--save-schedule",
         type=OutputFile(SAVED_RUN),
@@ -284,9 +297,11 @@ def _explore(options: CheckOptions, setup: Setup, budget: Budget) -> CheckResult
 def _conclude(result: CheckResult, options: CheckOptions) -> int:
     """Write all outputs for an exploration that ends the check, and return the exit code."""
     _downgrade_if_never_called(result)
-    annotate(partial(check_answer, result))
+    annotate(answer := partial(check_answer, result))
+    name = core_name(result.setup.core, result.setup.mutant)
+    _write_page(answer, [(result, None)] if result.counterexample else [], name, options.html_path)
     if write_json(report(result), options.json_path):
-        show_answer(partial(check_answer, result), partial(_show, result, options.show))
+        show_answer(answer, partial(_show, result, options.show))
     _save(result, options.schedule_path)
     return EXIT_CODES[result.exploration.verdict]
 
@@ -297,6 +312,16 @@ def _downgrade_if_never_called(result: CheckResult) -> None:
     if found.verdict == "holds" and name not in (None, *ALL_MUTANTS, *CALLED):
         found.verdict = "inconclusive"
         found.notes.append(never_called(name or ""))
+
+
+def _write_page(
+    answer: Callable[[], ShortAnswer], worst: WorstFindings, name: str, path: Path | None
+) -> None:
+    if path is not None:
+        from model_check.web.pages.check import write_check  # it takes long to import
+
+        with saving(path):
+            write_check(answer(), worst, name, path)
 
 
 def _save(result: CheckResult, path: Path | None) -> None:
@@ -338,6 +363,8 @@ def _check_by_plan(options: CheckOptions, subject: CoreSubject) -> int:
     options.plan.write_junit(as_junit(result, describe_core_finding))
     name = core_name(subject.core, subject.mutant)
     annotate(answer := partial(answer_of_core_plan, result, name))
+    worst = [(cause.worst.counterexample, cause.consequence) for cause in result.causes]
+    _write_page(answer, worst, name, options.html_path)
     if write_json(core_plan_report(result), options.json_path):
         show_answer(answer, partial(_show_plan, result, options.show))
     if result.search_findings:

@@ -22,6 +22,7 @@ from model_check.conform.output.answer import answer_of
 from model_check.conform.output.text import text_of
 from model_check.conform.threads import ThreadedCheck
 from model_check.present.json.self_test import SelfTestReport
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.layout import command_lines, fitted_answer
 from model_check.recorded.threaded.examples.keeping import names_file
 from model_check.recorded.threaded.examples.saved import REMEDY, read_saved
@@ -105,7 +106,8 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     outcome = ThreadedCheck(target, options, build_session(), ShownProgress()).self_test()
     verdict: SelfTestVerdict = "passed" if outcome.status == "passed" else "inconclusive"
     text, reason = text_of(outcome), "the adapter runs the Raft, which commits commands"
-    if outcome.result.controls and verdict != "passed":
+    stopped_by = outcome.result.stopped_by
+    if (outcome.result.controls or stopped_by) and verdict != "passed":
         reason = text.otherwise
     elif verdict != "passed":
         reason = f"even without faults, {text.otherwise}".replace(
@@ -123,7 +125,7 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     )
     if write_json(report, json_path):
         headline = f"{verdict}: {reason}"
-        advice = _ADVICE_ON_FINDING if outcome.causes else _ADVICE
+        advice = _ADVICE_ON_FINDING if outcome.causes else advice_after_stop(stopped_by, _ADVICE)
         if verdict == "passed":
             advice = "raft-ref conform adds faults"
         caveats = [caveat for caveat in text.limits if caveat[0] not in _OF_FAULTS]

@@ -13,10 +13,12 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, jobs_option, json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, usable, write_json
+from model_check.cli.output import live_status, write_json
+from model_check.cli.output_files import OutputDirectory
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.kernel.deadline import enforced
+from model_check.outputs.failures import saving
 from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.check import check_lab
 from model_check.recorded.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions
@@ -59,7 +61,7 @@ from raft_ref.entry.systems import require
 @fields_option
 @click.option(
     "--keep",
-    type=click.Path(file_okay=False, writable=True, path_type=Path),
+    type=OutputDirectory({}),
     help="Write the recording and the output of the run that is shown to this directory, not to a "
     "temporary one.",
 )
@@ -96,9 +98,6 @@ def lab_command(
     require("lab")
     if test is not None:
         refuse(given("no_restarts", "no_snapshots", "duplicates"), "does not go with --test")
-    if keep is not None:
-        with usable(keep):
-            keep.mkdir(parents=True, exist_ok=True)
     deadline = deadline_of(max_seconds)
     options = LabOptions(
         seed=seed,
@@ -118,7 +117,7 @@ def lab_command(
     if html_path is not None:
         from model_check.web.pages.lab import write_lab  # it takes long to import
 
-        with usable(html_path):
+        with saving(html_path):
             write_lab(report, html_path)
     is_error = report.verdict == "malformed"
     if has_stdout or is_error:

@@ -12,7 +12,7 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option, note_hidden
-from model_check.cli.output import live_status, readable, usable, write_json
+from model_check.cli.output import live_status, readable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
@@ -26,6 +26,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.values import initial_readings
+from model_check.outputs.failures import saving
 from model_check.present.text.linearizable import outcome_lines
 from model_check.present.text.linearizable_answer import linearizable_answer
 from raft_ref.files.errors import InputError
@@ -161,7 +162,7 @@ def _present(
     if html_path is not None:
         from model_check.web.pages.history import write_histories
 
-        with usable(html_path):
+        with saving(html_path):
             write_histories(outcomes, html_path)
     is_error = len(outcomes) == 1 and isinstance(outcomes[0], UnreadHistory)
     if is_error or str(json_path) != "-":

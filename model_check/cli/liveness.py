@@ -33,7 +33,7 @@ from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, write_json
-from model_check.cli.output_files import OutputDirectory, saving
+from model_check.cli.output_files import OutputDirectory
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
@@ -58,6 +58,7 @@ from model_check.liveness.table import (
 )
 from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
 from model_check.liveness.variations import variation_cells
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import PAGE
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows

@@ -14,8 +14,10 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option
 from model_check.cli.options.values import CountOption, DurationOption
 from model_check.cli.output import live_status, usable, write_json
+from model_check.cli.output_files import OutputDirectory
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
+from model_check.outputs.failures import saving
 from model_check.recorded.maelstrom.answer import maelstrom_answer
 from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromOptions, check_nodes
 from model_check.recorded.maelstrom.text import maelstrom_lines
@@ -64,8 +66,8 @@ from raft_ref.entry.systems import require
 @fields_option
 @click.option(
     "--keep",
-    type=click.Path(file_okay=False, path_type=Path),
-    help="Write the files of each run to this directory, not to a temporary one.",
+    type=OutputDirectory({}),
+    help="Write the files of each run to a new folder in this directory, not in a temporary one.",
 )
 @max_seconds_option
 @verbose_option
@@ -120,7 +122,7 @@ def maelstrom_command(
     if html_path is not None:
         from model_check.web.pages.maelstrom import write_maelstrom  # it takes long to import
 
-        with usable(html_path):
+        with saving(html_path):
             write_maelstrom(report, history, html_path)
     is_error = report.verdict == "node-failed"
     if has_stdout or is_error:

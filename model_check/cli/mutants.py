@@ -12,10 +12,11 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
 from model_check.cli.output import write_json
-from model_check.cli.output_files import OutputDirectory, saving
+from model_check.cli.output_files import OutputDirectory
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import PAGE
 from model_check.present.json.mutants import mutant_list_report, mutants_report
 from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table

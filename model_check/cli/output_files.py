@@ -17,10 +17,9 @@ from typing import Any
 
 import click
 
+from model_check.outputs.failures import cannot_write, collected_failures, saving
 from model_check.outputs.kinds import OutputKind
 from model_check.outputs.writer import is_stream, require_room, require_writable, write
-
-_UNSAVED = f"{__name__}.unsaved"
 
 
 class Output(click.Path):
@@ -92,17 +91,16 @@ def guarded(command: click.Command) -> click.Command:
 
 def _guarding(callback: Callable[..., int | None]) -> Callable[..., int | None]:
     def run(**values: object) -> int | None:
-        context = click.get_current_context()
-        _require_separate_outputs(context)
-        unsaved = context.meta[_UNSAVED] = list[str]()
-        try:
-            code = callback(**values)
-            if unsaved and not code:  # any other verdict keeps its exit code
-                raise click.ClickException(unsaved.pop())
-            return code
-        finally:
-            for problem in unsaved:
-                click.echo(f"raft-ref: {problem}", err=True)
+        _require_separate_outputs(click.get_current_context())
+        with collected_failures() as failures:
+            try:
+                code = callback(**values)
+                if failures and not code:  # any other verdict keeps its exit code
+                    raise click.ClickException(failures.pop())
+                return code
+            finally:
+                for failure in failures:
+                    click.echo(f"raft-ref: {failure}", err=True)
 
     return run
 
@@ -155,17 +153,7 @@ def usable(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise click.ClickException(_cannot_write(path, error)) from None
-
-
-@contextmanager
-def saving(path: Path) -> Iterator[None]:
-    """After the work: go on if ``path`` cannot be written, and say so when the command ends."""
-    try:
-        yield
-    except OSError as error:
-        unsaved = click.get_current_context().meta.setdefault(_UNSAVED, [])
-        unsaved.append(_cannot_write(path, error))
+        raise click.ClickException(cannot_write(path, error)) from None
 
 
 def save(path: Path, kind: OutputKind, content: str | bytes) -> bool:
@@ -174,8 +162,3 @@ def save(path: Path, kind: OutputKind, content: str | bytes) -> bool:
         write(path, kind, content)
         return True
     return False
-
-
-def _cannot_write(path: Path, error: OSError) -> str:
-    name = error.filename if isinstance(error, FileExistsError) else path
-    return f"cannot write {name}: {error.strerror}; choose another path"

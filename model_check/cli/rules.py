@@ -20,12 +20,13 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
 from model_check.cli.output import write_json
-from model_check.cli.output_files import OutputDirectory, OutputFile, save, saving
+from model_check.cli.output_files import OutputDirectory, OutputFile, save
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import PAGE, PROFILE_LOCK
 from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table

@@ -10,9 +10,10 @@ from pathlib import Path
 import click
 
 from model_check.cli.adjustments import adjustments
-from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, saving, usable
+from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, usable
 from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.cause import Cause
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import SAVED_RUN
 from model_check.outputs.writer import is_stream, write
 from model_check.present.text.commands import replay_command

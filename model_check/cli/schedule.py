@@ -73,8 +73,8 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
         refuse(given("mutant", "core"), "changes the core: leave it out, or the adapter")
     path = schedule_path(path, judged.adapter.target)
     schedule = read_run(path, judged.replayed)
-    if isinstance(saved := schedule, SavedReport):
-        run = replay_saved(saved)
+    if isinstance(schedule, SavedReport):
+        saved, run = schedule, replay_saved(schedule)
         if run.not_enabled is not None:
             click.echo(describe_unreproduced(saved, run, "inconclusive"))
             return EXIT_CODES["inconclusive"]

@@ -14,8 +14,9 @@ from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import STARTING, live_progress, prepare_explorer, write_json
-from model_check.cli.output_files import OutputDirectory, saving
+from model_check.cli.output_files import OutputDirectory
 from model_check.cli.subcommands import subcommand_follows
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import VECTORS, VECTORS_README, VECTORS_SCHEMA
 from model_check.outputs.writer import write
 from model_check.present.json.vectors import VectorsReport, path_file_report, vectors_report

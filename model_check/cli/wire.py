@@ -12,9 +12,10 @@ from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, html_option, json_option
-from model_check.cli.output import live_status, readable, usable, write_json
+from model_check.cli.output import live_status, readable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
+from model_check.outputs.failures import saving
 from model_check.recorded.wire.answer import wire_answer
 from model_check.recorded.wire.corrections import FieldCorrections, read_corrections
 from model_check.recorded.wire.files import check_wire_file
@@ -81,7 +82,7 @@ def wire_command(
     if html_path is not None:
         from model_check.web.pages.wires import write_wires  # it takes long to import
 
-        with usable(html_path):
+        with saving(html_path):
             write_wires(report, html_path)
     is_error = len(wires) == 1 and report.verdict == "malformed"
     if has_stdout or is_error:

@@ -25,9 +25,9 @@ class GivenBaseline:
 
     entries: Baseline = ()
     path: Path | None = None
-    extend: Callable[[Sequence[NewEntry]], Baseline] | None = None
-    """Appends entries to the file, and returns all its entries; None unless the check is to accept
-    its new findings."""
+    extend: Callable[[Sequence[NewEntry]], Baseline | None] | None = None
+    """Appends entries to the file, and returns all its entries, or None if it cannot be written.
+    None unless the check is to accept its new findings."""
 
     def checked(
         self,
@@ -53,7 +53,7 @@ class GivenBaseline:
                 say(f"{path} is not up to date: stopped by {deadline.ended}")
                 return result
             baseline = self.extend(entries)
-            if not entries:
+            if baseline is None or not entries:
                 return result
             say(f"added {len(entries)} to {path}; checking again")
             try:

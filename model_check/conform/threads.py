@@ -268,8 +268,8 @@ class ThreadedCheck:
                 with self.observer.status(_CONTROLS), enforced(deadline), deadline.phase(_CONTROLS):
                     controls = control_results(harness, result.search.options, result.scope)
         except KeyboardInterrupt as interrupt:
-            stopped = f"stopped by {deadline.interrupted(interrupt)}"
-            return replace(result, inconclusive_reasons=[stopped])
+            stop = deadline.interrupted(interrupt)
+            return replace(result, inconclusive_reasons=[f"stopped by {stop}"], stopped_by=stop)
         remedy = "fix that, or set Config.IgnoreMessages if their fields mean something else"
         doubts = [f"the messages were not judged in full, since {doubt}; {remedy}"] * bool(doubt)
         reasons = [*doubts, *result.inconclusive_reasons, *why_inconclusive(controls)]
@@ -338,19 +338,20 @@ class ThreadedCheck:
             result.search,
             [group for cause in result.causes for group in cause.findings],
         )
-        if search.keep is None:  # the answer names none of these recordings
-            for folder in {group.run.files["wire"].parent for group in groups}:
-                shutil.rmtree(folder)
         added: list[NewEntry] = []
         for group in groups:
             entry = group.baseline_entry(result.run_counts)
             is_covered = any(accepts(new.signature, entry, search.unusual) for new in added)
             if group.exceeded or not is_covered:
                 added.append(NewEntry(entry, (f"For example: {group.finding.summary}.",)))
-        search = replace(search, baseline=extend(added))
+        if (baseline := extend(added)) is None:
+            return result
+        if search.keep is None:  # the answer names none of these recordings
+            for folder in {group.run.files["wire"].parent for group in groups}:
+                shutil.rmtree(folder)
         if added:
             self.observer.say(f"added {len(added)} to {self.options.baseline.path}")
-        return replace(result, causes=(), search=search)
+        return replace(result, causes=(), search=replace(search, baseline=baseline))
 
     def _outcome(self, result: ThreadedResult) -> ThreadedOutcome:
         """Return the outcome for ``result``. A cause outweighs an incomplete search, unless it

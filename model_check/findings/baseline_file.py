@@ -24,6 +24,7 @@ from model_check.findings.promises import PROMISE_STATEMENTS
 from model_check.findings.signature import Baseline, Signature
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
+from model_check.outputs.writer import drafted
 from model_check.raft.custom_events import NAME_PATTERN
 from raft_ref import Message
 from raft_ref.files.documents import read_text, read_toml
@@ -168,15 +169,12 @@ def extend_baseline(
         header = _HEADER if library is None else f"{_HEADER}library = {_toml_value(library)}\n"
         old = read_text(path).rstrip("\n") + "\n" if exists else header
         line_end = "\r\n" if exists and b"\r\n" in path.read_bytes() else "\n"
-        draft = path.with_name(f".{path.name}.new")
-        try:
-            draft.write_text("\n".join([old, *new]), "utf-8", newline=line_end)
+        text = "\n".join([old, *new]).replace("\n", line_end)
+        with drafted(path.parent, text.encode()) as draft:
             _require_extended(draft, path, conditions)
             if exists:
                 shutil.copymode(path, draft)
             draft.replace(path)
-        finally:
-            draft.unlink(missing_ok=True)
 
 
 def _is_listed(entry: Signature, known: Baseline) -> bool:

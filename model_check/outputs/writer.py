@@ -57,7 +57,7 @@ def require_room(directory: Path) -> None:
     Raises:
         OSError: if it cannot.
     """
-    with _draft(directory, b""):
+    with drafted(directory, b""):
         pass
 
 
@@ -98,7 +98,7 @@ def write(path: Path, kind: OutputKind, content: str | bytes) -> None:
             stream.write(data)
         return
     real = Path(os.path.realpath(path))
-    with _draft(real.parent, data) as draft:
+    with drafted(real.parent, data) as draft:
         _require_replaceable(path, kind)  # again, since a check may take hours
         if real.exists():
             shutil.copymode(real, draft)
@@ -112,16 +112,28 @@ def write_new(path: Path, content: bytes) -> Path:
     Raises:
         OSError: if that fails.
     """
-    for free in numbered(path):
+    for free in _numbered(path):
         if not os.path.lexists(free):
-            with _draft(free.parent, content) as draft:
+            with drafted(free.parent, content) as draft:
                 draft.rename(free)
         if free.is_file() and free.read_bytes() == content:
             break
     return free
 
 
-def numbered(path: Path) -> Iterator[Path]:
+def new_directory(path: Path) -> Path:
+    """Create a directory, and return its path. If the name is taken, it gets a number.
+
+    Raises:
+        OSError: if that fails.
+    """
+    path.parent.mkdir(parents=True, exist_ok=True)
+    free = next(each for each in _numbered(path) if not os.path.lexists(each))
+    free.mkdir()
+    return free
+
+
+def _numbered(path: Path) -> Iterator[Path]:
     """Yield ``path``, such as ``run.txt``, and then ``run-2.txt`` and so on."""
     yield path
     stem, dot, suffixes = path.name.partition(".")
@@ -129,7 +141,7 @@ def numbered(path: Path) -> Iterator[Path]:
 
 
 @contextmanager
-def _draft(directory: Path, data: bytes) -> Iterator[Path]:
+def drafted(directory: Path, data: bytes) -> Iterator[Path]:
     """Provide a new file in ``directory`` with ``data`` on the disk; remove it unless renamed."""
     draft = directory / f".raft-ref-{token_hex(8)}"
     file = draft.open("xb")

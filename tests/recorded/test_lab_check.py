@@ -1,6 +1,7 @@
 """Which run of ``raft-ref lab`` decides, and on which clock. The runs are given."""
 
 import json
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -118,6 +119,19 @@ def test_the_json_report_has_the_words_of_the_reason(lab, tmp_path, capsys):
     reason = lab({1: GivenRun(led(), STALL)}).reason
     assert run(["lab", str(CHECKOUT), "--runs=1", f"--keep={tmp_path}", "--json=-"]) == 4
     assert json.loads(capsys.readouterr().out)["reason"] == reason
+
+
+def test_the_kept_files_replace_none_of_the_user(lab, tmp_path, capsys):
+    def kept():
+        assert run(["lab", str(CHECKOUT), "--runs=1", f"--keep={tmp_path}/kept", "--json=-"]) == 1
+        shown = json.loads(capsys.readouterr().out)["run"]
+        return {Path(shown["recording"]), Path(shown["output"])}
+
+    lab({1: GivenRun(led(), [], PANIC)}, {})
+    for path in (mine := kept()):
+        path.write_text("mine")
+    assert kept().isdisjoint(mine)
+    assert {path.read_text() for path in mine} == {"mine"}
 
 
 def test_a_panic_that_quotes_one_of_our_reasons_is_only_a_panic(lab):

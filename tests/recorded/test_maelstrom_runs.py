@@ -171,6 +171,14 @@ def test_the_saved_wire_and_fields_give_the_same_finding(maelstrom, capsys):
     assert capsys.readouterr().out.startswith(headline)
 
 
+def test_a_run_replaces_no_file_in_the_directory_that_is_kept(maelstrom):
+    (mine := Path("kept/seed-1/fields.toml")).parent.mkdir(parents=True)
+    mine.write_text("# mine\n")
+    _, last, _ = maelstrom("--runs=1", "--time-limit=0.5", f"--fields={mine}")
+    assert last["directory"] == "kept/seed-1-2"
+    assert ([*mine.parent.iterdir()], mine.read_text()) == ([mine], "# mine\n")
+
+
 def test_a_stale_read_is_not_linearizable(maelstrom):
     code, last, text = maelstrom(bug="reads-locally")
     assert (code, last["verdict"], last["wire"]["verdict"]) == (1, "not-linearizable", "conforms")

@@ -1,5 +1,6 @@
 """``conform`` and its replay for a user's own Raft with goroutines, on given runs."""
 
+import errno
 import json
 import shlex
 from dataclasses import replace
@@ -12,8 +13,10 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.cli.options.library import LibraryOptions
+from model_check.findings import baseline_file
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
+from model_check.outputs import writer
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.shorten import shorter_examples
@@ -114,6 +117,55 @@ def test_runs_that_show_nothing_are_inconclusive(notes, reason, world, answer):
     world(other=notes.given())
     assert answer(4, CONFORM).startswith(f"inconclusive: {reason}")
     assert reason in flat(answer(4, "adapter test"))
+
+
+@pytest.mark.parametrize("command", [CONFORM, "adapter test"])
+def test_an_interrupt_blames_neither_the_budget_nor_the_adapter(command, answer, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("model_check.recorded.threaded.batch.Batch._take", interrupt)
+    text = flat(answer(4, command))
+    assert text.startswith("inconclusive: stopped by")
+    assert "run it again, and let it finish" in text
+
+
+def test_saved_runs_replace_no_file_of_the_user(world, report):
+    world(forgetting().given())
+    report(1)
+    files = [*Path("found").iterdir()]
+    recording = next(path for path in files if path.name.endswith(".wire.ndjson"))
+    for mine in ([recording], files):
+        for path in mine:
+            path.write_text("mine")
+        saved = report(1)["causes"][0]["saved_run"]
+        assert {path.read_text() for path in mine} == {"mine"}
+        report(1, f"conform replay {saved}")
+
+
+@pytest.mark.parametrize(
+    ("options", "complaint"),
+    [
+        ("", ""),
+        ("--save-schedule found/", "cannot write found: No space"),
+        ("--save-schedule run.json", "cannot write run.json: No space"),
+        ("--baseline known.toml --update-baseline", "cannot write known.toml: No space"),
+    ],
+)
+def test_a_full_disk_keeps_the_verdict_and_a_run(options, complaint, world, capsys, monkeypatch):
+    def fail_unless_temporary(directory, data, drafted=writer.drafted):
+        if data and not directory.name.startswith("raft-ref-findings-"):
+            raise OSError(errno.ENOSPC, "No space left on device")
+        return drafted(directory, data)
+
+    world(forgetting().given())
+    for module in (writer, baseline_file):
+        monkeypatch.setattr(module, "drafted", fail_unless_temporary)
+    assert run(shlex.split(f"conform --workers 1 --depth quick {options}")) == 1
+    out, err = capsys.readouterr()
+    assert out.startswith("violates")
+    assert complaint in err
+    assert run(replay_in(out)) == 1
 
 
 def test_a_project_may_ask_for_a_share_of_the_quick_runs(report, monkeypatch):

@@ -8,12 +8,13 @@ from time import monotonic
 
 import click
 
-from model_check.cli.output import live_status, usable, write_json
+from model_check.cli.output import live_status, write_json
 from model_check.cluster.checks import ClusterAnswer
 from model_check.cluster.history import HISTORY
 from model_check.cluster.report import simulation_report
 from model_check.cluster.simulated import Series, Total, keep, run_and_judge_all
 from model_check.cluster.text import simulation_lines
+from model_check.outputs.failures import saving
 from raft_ref.cluster.simulation import simulate
 
 
@@ -50,7 +51,8 @@ def _keep_last_run(series: Series, total: Total, chosen: Path | None) -> str | N
         return None
     seed = series.seed + total.runs - 1
     directory = Path(tempfile.mkdtemp(prefix="raft-ref-")) if chosen is None else chosen
-    with usable(directory):
+    with saving(directory):
         keep(simulate(seed, series.scale), directory)
-    click.echo(f"{HISTORY} and the servers' traces of seed {seed} are in {directory}", err=True)
-    return str(directory)
+        click.echo(f"{HISTORY} and the servers' traces of seed {seed} are in {directory}", err=True)
+        return str(directory)
+    return None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from typing import TypeAlias
 
 from model_check.findings.consequence import Consequence
 from model_check.present.json.check import report
@@ -18,6 +19,9 @@ from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.dependence import blamed_breaches
 from spec.monitor.profiles import profile_named
+
+WorstFindings: TypeAlias = Sequence[tuple[CheckResult, Consequence | None]]
+"""The worst finding of each cause, with its consequence if one was searched for."""
 
 _PAPER_NAMES = {
     "ElectionSafety": "Election Safety",
@@ -70,21 +74,14 @@ def core_name(core: str | None, mutant: str | None) -> str:
     return core or (f"the core with {mutant}" if mutant else "the reference core")
 
 
-def with_core_causes(
-    answer: ShortAnswer, worst: Sequence[tuple[CheckResult, Consequence | None]]
-) -> ShortAnswer:
+def with_core_causes(answer: ShortAnswer, worst: WorstFindings) -> ShortAnswer:
     """Return ``answer`` with a violation as its headline, its causes, and reports to replay them.
 
-    ``worst`` has the worst finding of each cause, with its consequence if one was searched for. If
-    it is empty, ``answer`` is returned unchanged.
+    If ``worst`` is empty, ``answer`` is returned unchanged.
     """
     if not worst:
         return answer
-    harmful = harmful_rules(consequence for _, consequence in worst)
-    explained = [
-        _explain_run(result.setup, result.counterexample, consequence, harmful)
-        for result, consequence in worst
-    ]
+    explained = explained_runs(worst)
     return replace(
         answer,
         headline=explained[0].headline("violated"),
@@ -95,6 +92,15 @@ def with_core_causes(
             for number, (result, _) in enumerate(worst, start=1)
         },
     )
+
+
+def explained_runs(worst: WorstFindings) -> list[ExplainedRun]:
+    """Return the run of each finding, with the step to blame."""
+    harmful = harmful_rules(consequence for _, consequence in worst)
+    return [
+        _explain_run(result.setup, result.counterexample, consequence, harmful)
+        for result, consequence in worst
+    ]
 
 
 def check_replay_answer(setup: Setup, run: RaftReplay) -> ShortAnswer:

@@ -18,7 +18,6 @@ messages.
 from __future__ import annotations
 
 import json
-import shutil
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -34,6 +33,8 @@ from msgspec.structs import replace
 from model_check.findings.consequence import risks_no_data
 from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.kernel.deadline import Deadline
+from model_check.outputs.failures import kept_in
+from model_check.outputs.writer import write_new
 from model_check.recorded.lab.checkout import LabCheckout
 from model_check.recorded.lab.failures import failure_of, standstill_cause
 from model_check.recorded.lab.program import LabProgram
@@ -42,12 +43,7 @@ from model_check.recorded.lab.report import LabFailure, LabReport, LabRun, LabVe
 from model_check.recorded.lab.scripts import SCENES, ScriptedSpec, control_results
 from model_check.recorded.lab.statuses import is_proved, learnt_successes
 from model_check.recorded.runner.process import EndedRun, RunSpec, run_once
-from model_check.recorded.runner.series import (
-    RunProgress,
-    event_counts,
-    keep_directory,
-    results_in_order,
-)
+from model_check.recorded.runner.series import RunProgress, event_counts, results_in_order
 from model_check.recorded.wire.controls import noticed_in, noticed_in_record
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.elections import VOTE_FOR_WINNER
@@ -371,10 +367,14 @@ class LabRuns:
     def _keep(self, run: CheckedLabRun) -> LabRun:
         """Copy a run's files out of the build directory, and return its part of the report."""
         ended = run.ended
-        directory = keep_directory(self._options.keep, "raft-ref-lab-")
-        recording, output = directory / ended.wire.name, directory / ended.printed.name
-        shutil.copyfile(ended.wire, recording)
-        output.write_text(ended.output(), "utf-8")
+
+        def copies(directory: Path) -> tuple[Path, Path]:
+            return (
+                write_new(directory / ended.wire.name, ended.wire.read_bytes()),
+                write_new(directory / ended.printed.name, ended.output().encode()),
+            )
+
+        recording, output = kept_in(self._options.keep, copies)
         return LabRun(
             seed=ended.spec.seed,
             test=ended.spec.test,

@@ -26,6 +26,7 @@ from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.judging import JudgedHistory, details, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
+from model_check.outputs.writer import new_directory
 from model_check.present.text.linearizable import history_reason
 from model_check.recorded.maelstrom.cluster import MaelstromCluster
 from model_check.recorded.maelstrom.controls import REMEDIES, noticed_in_history
@@ -158,7 +159,7 @@ class _NodesRun:
         self._options, self._deadline, self._seed = options, deadline, options.seed + number
         count = options.nodes or (3 if self._seed % 3 else 5)
         self._names = [f"n{index}" for index in range(count)]
-        self._directory = options.directory / f"seed-{self._seed}"
+        self._directory = new_directory(options.directory / f"seed-{self._seed}")
         self._cluster: MaelstromCluster | None = None
         """The cluster; None until all nodes have answered ``init``."""
 
@@ -174,9 +175,6 @@ class _NodesRun:
     ) -> tuple[MaelstromRunPart, JudgedHistory | None, InconclusiveKind | None]:
         """Run the cluster. Return its report, its checked history, and any `InconclusiveKind`."""
         directory = self._directory
-        directory.mkdir(parents=True, exist_ok=True)
-        for name in (_WIRE, _FIELDS, _HISTORY):
-            (directory / name).unlink(missing_ok=True)
         run = MaelstromRunPart(
             verdict="conforms",
             reason="the messages break no rule, and the clients' history is linearizable",

@@ -6,13 +6,11 @@ depend on the number of workers, or on which run ends first.
 
 from __future__ import annotations
 
-import tempfile
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from dataclasses import dataclass
 from itertools import islice
-from pathlib import Path
 from typing import TypeVar
 
 from model_check.kernel.deadline import Deadline
@@ -64,10 +62,3 @@ class RunProgress:
 def event_counts(verdict: WireVerdict) -> dict[str, int]:
     """Return those counts of a checked run that add up over runs, such as its elected leaders."""
     return {name: count for name, count in verdict.reached.items() if name != "servers"}
-
-
-def keep_directory(chosen: Path | None, prefix: str) -> Path:
-    """Return the directory for the files of reported runs: the user's, or a new temporary one."""
-    directory = chosen or Path(tempfile.mkdtemp(prefix=prefix))
-    directory.mkdir(parents=True, exist_ok=True)
-    return directory

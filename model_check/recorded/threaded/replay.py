@@ -7,7 +7,6 @@ if none shows the finding.
 
 from __future__ import annotations
 
-import shutil
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -15,8 +14,9 @@ from tempfile import TemporaryDirectory
 
 from model_check.findings.cause import numbered
 from model_check.kernel.deadline import Deadline
+from model_check.outputs.writer import write_new
 from model_check.recorded.threaded.causes import FindingTally
-from model_check.recorded.threaded.examples.keeping import findings_directory, with_saved_runs
+from model_check.recorded.threaded.examples.keeping import kept, with_saved_runs
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check, varied
 from model_check.recorded.threaded.search import ThreadedResult, ThreadedSearch, causes_of
@@ -49,12 +49,12 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
                 if saved.is_shown_by(other := play(variations + 1)):
                     shown = other
                 variations += 1
-        keep = findings_directory(search.keep)
-        output = shutil.copyfile(shown.files["harness"], keep / "output.txt")
+        printed = shown.files["harness"].read_bytes()
+        output = kept(search.keep, lambda folder: write_new(folder / "output.txt", printed))
         tally = FindingTally((), search.unusual)
         tally.add(shown)
         groups, unrepeated = with_saved_runs(
-            tally.groups(), search.harness, Path(name), keep, Deadline()
+            tally.groups(), search.harness, Path(name), search.keep, Deadline()
         )
     scope.add(shown.world)
     reasons = [*filter(None, [shown.inconclusive_reason])]

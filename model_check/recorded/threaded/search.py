@@ -8,12 +8,11 @@ of the world is shortened instead, and saved; see `model_check.recorded.threaded
 
 from __future__ import annotations
 
-import shutil
 import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import chain
 from pathlib import Path
 
@@ -26,8 +25,9 @@ from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.threaded.batch import Batch
 from model_check.recorded.threaded.causes import FindingGroup, RunCounts, consequence_of
 from model_check.recorded.threaded.examples.keeping import (
-    findings_directory,
+    kept,
     shorten_examples,
+    with_copied_files,
     with_saved_runs,
 )
 from model_check.recorded.threaded.examples.merging import merged
@@ -63,6 +63,8 @@ class ThreadedResult:
     """The numbers of events such as elected leaders, summed over all runs."""
     inconclusive_reasons: Sequence[str]
     """The reasons why the check is incomplete: an interrupt, or runs that could not be checked."""
+    stopped_by: str = ""
+    """The time limit or interrupt that has ended the check early, as a `StopReason`."""
     unrepeated: frozenset[int] = frozenset()
     """The seeds of the examples whose finding did not show when the run was repeated."""
     old: OldViolations = field(default_factory=Counter)
@@ -136,6 +138,7 @@ def search_runs(
         seen=batch.tally.seen,
         reached=dict(batch.reached),
         inconclusive_reasons=[*batch.inconclusive_reasons()],
+        stopped_by=batch.stopped_by,
         unrepeated=frozenset(unrepeated),
         old=batch.comparison.old if batch.comparison else Counter(),
         run_counts=batch.tally.run_counts,
@@ -161,19 +164,11 @@ def causes_of(
 
 def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:
     """Copy each example's files to ``directory``, and return groups that name the copies."""
-    if not groups:
-        return []
-    directory = findings_directory(directory)
-    kept = []
-    for group in groups:
-        # Every group has a recording, though that of a store or transport alone is empty.
-        files = {
-            source: shutil.copyfile(path, directory / path.name)
-            for source, path in group.run.files.items()
-            if source == "wire" or path.stat().st_size
-        }
-        kept.append(replace(group, run=replace(group.run, files=files)))
-    return kept
+
+    def copies(folder: Path) -> list[FindingGroup]:
+        return [with_copied_files(group, lambda _, path: folder / path.name) for group in groups]
+
+    return kept(directory, copies) if groups else []
 
 
 def _repeats(

@@ -12,6 +12,8 @@ from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.cause import Cause
 from model_check.findings.settings import settings_phrase
 from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.stop_reason import limit_of
+from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, Caveat
 from model_check.present.text.known import shown_cause
 from model_check.present.text.layout import MOST_FURTHER
@@ -131,7 +133,9 @@ def _reason(outcome: ThreadedOutcome) -> str:
 def _advice_without_failure(outcome: ThreadedOutcome) -> str:
     if outcome.replay and not outcome.causes:
         return "raft-ref conform searches for the violation in other runs"
-    is_stopped = any(it.startswith("stopped by") for it in outcome.result.inconclusive_reasons)
+    is_stopped = bool(outcome.result.stopped_by)
+    if limit_of(outcome.result.stopped_by) == "interrupt":
+        return advice_after_stop(outcome.result.stopped_by, "")
     if outcome.status == "inconclusive" and outcome.result.scope and not is_stopped:
         return (
             "replay the finding" if outcome.causes else "raft-ref conform replay SEED shows a run"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -11,10 +10,13 @@ from functools import partial
 from itertools import chain, count, repeat
 from pathlib import Path
 from tempfile import mkdtemp
+from typing import TypeVar
 
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.user_cache import new_result_directory
-from model_check.recorded.runner.series import keep_directory
+from model_check.outputs.failures import kept_in, saving
+from model_check.outputs.kinds import SAVED_RUN
+from model_check.outputs.writer import is_stream, write, write_new
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.merging import split_by_losses
 from model_check.recorded.threaded.examples.saved import saved_text
@@ -27,6 +29,8 @@ from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.recorded.threaded.world.notes import RunSchedule
+
+T = TypeVar("T")
 
 SHORTENING_RUNS = 120, 50, 30, 15
 """The most runs for shortening the example of the first group, the second, and so on."""
@@ -74,20 +78,34 @@ def names_file(keep: Path) -> bool:
     return keep.suffix == ".json" and not keep.is_dir()
 
 
-def findings_directory(chosen: Path | None) -> Path:
-    """Return the directory for the files of reported runs: the user's, or a new one in the cache,
-    from which the oldest are removed."""
-    with suppress(OSError):
-        chosen = chosen or new_result_directory("findings")
-    return keep_directory(chosen, "raft-ref-findings-")
+def kept(chosen: Path | None, keep: Callable[[Path], T]) -> T:
+    """Return the result of ``keep`` for the directory of reported runs: the ``chosen`` one, or a
+    new one in the cache, from which the oldest are removed. See `kept_in` for a full disk."""
+    if chosen is None:
+        with suppress(OSError):
+            return keep(new_result_directory("findings"))
+    return kept_in(chosen, keep)
 
 
-def _free_stem(folder: Path, number: int, rule: str, text: str) -> str:
-    """Return a name for the files of the saved run ``text`` that replaces no other saved run."""
-    first = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', rule)}"
-    stems = chain([first], (f"{first}-{copy}" for copy in count(2)))
-    files = (folder / f"{stem}.json" for stem in stems)
-    return next(it.stem for it in files if not it.exists() or it.read_bytes() == text.encode())
+def with_copied_files(
+    group: FindingGroup, target: Callable[[FindingSource, Path], Path]
+) -> FindingGroup:
+    """Copy each file of the example to its ``target``, and return a group that names the copies."""
+    # Every group has a recording, though that of a store or transport alone is empty.
+    files = {
+        source: write_new(target(source, path), path.read_bytes())
+        for source, path in group.run.files.items()
+        if source == "wire" or path.stat().st_size
+    }
+    return replace(group, run=replace(group.run, files=files))
+
+
+def _saved(example: FindingGroup, number: int, harness: Harness, folder: Path) -> FindingGroup:
+    """Return the ``example`` with its saved run and its files in ``folder``."""
+    name = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', example.finding.rule)}.json"
+    saved = write_new(folder / name, saved_text(example, harness).encode())
+    copy = with_copied_files(example, lambda source, _: saved.with_suffix(f".{_SUFFIXES[source]}"))
+    return replace(copy, saved=saved)
 
 
 def with_saved_runs(
@@ -101,14 +119,12 @@ def with_saved_runs(
     """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
     has not shown again. That replay adds the servers' output, if the ``deadline`` allows, and
     so does that of a run which has ``passed``."""
-    kept, unrepeated, usual = list[FindingGroup](), set[int](), ""
-    file = keep if keep and names_file(keep) else None
-    folder = findings_directory(None if file else keep) if groups else directory
+    examples, unrepeated, usual = list[FindingGroup](), set[int](), ""
 
     def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
         return played(run, harness, directory, RunManner(schedule))
 
-    for number, group in enumerate(groups, start=1):
+    for group in groups:
         assert group.run.world is not None
         manner, again = RunManner(group.run.world.schedule, is_detailed=True), None
         try:
@@ -125,15 +141,20 @@ def with_saved_runs(
                 unrepeated.add(group.run.seed)
         except KeyboardInterrupt as interrupt:  # the finding must not be lost
             deadline.interrupted(interrupt)
-        example = replace(again or group, usual_output=usual)
-        text = saved_text(example, harness)
-        stem = _free_stem(folder, number, example.finding.rule, text)
-        files = {
-            source: shutil.copyfile(path, folder / f"{stem}.{_SUFFIXES[source]}")
-            for source, path in example.run.files.items()
-            if source == "wire" or path.stat().st_size
-        }
-        saved = file if file and number == 1 else folder / f"{stem}.json"
-        saved.write_text(text, "utf-8")
-        kept.append(replace(example, run=replace(example.run, files=files), saved=saved))
-    return kept, unrepeated
+        examples.append(replace(again or group, usual_output=usual))
+    return _with_saved_files(examples, harness, keep) if examples else [], unrepeated
+
+
+def _with_saved_files(
+    examples: Sequence[FindingGroup], harness: Harness, keep: Path | None
+) -> list[FindingGroup]:
+    def save(folder: Path) -> list[FindingGroup]:
+        return [_saved(it, number, harness, folder) for number, it in enumerate(examples, start=1)]
+
+    if keep is None or not names_file(keep):
+        return kept(keep, save)
+    first, *others = kept(None, save)
+    with saving(keep):
+        write(keep, SAVED_RUN, saved_text(first, harness))
+        first = first if is_stream(keep) else replace(first, saved=keep)
+    return [first, *others]
