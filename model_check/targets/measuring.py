@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from model_check.outputs.failures import saving
 from model_check.outputs.kinds import COVERAGE
 from model_check.outputs.writer import write
 from model_check.stepped.protocol.cluster import Adapter
@@ -37,13 +38,15 @@ class CoverageRecorder:
         """Write the file, and return its totals. If a tool fails, only warn: the verdict stands."""
         try:
             text, covered, total = self.meter.read()
-            write(self._path, COVERAGE, text)
         except (TargetError, OSError) as error:
             self._session.say(f"warning: {self._path} was not written: {error}")
             return None
-        return CodeCoverage(
-            file=str(self._path), unit=self.meter.unit, covered=covered, total=total
-        )
+        with saving(self._path):
+            write(self._path, COVERAGE, text)
+            return CodeCoverage(
+                file=str(self._path), unit=self.meter.unit, covered=covered, total=total
+            )
+        return None
 
 
 class ChangeRecorder:
