@@ -221,7 +221,7 @@ def test_a_run_that_violates_nothing_any_more(tmp_path: Path) -> None:
     assert (judgement.code, judgement.report["verdict"]) == (0, "played")
     words = judgement.page.words
     assert "toy: played" in words
-    assert "and nothing is violated" in words
+    assert "saved for VoteOncePerTerm, which does not occur in this replay" in words
 
 
 # --- unusual adapters ----------------------------------------------------------------------------
