@@ -75,7 +75,24 @@ def _contested_election(step: RaftStep) -> bool:
 
 
 def _vote_refused_for_log(step: RaftStep) -> bool:
-    return _refused_a_vote(step) and step.after.voted_for is None
+    """Some Rafts refuse by silence, or wait before they reply or before they decide."""
+    state = step.after
+    if state.voted_for is not None:
+        return False
+    if _refused_a_vote(step):
+        return True
+    if state.current_term == step.before.current_term:
+        return False
+    match step.event:
+        case Receive(RequestVote() as request):
+            theirs = request.last_log_term, request.last_log_index
+            is_outdated = theirs < (state.log.last_term, state.log.last_index)
+            return is_outdated and request.term == state.current_term
+        case Receive():
+            return False
+        case _:
+            replies = (output.message for output in step.outputs if isinstance(output, Send))
+            return any(isinstance(it, RequestVoteReply) and not it.vote_granted for it in replies)
 
 
 def _split_vote(step: RaftStep) -> bool:

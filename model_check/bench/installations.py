@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from model_check.adequacy import OPTION
 from model_check.bench.orphans import waiting_for_orphans
 
 THIS = (sys.executable, "-m", "model_check")
@@ -32,6 +33,12 @@ class TimedProcess:
     seconds: float
     processor_seconds: float
     """With those of its descendants."""
+
+    @property
+    def has_checked_all(self) -> bool:
+        """Whether a check has read its whole input and found nothing, though perhaps in a run that
+        is too calm to pass. Earlier releases lack the option that would accept that."""
+        return self.exit_code == 0 or OPTION.encode() in self.output
 
 
 def python_of(command: Sequence[str]) -> str:

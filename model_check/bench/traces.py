@@ -43,7 +43,7 @@ def measure_traces(
 
 def _seconds(installation: Sequence[str], directory: str) -> float:
     done = timed([*installation, "trace", directory])
-    if done.exit_code != 0:
+    if not done.has_checked_all:
         said = done.complaint or done.output.decode(errors="replace").partition("\n")[0]
         raise BenchFailed(
             f"{' '.join(installation)} trace has exit code {done.exit_code} for a trace of the "

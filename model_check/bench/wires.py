@@ -64,7 +64,7 @@ def measure_wires(
 def _cost(installation: Sequence[str], path: Path) -> WireCost:
     done = timed([sys.executable, "-c", _PEAK, *installation, "wire", str(path)])
     said = done.output.decode(errors="replace").splitlines()
-    if done.exit_code != 0:
+    if not done.has_checked_all:
         problem = done.complaint or "".join(said[:1])
         raise BenchFailed(
             f"{' '.join(installation)} wire has exit code {done.exit_code}: {problem}"

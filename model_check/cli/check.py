@@ -14,6 +14,7 @@ from pathlib import Path
 
 import click
 
+from model_check.adequacy import OF_SEARCH
 from model_check.cli.answers import show_answer
 from model_check.cli.check_replay import show_run
 from model_check.cli.command import LongCommand
@@ -37,6 +38,7 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
+from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import STARTING, live_progress, write_json
 from model_check.cli.output_files import OutputFile, save
@@ -69,6 +71,7 @@ from model_check.raft.fallbacks import check_with_fallbacks
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.own_core import CALLED, never_called
+from model_check.raft.vacuity import exploration_adequacy
 from model_check.stepped.schedules.writer import core_schedule_text
 from raft_ref.features import NEEDS
 from spec.monitor.fallbacks import fallbacks_for
@@ -176,6 +179,7 @@ class CheckOptions:
         multiple=True,
         help="The plan never turns this feature on; may be repeated.",
     )
+    allow_untested: frozenset[str] = parameter_field(untested_option(OF_SEARCH))
     show: Rendering = parameter_field(show_option)
     json_path: Path | None = parameter_field(json_option)
     html_path: Path | None = parameter_field(
@@ -222,8 +226,8 @@ def check_command(options: CheckOptions, /) -> int:
     shown. With --json it is written to a report, which raft-ref check replay takes.
 
     Exit codes: 0 all properties hold within the bounds, 1 one is violated, 2 usage error or a
-    checkpoint that cannot be used, 4 inconclusive: stopped by a limit or by Ctrl-C, or a feature
-    or the function of --mutant was never used.
+    checkpoint that cannot be used, 4 inconclusive: stopped by a limit or by Ctrl-C, a main
+    property was not tested, or a feature or the function of --mutant was never used.
     """
     if options.without is not None:
         refuse(given("mutant", "core"), "does not go with --without")
@@ -296,7 +300,7 @@ def _explore(options: CheckOptions, setup: Setup, budget: Budget) -> CheckResult
 
 def _conclude(result: CheckResult, options: CheckOptions) -> int:
     """Write all outputs for an exploration that ends the check, and return the exit code."""
-    _downgrade_if_never_called(result)
+    _downgrade_if_untested(result, options.allow_untested)
     annotate(answer := partial(check_answer, result))
     name = core_name(result.setup.core, result.setup.mutant)
     _write_page(answer, [(result, None)] if result.counterexample else [], name, options.html_path)
@@ -306,12 +310,17 @@ def _conclude(result: CheckResult, options: CheckOptions) -> int:
     return EXIT_CODES[result.exploration.verdict]
 
 
-def _downgrade_if_never_called(result: CheckResult) -> None:
-    """Turn "holds" into "inconclusive" if the core never called the function of ``--mutant``."""
+def _downgrade_if_untested(result: CheckResult, allowed: frozenset[str]) -> None:
+    """Turn "holds" into "inconclusive" if the core never called the function of ``--mutant``, or a
+    main property had no chance to fail."""
     name, found = result.setup.mutant, result.exploration
-    if found.verdict == "holds" and name not in (None, *ALL_MUTANTS, *CALLED):
+    if name in (None, *ALL_MUTANTS, *CALLED):
+        reason = exploration_adequacy(result.setup, found.reached, allowed=allowed).reason
+    else:
+        reason = never_called(name or "")
+    if found.verdict == "holds" and reason:
         found.verdict = "inconclusive"
-        found.notes.append(never_called(name or ""))
+        found.notes.append(reason)
 
 
 def _write_page(
@@ -344,6 +353,7 @@ def _subject(options: CheckOptions, setup: Setup) -> CoreSubject:
     seed = options.beam.seed if given("seed") else 0  # not the default of a --mutant
     space = replace(setup, ignored=frozenset(unchecked))
     subject = CoreSubject(setup.core, setup.mutant, profile, declared, excluded, seed, space)
+    subject.allow_untested = options.allow_untested
     if given("servers"):
         subject.fixed_servers = setup.bounds.servers
     profile.require(declared)

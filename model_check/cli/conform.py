@@ -155,6 +155,7 @@ def _check_options(target: Target, options: _ConformOptions, against: str | None
         space=completed_setup(options.space, replace(options.bounds, voters=None)),
         added=_added_searches(options),
         profile=options.profile,
+        allow_untested=options.allow_untested,
         plan=options.plan.settings(options.play),
         seed=options.play.seed,
         baseline=baseline,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
@@ -58,6 +58,7 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
         refuse(given("seed"), "needs --search beam")
     means = completed_means(options.means, options.beam, options.bounds.servers)
     setup, table = options.prepared_setup(), options.table_path
+    setup = replace(setup, has_default_terms=not given("max_term"))
     budget = options.budget.for_engine(means.engine)
     try:
         outcome = explore(setup, budget, means, ShownProgress(), table=table, limit=options.limit)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from model_check.adequacy import OF_SERVICE
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.groups import group_field, option_field, parameter_field
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
+from model_check.cli.options.untested import untested_option
 from model_check.cli.saving import SavedRuns, prepare_saving
 from model_check.cli.sinks import Sinks
 from model_check.conform.check import AnyOutcome
@@ -55,6 +57,7 @@ class CounterexampleOptions(JudgeOptions):
         "text, or with the exact payloads if the name ends in .json. A directory gets a file for "
         "each finding. With goroutines, any name that does not end in .json is a directory.",
     )
+    allow_untested: frozenset[str] = parameter_field(untested_option(OF_SERVICE))
     github: bool = option_field(
         "--github",
         is_flag=True,
@@ -69,7 +72,7 @@ class CounterexampleOptions(JudgeOptions):
     def prepared_setup(self) -> AdapterSetup:
         """Return the setup to check, after `prepare_outputs`."""
         self.prepare_outputs()
-        return self.setup_within(self.bounds)
+        return replace(self.setup_within(self.bounds), allow_untested=self.allow_untested)
 
     def write(self, outcome: AnyOutcome) -> int:
         """Write all outputs for ``outcome``, and return the exit code."""

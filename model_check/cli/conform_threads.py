@@ -38,6 +38,7 @@ _APPLICABLE = frozenset(
         *("path", "library_name", "source", "baseline_path", "update_baseline", "depth", "seed"),
         *("max_seconds", "workers", "stop_at_first", "verbose", "json_path", "junit_path"),
         *("github", "schedule_path", "coverage_path", "against", "adapter_options", "html_path"),
+        "allow_untested",
     }
 )
 """The parameters that apply to such a Raft. All others are refused."""

@@ -7,10 +7,12 @@ from pathlib import Path
 
 import click
 
+from model_check.adequacy import OF_RECORDING
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, jobs_option, json_option
+from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, write_json
@@ -58,6 +60,7 @@ from raft_ref.entry.systems import require
     is_flag=True,
     help="Deliver some requests twice. Raft allows that, but the lab's network never does it.",
 )
+@untested_option(OF_RECORDING)
 @fields_option
 @click.option(
     "--keep",
@@ -80,6 +83,7 @@ def lab_command(
     no_restarts: bool,
     no_snapshots: bool,
     duplicates: bool,
+    allow_untested: frozenset[str],
     fields_path: Path | None,
     keep: Path | None,
     jobs: int,
@@ -107,6 +111,7 @@ def lab_command(
         has_restarts=not no_restarts,
         has_snapshots=not no_snapshots,
         has_duplicates=duplicates,
+        allow_untested=allow_untested,
         corrections=corrections_in(fields_path),
         keep=keep,
         jobs=jobs,

@@ -8,10 +8,12 @@ from pathlib import Path
 
 import click
 
+from model_check.adequacy import OF_HISTORY
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option, note_hidden
+from model_check.cli.options.untested import untested_option
 from model_check.cli.output import live_status, readable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
@@ -22,6 +24,7 @@ from model_check.linearizability.judging import (
     UnreadHistory,
     judge_history,
     require_one_run,
+    with_adequacy,
     without_collection,
     worst_verdict,
 )
@@ -64,6 +67,7 @@ def _initial(_context: object, _option: object, text: str | None) -> str | None:
     help="The value of every key at first, such as 0. By default, none; a history that only "
     "other values explain is then inconclusive.",
 )
+@untested_option(OF_HISTORY)
 @max_seconds_option
 @click.option(
     "--max-states",
@@ -80,6 +84,7 @@ def linearizable_command(
     merge: bool | None,
     independent: bool | None,
     initial: str | None,
+    allow_untested: frozenset[str],
     max_seconds: float | None,
     max_states: int,
     json_path: Path | None,
@@ -112,7 +117,7 @@ def linearizable_command(
         except MemoryError:  # answered below, when the memory is free again
             pass
         else:
-            return found
+            return with_adequacy(found, allow_untested)
         reason = "the memory did not suffice; give it more, or lower --max-states"
         return UnreadHistory([str(each.path) for each in files], reason, "inconclusive")
 

@@ -8,10 +8,12 @@ from tempfile import mkdtemp
 
 import click
 
+from model_check.adequacy import OF_SERVICE
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option
+from model_check.cli.options.untested import untested_option
 from model_check.cli.options.values import CountOption, DurationOption
 from model_check.cli.output import live_status, usable, write_json
 from model_check.cli.output_files import OutputDirectory
@@ -30,7 +32,7 @@ from raft_ref.entry.systems import require
     "--runs",
     type=CountOption(1),
     help=f"The most runs. By default {LEAST_RUNS}, and up to {MOST_RUNS} until each fault has had "
-    "its turn.",
+    "its turn, and the main properties are tested.",
 )
 @click.option(
     "--time-limit",
@@ -63,6 +65,7 @@ from raft_ref.entry.systems import require
     default=f"{MaelstromOptions.init_seconds}s",
     help="The time in which a node must start and answer init.",
 )
+@untested_option(OF_SERVICE)
 @fields_option
 @click.option(
     "--keep",
@@ -82,6 +85,7 @@ def maelstrom_command(
     rate: int,
     seed: int,
     no_faults: bool,
+    allow_untested: frozenset[str],
     init_timeout: float,
     fields_path: Path | None,
     keep: Path | None,
@@ -112,6 +116,7 @@ def maelstrom_command(
         rate=rate,
         init_seconds=init_timeout,
         has_faults=not no_faults,
+        allow_untested=allow_untested,
         corrections=corrections,
     )
     with usable(directory), live_status("starting the nodes") as update:

@@ -23,6 +23,7 @@ import click
 import msgspec
 from msgspec import Struct
 
+from model_check.adequacy import OPTION
 from model_check.cli.conform_play import PlayOptions, conform_play_command
 from model_check.cli.options.groups import read_options
 from model_check.compat.command_lines.plugin import parse_plugin_options
@@ -41,7 +42,7 @@ from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from model_check.stepped.confirming.fallbacks import clear
 from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.coverage import Coverage, describe_shortfalls, shortfalls
+from model_check.stepped.coverage import Coverage, describe_shortfalls, play_shortfalls
 from model_check.stepped.play.campaign import player_for
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import DEFAULT_KINDS, SelectedRun, named_runs
@@ -103,6 +104,8 @@ class SummaryRequest(PluginRequest, frozen=True, kw_only=True, tag="sum"):
     features: list[str] = []
     profiles: list[str] = []
     baseline: str | None = None
+    servers: int = 3
+    allow_untested: list[str] = []
     is_complete: bool = True
     """Whether every run was played to its end."""
 
@@ -263,8 +266,9 @@ def summary_of(asked: SummaryRequest) -> Summary:
     coverage, hidden = Coverage(), frozenset(asked.hidden)
     for each in asked.covered:
         coverage.add(each)
-    coverage_gaps, profiles = shortfalls(coverage, hidden), map(profile_named, asked.profiles)
-    space = Setup(bounds=with_features(Bounds(), asked.features), rules=True)
+    space = Setup(bounds=with_features(Bounds(servers=asked.servers), asked.features), rules=True)
+    coverage_gaps = play_shortfalls(coverage, hidden, space, asked.allow_untested)
+    profiles = map(profile_named, asked.profiles)
     vacuous = judged_vacuously(space, hidden, coverage.reached)
     reached = reached_rows(
         coverage.reached, reachable_milestones(asked.features, has_disk="disk" not in hidden)
@@ -277,7 +281,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
             [
                 *as_rows(baseline_rows(known, coverage.accepted, is_complete=asked.is_complete)),
                 *as_rows((*coverage_rows(coverage), *reached)),
-                *(f"note: {each}" for each in coverage_gaps),
+                *(f"note: {each}".replace(OPTION, f"--raft{OPTION[1:]}") for each in coverage_gaps),
                 *dict.fromkeys(
                     str(note) for each in profiles for note in notes_on_deviations(each)
                 ),

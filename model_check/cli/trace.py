@@ -12,11 +12,13 @@ from typing import get_args
 
 import click
 
+from model_check.adequacy import OF_RECORDING
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
+from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import live_bar, readable, write_json
 from model_check.cli.verbose import verbose_option
@@ -50,6 +52,7 @@ PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
     help="Any line may be missing, and steps may come apart, whatever the trace claims. Traces of "
     "etcd are otherwise taken to be complete.",
 )
+@untested_option(OF_RECORDING)
 @max_seconds_option
 @verbose_option
 @json_option
@@ -59,6 +62,7 @@ def trace_command(
     trace_format: TraceFormat,
     profile: Profile | None,
     incomplete: bool,
+    allow_untested: frozenset[str],
     max_seconds: float | None,
     json_path: Path | None,
 ) -> int:
@@ -68,7 +72,8 @@ def trace_command(
     their directory. Files may be compressed or rotated, and have a logger's lines.
 
     Every step is checked against the rules, up to the first violation. A trace may leave things
-    out: it conforms if any behavior that obeys the rules explains it.
+    out: it conforms if any behavior that obeys the rules explains it, and it shows a commit and
+    then a change of the leader.
 
     Exit codes: 0 it conforms, 1 it violates a rule or property, 2 usage error or malformed trace,
     4 inconclusive.
@@ -102,6 +107,7 @@ def trace_command(
         )
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)
+    verdict = verdict.with_adequacy(allow_untested)
     if write_json(trace_report(verdict, paths, trace_format), json_path):
         replay = ["raft-ref", "trace", *map(str, paths), *given("incomplete")]
         replay += ["--format", trace_format] if given("trace_format") else []

@@ -8,10 +8,12 @@ from pathlib import Path
 
 import click
 
+from model_check.adequacy import OF_RECORDING
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, html_option, json_option
+from model_check.cli.options.untested import untested_option
 from model_check.cli.output import live_status, readable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
@@ -41,6 +43,7 @@ def corrections_in(path: Path | None) -> FieldCorrections:
 @click.command("wire")
 @files_argument
 @fields_option
+@untested_option(OF_RECORDING)
 @max_seconds_option
 @verbose_option
 @json_option
@@ -49,6 +52,7 @@ def wire_command(
     *,
     paths: tuple[Path, ...],
     fields_path: Path | None,
+    allow_untested: frozenset[str],
     max_seconds: float | None,
     json_path: Path | None,
     html_path: Path | None,
@@ -77,7 +81,7 @@ def wire_command(
         reasons = [f"stopped by {deadline.interrupted(interrupt)}"]
         left = map(str, paths[len(wires) :])
         wires += [WireVerdict(file=each, verdict="inconclusive", reasons=reasons) for each in left]
-    report = wire_report(wires)
+    report = wire_report(wires, allow_untested)
     has_stdout = write_json(report, json_path)
     if html_path is not None:
         from model_check.web.pages.wires import write_wires  # it takes long to import

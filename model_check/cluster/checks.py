@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
+import msgspec
+
+from model_check.adequacy import OF_RECORDING, OF_SERVICE, Adequacy, adequacy
 from model_check.cluster.history import as_history, miscounts
 from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import (
@@ -19,7 +22,9 @@ from model_check.linearizability.check import (
     check,
 )
 from model_check.linearizability.explanation import explain, headline
+from model_check.linearizability.format import AnyOperationLine, as_line
 from model_check.linearizability.models import KeyValueStore
+from model_check.linearizability.vacuity import history_milestones
 from model_check.recorded.traces.judge import judge_trace
 from model_check.recorded.traces.steps import TraceError
 from model_check.recorded.traces.whole import Trace
@@ -46,6 +51,17 @@ class ClusterJudgement:
     details: tuple[str, ...] = ()
     seconds: float = 0.0
     """How long the check took."""
+    milestones: tuple[str, ...] = ()
+    """If it holds: the events in the run without which it could not have failed."""
+
+
+def cluster_adequacy(
+    reached: Collection[str], remedy: str, allowed: Collection[str], *, servers: int, traces: bool
+) -> Adequacy:
+    """Return what runs with these milestones leave untested. Without traces, or with one server,
+    the user has chosen to test only what clients see."""
+    bounded = () if traces and servers > 1 else OF_RECORDING
+    return adequacy(OF_SERVICE, reached, remedy, allowed=allowed, bounded=bounded)
 
 
 def overall(judged: Iterable[ClusterJudgement]) -> ClusterAnswer:
@@ -77,7 +93,8 @@ def exactly_once(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
 def linearizable(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
     """Whether a store that handles one operation at a time could have given the same replies."""
     question = "the history is linearizable"
-    found = check(as_history(operations), KeyValueStore(), SearchBudget(max_seconds=MAX_SECONDS))
+    history = as_history(operations)
+    found = check(history, KeyValueStore(), SearchBudget(max_seconds=MAX_SECONDS))
     work = found.work
     reason = f"{work.operations:,} operations on {work.keys:,} keys"
     match found:
@@ -90,7 +107,9 @@ def linearizable(operations: Sequence[RecordedOperation]) -> ClusterJudgement:
             undecided = f"undecided for {len(keys):,} of {work.keys:,} keys"
             return ClusterJudgement(question, "inconclusive", undecided, (), work.seconds)
         case Linearizable():
-            return ClusterJudgement(question, "holds", reason, (), work.seconds)
+            lines = (msgspec.convert(as_line(each), AnyOperationLine) for each in history)
+            reached = tuple(sorted(history_milestones(lines, None)))
+            return ClusterJudgement(question, "holds", reason, (), work.seconds, reached)
 
 
 def conforms(read: Callable[[], Trace], max_seconds: float = MAX_SECONDS) -> ClusterJudgement:
@@ -108,4 +127,5 @@ def conforms(read: Callable[[], Trace], max_seconds: float = MAX_SECONDS) -> Clu
         return ClusterJudgement(question, "violated", where, (), seconds)
     if verdict.reason is not None:
         return ClusterJudgement(question, "inconclusive", verdict.reason, (), seconds)
-    return ClusterJudgement(question, "holds", f"{verdict.matched:,} steps", (), seconds)
+    reached = tuple(sorted(verdict.milestones))
+    return ClusterJudgement(question, "holds", f"{verdict.matched:,} steps", (), seconds, reached)

@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, field
 from functools import partial
 from pathlib import Path
 
+from model_check.adequacy import Adequacy
 from model_check.cluster.checks import (
     ClusterAnswer,
     ClusterJudgement,
@@ -118,6 +119,7 @@ class CheckedRun:
     """How often each event happened, each kind of reply, and whether traces were judged."""
     wrong: tuple[ClusterJudgement, ...]
     """The checks that do not hold."""
+    milestones: frozenset[str] = frozenset()
 
 
 @dataclass(slots=True)
@@ -129,19 +131,24 @@ class Total:
     wrong: list[CheckedRun] = field(default_factory=list)
     """The runs with a check that does not hold."""
     is_interrupted: bool = False
+    milestones: set[str] = field(default_factory=set)
+    adequacy: Adequacy = field(default_factory=Adequacy)
+    """What the runs together have left untested, once all are done and hold."""
 
     def add(self, judged: CheckedRun) -> None:
         """Add a run."""
         self.runs += 1
         self.counts.update(judged.counts)
+        self.milestones |= judged.milestones
         if judged.wrong:
             self.wrong.append(judged)
 
     @property
     def answer(self) -> ClusterAnswer:
-        """The worst answer; an interrupted series never holds."""
+        """The worst answer; a series that is interrupted or has tested too little never holds."""
         found = overall(judgement for each in self.wrong for judgement in each.wrong)
-        return "inconclusive" if found == "holds" and self.is_interrupted else found
+        is_short = self.is_interrupted or self.adequacy.untested
+        return "inconclusive" if found == "holds" and is_short else found
 
 
 def run_and_judge(series: Series, seed: int) -> CheckedRun:
@@ -149,8 +156,11 @@ def run_and_judge(series: Series, seed: int) -> CheckedRun:
     outcome, judges_traces = simulate(seed, series.scale), series.judges_traces(seed)
     counts: Counter[str] = Counter(each.certainty for each in outcome.history)
     counts.update(asdict(outcome.metrics), traces=int(judges_traces))
-    found = judgements(outcome, judges_traces=judges_traces)
-    return CheckedRun(seed, counts, tuple(each for each in found if each.answer != "holds"))
+    found = [*judgements(outcome, judges_traces=judges_traces)]
+    wrong = tuple(each for each in found if each.answer != "holds")
+    return CheckedRun(
+        seed, counts, wrong, frozenset(it for each in found for it in each.milestones)
+    )
 
 
 def run_and_judge_all(series: Series, jobs: int) -> Iterator[CheckedRun]:

@@ -21,6 +21,8 @@ def simulation_lines(series: Series, total: Total, seconds: float) -> Iterator[s
         yield from _wrong_lines(each)
     if total.is_interrupted:
         yield f"inconclusive: stopped by an interrupt after {total.runs:,} of {series.runs:,} runs"
+    if total.adequacy.untested:
+        yield f"inconclusive: {total.adequacy.reason}"
     if total.answer == "holds":
         last = series.seed + total.runs - 1
         if total.runs == 1:

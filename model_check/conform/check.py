@@ -83,6 +83,7 @@ def _check_stepped(
         space=options.space,
         profile=options.profile or target.first_profile(adapter.options),
         baseline=options.baseline.entries,
+        allow_untested=options.allow_untested,
     )
     try:
         measurement = Measurement(target, options, base, session)

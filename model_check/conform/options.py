@@ -32,6 +32,8 @@ class CheckOptions:
     """The network, and the properties and rules to check."""
     profile: Profile | None = None
     """The allowed deviations; by default, those of the target."""
+    allow_untested: frozenset[str] = frozenset()
+    """The main properties that a pass need not have tested."""
     plan: PlanSettings = field(default_factory=PlanSettings)
     added: tuple[PlannedSearch, ...] = ()
     """The searches that the user adds to the plan."""

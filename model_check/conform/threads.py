@@ -170,7 +170,11 @@ class ThreadedCheck:
         search = replace(search, on_finding=partial(self._show_finding, search))
         search = replace(search, before_shortening=self._build_probes)
         result = self._with_baseline_updated(self._named_result(search))
-        outcome = self._outcome(self._with_controls(result, harness, doubt))
+        result = self._with_controls(result, harness, doubt)
+        if not (result.inconclusive_reasons or any(it.fails for it in result.causes)):
+            untested = result.adequacy(options.allow_untested).reason
+            result = replace(result, inconclusive_reasons=[untested] if untested else [])
+        outcome = self._outcome(result)
         reached_code = measurement.finish(fails=bool(outcome.causes))
         outcome = replace(outcome, reached_code=reached_code, wire_doubt=doubt)
         return self._located(outcome, base)

@@ -15,7 +15,7 @@ of `timeline`. `check` does so for each key, and has `witness` verify the orders
 reads raft-ref's own `format`, with the help of `clocks`, and `jepsen` reads the formats of other
 tools. `values` infers the model, and `stores` has a faster search for just these models.
 `initial_values` tries other initial values of the store before a history is reported, and `vacuity`
-says whether a history could have failed at all. Nothing here knows of Raft.
+says which faults a history could have shown. Nothing here knows of Raft.
 
 `search` is the algorithm of Wing and Gong with Lowe's memoization. The search in `stores` places
 every operation as late as possible (Lowe 2017), and skips needless choices.

@@ -14,6 +14,7 @@ from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.jepsen import events
 from model_check.linearizability.jepsen.calls import JepsenCall, merged, paired
 from model_check.linearizability.jepsen.edn_values import as_text
+from model_check.linearizability.jepsen.events import SkippedLines
 from model_check.linearizability.jepsen.keys import (
     as_pairs,
     has_independent_keys,
@@ -21,6 +22,7 @@ from model_check.linearizability.jepsen.keys import (
     has_named_locks,
     unread_key,
 )
+from model_check.linearizability.jepsen.lost_answers import require_no_lost_answer
 from model_check.linearizability.jepsen.operations import operations_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
@@ -28,7 +30,7 @@ from raft_ref.files.errors import InputError, NotText
 from raft_ref.files.finding import files_in, logs_of
 from raft_ref.files.limits import MAX_LINE
 from raft_ref.files.loggers import without_colours
-from raft_ref.files.records import Skipped
+from raft_ref.files.records import FRAGMENT
 from raft_ref.files.sources import InputFile
 
 HistoryFormat: TypeAlias = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
@@ -62,7 +64,7 @@ class HistoryFile(InputFile):
 
     def __init__(self, path: Path) -> None:
         super().__init__(path)
-        self.skipped = Skipped()
+        self.skipped = SkippedLines()
         self._head: list[bytes] = []
         self._line_ends = bytearray()
         """For each line, the position of its end in `_LINE_ENDS`."""
@@ -299,9 +301,10 @@ def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> Load
     parts = [each.events() for each in files]
     paths = [each.path for each in files]
     is_one_log = len(files) == 1 or (len(logs_of(paths)) == 1 and _is_log(files))
-    calls, failed, remarks = paired(chain(*parts)) if is_one_log else merged(parts)
+    calls, failed, remarks, unanswered = paired(chain(*parts)) if is_one_log else merged(parts)
     for file in files:
         _require_whole(file)
+    require_no_lost_answer(unanswered, [(file, file.skipped) for file in files])
     history = LoadedHistory(files, (), len(failed), remarks, calls=calls, failures=failed)
     return _with_operations(history, failed, independent)
 
@@ -339,6 +342,8 @@ def _require_whole(file: HistoryFile) -> None:
     """Without one of its writes a correct history would be reported, so no line may be lost."""
     if file.skipped.strange:
         raise file.error("the object is no operation", PAGE, *file.skipped.strange)
+    if file.skipped.fragment:
+        raise file.error(*FRAGMENT, *file.skipped.fragment)
     if file.skipped.cut:
         remedy = (
             "complete the operation, without `responded` and `result` if its outcome is unknown"

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import gc
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Literal, NamedTuple, TypeAlias, get_args
 
+from model_check.adequacy import OF_HISTORY, Adequacy, adequacy
 from model_check.linearizability.check import SearchBudget, UndecidedHistory
 from model_check.linearizability.explanation import explain
 from model_check.linearizability.failed_writes import failed_writes
@@ -28,7 +29,7 @@ from model_check.linearizability.stores.check import (
     StoreVerdict,
     check_lines,
 )
-from model_check.linearizability.vacuity import why_vacuous
+from model_check.linearizability.vacuity import history_milestones
 from model_check.linearizability.values import ONLY_ADDING, InferredModel, inferred_model
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import listed
@@ -47,8 +48,8 @@ class JudgedHistory(NamedTuple):
     """Initial values, other than that of the `model`, with which `found` would be no violation."""
     may_be_right: bool = False
     """Whether those values are plausible, so that the history shows no violation."""
-    vacuous: str = ""
-    """If the history has an order, but is no evidence of a working service: the reason."""
+    adequacy: Adequacy = Adequacy()
+    """The faults that the history could not have shown; see `with_adequacy`."""
 
 
 class UnreadHistory(NamedTuple):
@@ -78,7 +79,7 @@ def verdict_of(outcome: HistoryOutcome) -> VerdictOnHistory:
         return outcome.verdict
     if isinstance(outcome.found, UndecidedHistory):
         return "undecided"
-    if outcome.may_be_right or outcome.vacuous:
+    if outcome.may_be_right or outcome.adequacy.untested:
         return "inconclusive"
     return "linearizable" if isinstance(outcome.found, OrderedLines) else "not-linearizable"
 
@@ -142,8 +143,6 @@ def judge_history(
             raise event_error([*answers.values()][-1], cause, "end the line, or remove it")
     pending = [line.responded for line in lines].count(None)
     judged = JudgedHistory(history, model, found, len(lines), pending)
-    if isinstance(found, OrderedLines):
-        judged = judged._replace(vacuous=why_vacuous(lines, model.initial, history.failed))
     if isinstance(found, RefutedLines) and not is_start_known and model.name not in ONLY_ADDING:
         judged = _with_any_start(judged, found, budget or SearchBudget())
     if history.unread_key and isinstance(found, RefutedLines):
@@ -158,6 +157,19 @@ def judge_history(
     keyed = history._replace(parts=[history.with_keys], with_keys=(), is_independent=True)
     other = judge_history(keyed, budget, initial, on_progress, is_start_known=is_start_known)
     return _agreed(judged, other)
+
+
+def with_adequacy(judged: JudgedHistory, allowed: Collection[str] = ()) -> JudgedHistory:
+    """Return the verdict on the order as one on the service, which passes only if the history
+    could have shown each fault other than the ``allowed``, however its keys are read."""
+    if verdict_of(judged) != "linearizable":
+        return judged
+    history, initial = judged.history, judged.model.initial
+    reached = history_milestones(history.lines(), initial)
+    if history.with_keys:
+        reached &= history_milestones(history.with_keys, initial)
+    remedy = "record a run in which a write succeeds, and a later read of its key returns the value"
+    return judged._replace(adequacy=adequacy(OF_HISTORY, reached, remedy, allowed=allowed))
 
 
 def _with_any_start(
@@ -193,7 +205,7 @@ def _is_plausible(found: OtherInitialValues, history: LoadedHistory) -> bool:
 def _agreed(register: JudgedHistory, keyed: JudgedHistory) -> JudgedHistory:
     """The verdict of both readings. Raises `InputError` if they differ."""
     if isinstance(register.found, OrderedLines) and isinstance(keyed.found, OrderedLines):
-        return register._replace(vacuous=register.vacuous or keyed.vacuous)
+        return register
     one, other = (verdict_of(each).replace("-", " ") for each in (register, keyed))
     if one != other:
         is_lock = has_named_locks(register.history.calls)

@@ -68,9 +68,11 @@ def _decode(line: bytes) -> AnyOperationLine:
     return operation
 
 
-_FORMAT = RecordFormat(
-    _decode, _is_operation, re.compile(r'["\']invoked\\*["\']\s*:'), parser=EXACT_PARSER
+_HINT = re.compile(
+    r"""["']invoked\\*["']\s*:"""
+    r"|\boperation[=:].{0,200}\binvoked[=:]|\binvoked[=:].{0,200}\b(?:operation|responded)[=:]"
 )
+_FORMAT = RecordFormat(_decode, _is_operation, _HINT, parser=EXACT_PARSER, keys=frozenset(_FIELDS))
 
 
 def read_lines(source: InputFile, skipped: Skipped, clock: HistoryClock) -> list[AnyOperationLine]:

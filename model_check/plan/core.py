@@ -14,10 +14,11 @@ Much of the file decides which optional Raft features, such as snapshots, are on
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Self, cast
 
+from model_check.adequacy import Adequacy
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
@@ -38,6 +39,7 @@ from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.own_core import CALLED, mutant_named, never_called
 from model_check.raft.system import AnyDiskAction
+from model_check.raft.vacuity import search_adequacy
 from model_check.runs.consequences.guides import ClusterShape
 from model_check.runs.core import CoreServers, Swarm, bounds_with, events_with
 from model_check.runs.run import Run
@@ -157,6 +159,12 @@ class CoreSubject(Subject[CheckResult]):
     def features_to_exercise(self) -> frozenset[str]:
         """The features that must have an effect: all that are checked."""
         return self.features
+
+    def adequacy(self, reached: Collection[str], remedy: str) -> Adequacy:
+        """Return what the searches leave untested, of the properties that the user has chosen."""
+        return search_adequacy(
+            self.space, reached, remedy, allowed=self.allow_untested, bounded=self._ruled_out
+        )
 
     def shortfalls(self) -> Iterator[str]:
         """Yield a reason to distrust a pass if no step has called the user's function."""

@@ -16,7 +16,7 @@ from model_check.plan.verdict import PlanResult
 from model_check.present.text.causes import harmful_rules
 from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.left_out import notes_on_left_out
-from model_check.present.text.notes import HarmfulDeviationNote, Note, notes_on_unsent
+from model_check.present.text.notes import HarmfulDeviationNote, Note, UntestedNote, notes_on_unsent
 from model_check.present.text.summary import describe_vacuous, notes_on_limits
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.message_rules import rules_without_messages
@@ -39,6 +39,8 @@ def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     yield from profile_notes(result)
     if result.outcome == "passed":
         yield from notes_on_limits(result.subject.features)
+        if result.subject.kind == "core" and (tested := result.adequacy).allowed:
+            yield UntestedNote(tested.caveat, "warning", names=[*tested.allowed])
 
 
 def _unshortened_note(violated: list[str]) -> Note:

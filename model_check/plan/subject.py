@@ -16,12 +16,13 @@ from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import Any, Generic, NamedTuple, Self
 
+from model_check.adequacy import OF_SEARCH, Adequacy, adequacy
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
 from model_check.findings.consequence import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.signature import Baseline, Signature, covering
@@ -81,6 +82,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     """The labels of its library's promises whose breach risks no data."""
     fixed_servers: int | None = None
     """The only number of servers with which it may be started; None for any."""
+    allow_untested: frozenset[str] = frozenset()
+    """The main properties that the user does not require to be tested."""
     added: tuple[PlannedSearch, ...] = ()
     """The searches that the user adds. They come first."""
     is_unit_test: bool = False
@@ -211,6 +214,15 @@ class Subject(ABC, Generic[CounterexampleT]):
     def remedy_for(self, name: str) -> str | None:
         """Return what the user can do if the event or feature ``name`` has no effect, if known."""
         return None
+
+    def adequacy(self, reached: Collection[str], remedy: str) -> Adequacy:
+        """Return what searches that have ``reached`` these milestones leave untested."""
+        return adequacy(OF_SEARCH, reached, remedy, allowed=self.allow_untested)
+
+    @property
+    def _ruled_out(self) -> Collection[str]:
+        """The main properties that cannot fail with the number of servers that the user gave."""
+        return OF_SEARCH if self.fixed_servers == 1 else ()
 
     def shortfalls(self) -> Iterator[str]:
         """Yield any further reasons why a check without findings is inconclusive."""

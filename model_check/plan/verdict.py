@@ -6,9 +6,10 @@ each search's `estimated_seconds`, scaled by the *pace*: how much slower or fast
 the searches have been so far.
 
 The check has *failed* if a search has a finding. It has *passed* only if all searches are done, and
-the runs have exercised the subject: a leader was elected, an entry was committed, and every event
-and feature had an effect. A *milestone*, such as a compaction, shows that effect. Behind an
-adapter, the damage of each control run must also have been noticed.
+the runs have exercised the subject: the main properties had a chance to fail
+(`model_check.adequacy`), and every event and feature had an effect. A *milestone*, such as a
+compaction, shows that effect. Behind an adapter, the damage of each control run must also have been
+noticed.
 
 Otherwise the check is *inconclusive*, and the result says why. That is also so if an adapter
 returns more kinds of failure than can be replayed, or a step of a user's core does not return.
@@ -23,6 +24,7 @@ from functools import cached_property
 from itertools import product
 from typing import Any, Generic, Literal
 
+from model_check.adequacy import Adequacy
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause
@@ -32,14 +34,7 @@ from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import (
-    DEPTHS,
-    Depth,
-    GuidedRuns,
-    PlannedSearch,
-    RandomRuns,
-    SimulatedRuns,
-)
+from model_check.plan.search import DEPTHS, Depth, PlannedSearch, RandomRuns, SimulatedRuns
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
@@ -58,9 +53,7 @@ EFFECTS: Mapping[str, str] = {
     ASYNC_DISK: "outstanding_write",
 }
 """For each feature that has rules, the milestone which shows that it has had an effect."""
-_UNCONTESTED = (
-    "no election was contested: check that each server can campaign, or give a greater --depth"
-)
+_MORE = "check that each server can campaign, or give a greater --depth"
 _HIDDEN_COMMITS = (
     "no commit can be observed: report the commit index (in the Python kit, return it and the log "
     "from state, not None)"
@@ -368,12 +361,17 @@ class PlanResult(Generic[CounterexampleT]):
                 lack = f"in no run {DESCRIPTIONS[milestone]}"
                 yield self._with_remedy(name, f"the feature {name} had no effect: {lack}")
         yield from self._unseen_snapshots()
-        has_rivals = any(it.control is Control.FORGOTTEN_VOTE for it in self.controls)
-        is_due = "RequestVote" in self.sent and any(
-            isinstance(it, GuidedRuns) for it in self.planned
-        )
-        if has_rivals and is_due and "contested_election" not in self.reached:
-            yield _UNCONTESTED
+        yield from filter(None, [self.adequacy.reason])
+
+    @property
+    def adequacy(self) -> Adequacy:
+        """The main properties that had no chance to fail."""
+        reached = {*self.reached}
+        # A contest shows only in vote requests that can be read. A control run stages one, too.
+        is_staged = any(it.control is Control.FORGOTTEN_VOTE for it in self.controls)
+        if is_staged and "RequestVote" not in self.sent:
+            reached.add("contested_election")
+        return self.subject.adequacy(reached, _MORE)
 
     def _unseen_snapshots(self) -> Iterator[str]:
         """Yield a message if no run could have shown a snapshot with wrong contents."""

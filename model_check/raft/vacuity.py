@@ -4,12 +4,24 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 
+from model_check.adequacy import (
+    ELECTION_SAFETY,
+    LEADER_COMPLETENESS,
+    LOG_MATCHING,
+    OBSERVABLE,
+    OF_SEARCH,
+    Adequacy,
+    adequacy,
+)
 from model_check.kernel.explore import Exploration
 from model_check.kernel.node import M
 from model_check.raft.bounds import Bounds
+from model_check.raft.setup import Setup
+from spec.properties import ALL_PROPERTIES
 from spec.property_forms import E, Property
 
 NO_LEADER = "no leader was elected"
@@ -18,6 +30,69 @@ NO_COMMIT = "no entry was committed"
 SMALLEST_BOUNDS = Path(__file__).with_name("smallest_bounds.json")
 """By milestone: the bounds of the smallest search of the core that reaches it. These searches take
 minutes, so ``python -m tests.regenerate smallest-bounds`` runs them, and stores the result."""
+
+
+def search_adequacy(
+    space: Setup,
+    reached: Collection[str],
+    remedy: str,
+    *,
+    allowed: Collection[str] = (),
+    bounded: Collection[str] = (),
+    unjudged: Mapping[str, Iterable[str]] | None = None,
+) -> Adequacy:
+    """Return what a search of ``space`` has left untested. ``unjudged`` has the properties that
+    cannot be checked, each with the hidden fields that it reads.
+
+    If the user has chosen none of the main properties, one of the chosen must have been tested.
+    """
+    unjudged, checked = unjudged or {}, {each.name for each in space.chosen_properties}
+    needs = {name: OF_SEARCH[name] for name in OF_SEARCH if name in checked}
+    if not needs:
+        named = {it.name: it.exercised_by for it in ALL_PROPERTIES if it.name in space.properties}
+        lacking = unexercised(named, reached)
+        needs = {name: lacking.get(name, ()) for name in named}
+        bounded = [*needs]
+    if hidden := sorted({field for name in needs for field in unjudged.get(name, ())}):
+        needs = {name: [*[OBSERVABLE] * (name in unjudged), *needs[name]] for name in needs}
+        remedy = f"let the adapter give {' and '.join(hidden)}"
+    return adequacy(needs, reached, remedy, allowed=allowed, bounded=bounded)
+
+
+def exploration_adequacy(
+    space: Setup,
+    reached: Collection[str],
+    *,
+    allowed: Collection[str] = (),
+    has_default_terms: bool = False,
+    unjudged: Mapping[str, Iterable[str]] | None = None,
+) -> Adequacy:
+    """Return what a complete exploration has left untested. The user has chosen all its bounds,
+    except that on terms if it ``has_default_terms``."""
+    bounds = space.bounds
+    options = _options(bounds, {"servers": 2, "max_term": 2, "max_log": 1})
+    remedy = f"give at least {options}" if options else "allow more events"
+    if bounds.max_term < 2:  # the first leader may have entries, such as its members
+        reached = {*reached} - {"election_with_entries"}
+    bounded = ruled_out(replace(bounds, max_term=2) if has_default_terms else bounds)
+    if has_default_terms:
+        remedy += ", or --max-term 1 if one term is enough"
+    return search_adequacy(
+        space, reached, remedy, allowed=allowed, bounded=bounded, unjudged=unjudged
+    )
+
+
+def ruled_out(bounds: Bounds) -> set[str]:
+    """The main properties that ``bounds`` may keep from failing, whatever the servers do."""
+    if bounds.script or len(bounds.initial_voters) < 2:
+        return {*OF_SEARCH}
+    names: set[str] = set()
+    if len(bounds.only_timeout) == 1 or bounds.max_election_timeouts in (0, 1):
+        names |= {ELECTION_SAFETY, LEADER_COMPLETENESS}
+    has_heartbeats = bounds.heartbeats and bounds.max_heartbeats is None
+    if not (bounds.max_log and has_heartbeats) or bounds.max_client_requests == 0:
+        names |= {LOG_MATCHING, LEADER_COMPLETENESS}
+    return names | {LEADER_COMPLETENESS} if bounds.max_term < 2 else names
 
 
 def unreached(bounds: Bounds, reached: Collection[str]) -> dict[str, list[str]]:

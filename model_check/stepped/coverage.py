@@ -1,20 +1,22 @@
 """Counts how much of the played runs could be carried out, and decides whether a pass means much.
 
 Played runs without a finding are inconclusive if no leader was elected, no entry was committed,
-most deliveries were skipped, no election was contested, or servers removed entries on messages that
-no rule reads. An exploration is inconclusive if no leader was elected. If it committed no entry,
-its report only has a warning, since the bounds may exclude every commit.
+most deliveries were skipped, or servers removed entries on messages that no rule reads. An
+exploration is inconclusive if no leader was elected. These shortfalls point to a fault of the
+adapter. Without one, `model_check.adequacy` decides.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
+from model_check.adequacy import Adequacy
 from model_check.encoding.messages import KNOWN_KINDS, PULL_KINDS
-from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
+from model_check.raft.setup import Setup
+from model_check.raft.vacuity import NO_COMMIT, NO_LEADER, ruled_out, search_adequacy
 from raft_ref import NodeId
 
 UndecidedRules: TypeAlias = dict[str, tuple[str, ...]]
@@ -86,10 +88,16 @@ class Shortfall:
         return f"{self.lack}: {self.advice}"
 
 
+class Untested(Shortfall):
+    """The servers work, but a main property had no chance to fail."""
+
+
+def untested(tested: Adequacy) -> tuple[Shortfall, ...]:
+    """Return the shortfall of ``tested``, if it has one."""
+    return (Untested(tested.lack, tested.advice),) if tested.untested else ()
+
+
 MORE = "play more runs (--schedules, --walks)"
-UNCONTESTED = Shortfall(
-    "no election was contested", f"nothing could have broken ElectionSafety, so {MORE}"
-)
 NAMES = (
     "give messages that mean the same as those of the paper the paper's names "
     "(spec/formats/adapter_protocol.md)"
@@ -110,8 +118,20 @@ def describe_shortfalls(found: Iterable[Shortfall]) -> str:
     return f"nothing is violated, but {'; '.join(each.lack for each in found)}"
 
 
-def shortfalls(cover: Coverage, hidden: frozenset[str]) -> tuple[Shortfall, ...]:
+def play_shortfalls(
+    cover: Coverage, hidden: frozenset[str], space: Setup, allowed: Collection[str]
+) -> tuple[Shortfall, ...]:
     """Return the reasons why played runs without a finding are inconclusive."""
+    reached = {*cover.reached, *["contested_election"] * bool(cover.contests)}
+    reached |= {"commit"} if "follower_commit" in reached else set()
+    tested = search_adequacy(
+        space, reached, MORE, allowed=allowed, bounded=ruled_out(replace(space.bounds, max_term=2))
+    )
+    return shortfalls(cover, hidden) or untested(tested)
+
+
+def shortfalls(cover: Coverage, hidden: frozenset[str]) -> tuple[Shortfall, ...]:
+    """Return the signs that the adapter could not follow the played runs."""
     return tuple(each for each in _shortfalls(cover, hidden) if each is not None)
 
 

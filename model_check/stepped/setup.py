@@ -69,6 +69,10 @@ class AdapterSetup:
     """The accepted findings, which played and guided runs pass over."""
     base: BaseComparison | None = None
     """The comparison with an earlier build, whose violations such runs pass over, too."""
+    allow_untested: frozenset[str] = frozenset()
+    """The main properties that the user does not require to be tested."""
+    has_default_terms: bool = False
+    """Whether the user has not chosen the bound on terms, so that it excuses no property."""
 
     def __post_init__(self) -> None:
         if self.space.rules:

@@ -4,7 +4,7 @@ Each run is a test. The runs are those of ``raft-ref conform play``, or with
 ``--raft-vectors DIR`` the traces that ``raft-ref vectors`` wrote. A failure is shown as by
 ``conform``, and its run is written to pytest's cache, for ``raft-ref conform replay``. A summary
 says what all runs together reached. The session fails if all runs passed, but could not have found
-a violation: no leader was elected, nothing was committed, or most deliveries were skipped. It does
+a violation: a main property had no chance to fail, or most deliveries were skipped. It does
 not fail for this reason if only a selection of the runs was played, as with ``-k``.
 
 The adapter may use another environment: ``--raft-adapter ".venv/bin/python adapter.py"``. For a
@@ -76,6 +76,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "if the current directory has one.",
     )
     group.addoption("--raft-baseline", metavar="FILE", help="Accept these findings.")
+    group.addoption(
+        "--raft-allow-untested",
+        metavar="NAME,...",
+        help="Pass even if these had no chance to fail: some of ElectionSafety, LogMatching, "
+        "LeaderCompleteness.",
+    )
     group.addoption(
         "--raft-option",
         action="append",
@@ -207,6 +213,8 @@ class RaftRuns(pytest.Collector):
             *(f"--option={each}" for each in option("raft_option")),
             *(f"--schedules={each}" for each in option("raft_schedules")),
         ]
+        if untested := option("raft_allow_untested"):
+            others.append(f"--allow-untested={untested}")
         if not option("raft_library") or _gives_network(self.config):
             others.append(f"--network={option('raft_network')}")
         own = {"adapter": option("raft_adapter"), "vectors": option("raft_vectors")}
@@ -318,6 +326,8 @@ class _PluginSession:
     def __init__(self, config: pytest.Config) -> None:
         self._is_worker = hasattr(config, "workerinput")
         self._baseline = config.getoption("raft_baseline")
+        self._servers = config.getoption("raft_servers")
+        self._untested: str = config.getoption("raft_allow_untested") or ""
         self._is_internal_error = False
         self._covered: list[dict[str, Any]] = []
         self._summed: dict[str, Any] = {}
@@ -361,6 +371,8 @@ class _PluginSession:
                 {
                     "ask": "sum",
                     "baseline": self._baseline,
+                    "servers": self._servers,
+                    "allow_untested": [name.strip() for name in self._untested.split(",")],
                     "is_complete": is_complete and not self._is_selection,
                     "covered": [each["covered"] for each in self._covered],
                     "hidden": self._covered[0]["hidden"],

@@ -22,8 +22,13 @@ from raft_ref.files.syntax import PARSER, NotJson, parse_at, syntax_problem
 
 T = TypeVar("T")
 
+FRAGMENT = "the line has only a part of an object", "complete the line, or remove it"
+"""The cause and the remedy for `Skipped.fragment`."""
+
 _OPENING = re.compile(r'\{\s*(?:\\*"|$)')
 """Where an object may begin. Other braces are those of a logger's prefix."""
+_KEY = re.compile(r'"(\w+)\\*"\s*:')
+_STRING_VALUE = re.compile(r'(?<=:)\s*"(?:[^"\\]++|\\.)*+"')
 _PUNCTUATION = " \t[],\x1a\x1e"
 _MOST_LAYERS = 4
 """The most strings around a record, as when Docker wraps a line in which slog quotes it."""
@@ -43,6 +48,8 @@ class RecordFormat(Generic[T]):
     """The limit on the nesting of a clean record."""
     parser: json.JSONDecoder = PARSER
     """Parses the records that are not clean."""
+    keys: frozenset[str] = frozenset()
+    """Names of fields by which a record is known that has lost its beginning or its end."""
 
 
 class Loose(NamedTuple):
@@ -68,6 +75,8 @@ class Skipped:
     """The first of them, after its number."""
     strange: tuple[int, bytes] | None = None
     """The first of them that is an object without any field of a logger."""
+    fragment: tuple[int, bytes] | None = None
+    """The first of them that is a part of an object, with a field of the format."""
     cut: tuple[int, bytes] | None = None
     """The line in whose middle the file ends, after its number."""
 
@@ -193,6 +202,8 @@ class _Search:
             self._skipped.first = self._skipped.first or (number, line)
             if self._skipped.strange is None and _is_strange(text):
                 self._skipped.strange = number, line
+            if self._skipped.fragment is None and _is_fragment(text, self._form.keys):
+                self._skipped.fragment = number, line
 
     def _objects(self, text: str, layer: int) -> Iterator[dict[str, Any] | Piece]:
         """The records in a text; in its outermost layer also the pieces.
@@ -250,6 +261,13 @@ def _is_strange(text: str) -> bool:
     except (ValueError, RecursionError):
         return False
     return isinstance(value, dict) and not any(map(is_logger_field, value))
+
+
+def _is_fragment(text: str, keys: frozenset[str]) -> bool:
+    if keys.isdisjoint(_KEY.findall(text)):
+        return False
+    outside = _STRING_VALUE.sub("", text)
+    return outside.count("{") != outside.count("}") and text.count("{") != text.count("}")
 
 
 def _opening_quote(text: str, start: int, inside: int) -> int:

@@ -25,6 +25,7 @@ _OF_COMMAND_LINE = {
     "--verbose has": "the details have",
     "; raft-ref adapter test checks your adapter": "",
     r"--depth (\w+)(?=,| searches| would| are|$)": r'depth="\1"',
+    r"--allow-untested\s+([\w,-]+)": r'allow_untested="\1"',
     r"(another|larger|raise) --(seed|budget)": r"\1 \2",
 }
 """The words of the answer that mean nothing in a test, each with its replacement."""
@@ -42,6 +43,7 @@ def assert_conforms(
     profile: str | os.PathLike[str] | None = None,
     baseline: str | os.PathLike[str] | None = None,
     fail_on: Literal["safety", "failure", "progress", "any"] | None = None,
+    allow_untested: str | None = None,
     budget: float | None = None,
     step_timeout: float | None = None,
     workers: int = 1,
@@ -70,6 +72,7 @@ def assert_conforms(
         "profile": profile,
         "baseline": baseline,
         "fail-on": fail_on,
+        "allow-untested": allow_untested,
         "budget": budget,
         "step-timeout": step_timeout,
         "workers": workers,

@@ -37,6 +37,7 @@ from tests.support.changed_toy import COMMITS_EARLY, changed_toy
 from tests.support.maelstrom_runs import virtual_start
 from tests.support.paths import ROOT
 from tests.support.sizes import each_value_once
+from tests.support.untested import UNTESTED_HISTORY
 
 __all__ = ["only"]  # fixtures
 
@@ -85,7 +86,7 @@ def test_a_stopped_exploration_has_its_bounds_and_a_next_step(answer):
     ],
 )
 @pytest.mark.parametrize(
-    ("command", "adapter"), [("check --max-term 1", ()), ("conform explore", TOY)]
+    ("command", "adapter"), [("check --max-term 1", ()), ("conform explore --max-term 1", TOY)]
 )
 @each_value_once
 def test_the_advice_follows_the_limit_and_not_its_words(
@@ -174,7 +175,9 @@ def test_a_broken_rule_without_a_consequence_may_be_intended(answer, only, tmp_p
 
 def test_a_pass_of_conform_names_the_allowed_deviations(answer):
     text = answer(
-        0, "conform explore --servers 2 --values 1 --engine reference --profile etcd", *TOY
+        0,
+        "conform explore --max-term 1 --servers 2 --values 1 --engine reference --profile etcd",
+        *TOY,
     )
     assert "bounds 2 servers" in flat(text)
     assert "allowed by the profile etcd: acking committed entries unchecked; leading" in flat(text)
@@ -239,7 +242,7 @@ def test_linearizable(answer, tmp_path):
     assert "b: GET x -> '1' (from time 22 to 24) ^ the answer should be '2'" in flat(text)
     answer(1, "", *replay_in(text))
     (path := tmp_path / "first.ndjson").write_text("\n".join(STALE.read_text().splitlines()[:2]))
-    assert answer(0, "linearizable", path).startswith("linearizable: ")
+    assert answer(0, "linearizable", path, UNTESTED_HISTORY).startswith("linearizable: ")
 
 
 def test_a_failed_write_that_was_read_is_named(answer, tmp_path):

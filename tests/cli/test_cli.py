@@ -18,6 +18,7 @@ from model_check.stepped.protocol.speed import SPEED
 from spec import formats
 from tests.support import broken_cores
 from tests.support.deadlines import out_of_time_when, use_deadline
+from tests.support.untested import UNTESTED
 
 SMALL = ["check", "--max-term=1", "--servers", "2", "--restarts"]
 QUICK = [*SMALL, "--engine", "reference"]
@@ -233,7 +234,7 @@ def test_the_report_says_how_it_was_explored(
 def test_progress_is_not_shown_where_there_is_no_terminal(
     capfd: pytest.CaptureFixture[str],
 ) -> None:
-    assert run(["check", "--max-term=1", "--servers", "1"]) == 0
+    assert run(["check", "--max-term=1", "--servers", "1", UNTESTED]) == 0
     # Compiling is announced, piped or not; whether it is needed depends on what ran before.
     assert [line for line in capfd.readouterr().err.splitlines() if line != COMPILING] == []
 
@@ -405,7 +406,17 @@ def test_the_state_graph_is_written_as_dot(
     path = tmp_path / "graph.dot"
     assert (
         Outcome(
-            ["check", "--max-term=1", "--servers", "1", "--restarts", "--graph", str(path)], capsys
+            [
+                "check",
+                "--max-term=1",
+                "--servers",
+                "1",
+                UNTESTED,
+                "--restarts",
+                "--graph",
+                str(path),
+            ],
+            capsys,
         ).code
         == 0
     )

@@ -21,13 +21,14 @@ from spec.monitor.run import rule_violations
 from tests.plan.test_plan import PLAIN, Prepared
 from tests.support import in_process
 from tests.support.paths import TESTS
+from tests.support.untested import UNTESTED
 
 ROLLED_BACK = TESTS / "traces/departures/rolls_back_joint.ndjson.gz"
 ACKS = "acknowledges-what-is-committed"
 
 
 def test_a_trace_that_rolls_a_change_back(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["trace", str(ROLLED_BACK)]) == 0
+    assert run(["trace", UNTESTED, str(ROLLED_BACK)]) == 0
     assert "note: tolerates rolls-back-a-joint-configuration" in capsys.readouterr().out
     assert run(["trace", str(ROLLED_BACK), "--profile", "paper"]) == 1
 
@@ -48,6 +49,7 @@ def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
         "--max-term=2",
         "--servers=2",
         "--only-timeout=1",
+        UNTESTED,
         "--no-heartbeats",
         "--engine=reference",
     ]

@@ -18,12 +18,13 @@ from tests.support.etcd_traces import random_etcd_trace
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import random_trace
 from tests.support.trace_lines import Json, changed
+from tests.support.untested import UNTESTED
 
 REPORT = Draft202012Validator(formats.schema("trace_report"))
 
 
 def report_on(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, Any]:
-    code = run(["trace", "--json", "-", *arguments])
+    code = run(["trace", UNTESTED, "--json", "-", *arguments])
     report = json.loads(capsys.readouterr().out)
     REPORT.validate(report)
     return code, report
@@ -32,7 +33,7 @@ def report_on(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int,
 @pytest.mark.expensive
 def test_a_conforming_trace(capsys: pytest.CaptureFixture[str]) -> None:
     path = str(TRACES / "toy.ndjson")
-    assert run(["trace", path]) == 0
+    assert run(["trace", UNTESTED, path]) == 0
     assert capsys.readouterr().out.splitlines() == [
         "conforms: Raft allows every step, and nothing is violated",
         "  servers      S1, S2, S3",
@@ -40,6 +41,8 @@ def test_a_conforming_trace(capsys: pytest.CaptureFixture[str]) -> None:
         "  steps        S1 54, S2 53, S3 79",
         "  allowed      186 of 186 steps, up to line 305",
         "  profile      paper",
+        "  not tested   no leader was elected, so ElectionSafety, LogMatching and "
+        "LeaderCompleteness were not tested",
     ]
     code, report = report_on(capsys, path)
     assert (code, report["verdict"], report["steps_allowed"]) == (0, "conforms", 186)
@@ -59,7 +62,7 @@ def test_fields_that_are_not_logged_are_reported(
 
     path = tmp_path / "trace.ndjson"
     path.write_bytes(b"".join(changed(random_trace(3, 100, 1), without_log)))
-    assert run(["trace", str(path)]) == 0
+    assert run(["trace", UNTESTED, str(path)]) == 0
     assert "  not shown    log in 97% of the steps" in capsys.readouterr().out.splitlines()
     _, report = report_on(capsys, str(path))
     assert report["steps_showing"]["log"] == 3
@@ -143,7 +146,7 @@ def test_a_file_that_is_cut_off(
     code, report = report_on(capsys, str(cut), *paths[1:])
     assert (code, report["verdict"]) == (0, "conforms")
     assert [place["file"] for place in report["torn"]] == [str(cut)]
-    assert run(["trace", str(cut), *paths[1:]]) == 0
+    assert run(["trace", UNTESTED, str(cut), *paths[1:]]) == 0
     assert f"of {cut} is cut off in the middle, and was left out" in capsys.readouterr().out
 
 

@@ -14,6 +14,7 @@ from model_check.cli.main import run
 from spec.monitor.profiles import BUILT_IN, parse_profile
 from tests.stepped.test_elections import HEAD, START, stands_twice
 from tests.support.deviating_steps import STEPS
+from tests.support.untested import UNTESTED
 
 EXEMPTED = "retries-without-pre-vote", "counts-a-late-pre-vote", "votes-for-its-former-leader"
 RETRYING = Setup(
@@ -63,6 +64,6 @@ def test_each_exemption_is_in_force(name: str, profile: str) -> None:
 def test_a_trace_by_the_paper(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "trace.ndjson"
     path.write_text("".join(json.dumps(each) + "\n" for each in (HEAD, START, *stands_twice(2))))
-    assert run(["trace", str(path), "--profile=paper"]) == 0
+    assert run(["trace", str(path), UNTESTED, "--profile=paper"]) == 0
     assert capsys.readouterr().out.count("note: tolerates") == 2
     assert run(["trace", str(path), "--profile=strict"]) == 1

@@ -7,6 +7,7 @@ import pytest
 from model_check.cli.main import run
 from raft_ref.tracing import header as present_header
 from tests.compatibility.record_files import opened
+from tests.support.untested import UNTESTED
 
 BARE = {"format": "raft-ref", "version": 1, "servers": [1, 2, 3]}
 ALL, NO_SENDS = BARE | {"unobserved": []}, BARE | {"unobserved": ["sends"]}
@@ -33,7 +34,7 @@ def judge(tmp_path):
         paths = [tmp_path / str(number) for number in range(len(files))]
         for path, lines in zip(paths, files, strict=True):
             path.write_text("".join(json.dumps(each) + "\n" for each in lines))
-        return opened(run, ["trace", *map(str, paths), *options])[1]
+        return opened(run, ["trace", UNTESTED, *map(str, paths), *options])[1]
 
     return judged
 

@@ -14,6 +14,7 @@ from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import random_trace
 from tests.support.trace_lines import BEAT, SPARSE, START, TIMEOUT, receives, sends, showing
+from tests.support.untested import UNTESTED
 
 LOST_VOTE = (TRACES / "raftos.ndjson").read_text().splitlines()
 CORRECT = [line.decode().strip() for line in random_trace(3, 40, 3)]
@@ -36,7 +37,7 @@ def judge(tmp_path, monkeypatch):
                 lines = (each if isinstance(each, str) else json.dumps(each) for each in content)
                 content = text_of(lines).encode()
             (tmp_path / "in" / name).write_bytes(content)
-        _, text = command("trace", ".", "--json", "../report.json", *options)
+        _, text = command("trace", UNTESTED, ".", "--json", "../report.json", *options)
         for name in files:
             (tmp_path / "in" / name).unlink()
         require_text(text)

@@ -2,10 +2,12 @@
 
 from collections import Counter
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace as Fake
 
 import pytest
 
+from model_check.adequacy import OF_SEARCH, adequacy
 from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
 from model_check.plan import verdict
@@ -22,12 +24,17 @@ from raft_ref import Compact, Restart
 GUIDED = GuidedRuns("guided", "", Bounds(), steps=100)
 SIMULATED = SimulatedRuns("simulated", "", Bounds(), steps=100, simulation_seconds=1)
 EXPLORED = ExhaustiveSearch("explored", "", Bounds())
-BASIC = {"election": 3, "commit": 6}
+BASIC = {"election": 3, "contested_election": 4, "replication": 5, "commit": 6}
+BASIC |= {"election_with_entries": 9}
 
 
 @pytest.fixture(autouse=True)
 def _ten_seconds_a_search(monkeypatch):
     monkeypatch.setattr(verdict, "estimated_seconds", lambda _, searches: 10 * len(searches))
+
+
+def without(milestone):
+    return {name: BASIC[name] for name in BASIC if name != milestone}
 
 
 def searched(search=GUIDED, **fields):
@@ -44,6 +51,7 @@ def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
         remedy_for=lambda _: None,
     )
     subject.shortfalls, subject.plan = lambda: shortfalls, lambda _: [GUIDED]
+    subject.adequacy = partial(adequacy, OF_SEARCH)
     planned = *(result.search for result in results), *left
     return PlanResult(subject=subject, planned=planned, results=results, **fields)
 
@@ -62,6 +70,9 @@ def undecided(why):
         (plan(searched(inconclusive_reason="a suspicion")), "search guided: a suspicion"),
         (plan(searched(reached={})), NO_LEADER),
         (plan(searched(reached={"election": 3})), NO_COMMIT),
+        (plan(searched(reached=without("contested_election"))), "no election was contested"),
+        (plan(searched(reached=without("replication"))), "no entry was replicated"),
+        (plan(searched(reached=without("election_with_entries"))), "no server with entries"),
         (plan(searched(), events=[Restart]), "no restart had any effect"),
         (plan(searched(coverage=SearchCoverage(effective={Restart})), events=[Restart]), None),
         (plan(searched(reached=BASIC | {"compaction": 7}), events=[Compact]), None),

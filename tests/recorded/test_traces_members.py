@@ -24,6 +24,7 @@ from tests.support.paths import CASES
 from tests.support.recorded_runs import placed, random_run
 from tests.support.trace_lines import HAS_SENDS, LACKS_SENDS, Json, changed, encoded, verdict_on
 from tests.support.trace_writer import recorded
+from tests.support.untested import UNTESTED
 
 SEEDS = range(2)
 
@@ -82,7 +83,7 @@ def test_a_learner_in_the_first_line_is_not_counted(
 ) -> None:
     path = tmp_path / "trace.ndjson"
     path.write_bytes(b"".join(listed(case("c11"))))
-    assert run(["trace", str(path)]) == 0
+    assert run(["trace", UNTESTED, str(path)]) == 0
     assert capsys.readouterr().out.splitlines() == [
         "conforms: Raft allows every step, and nothing is violated",
         "  servers      S1 is a, S2 is b, S3 is c",
@@ -95,7 +96,7 @@ def test_a_learner_in_the_first_line_is_not_counted(
 
 
 def test_an_unlisted_address_is_shown(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["trace", str(CASES / "c10_message_to_unlisted_learner.ndjson")]) == 0
+    assert run(["trace", UNTESTED, str(CASES / "c10_message_to_unlisted_learner.ndjson")]) == 0
     assert "  unlisted     S4 is d (no vote: not among the servers)" in capsys.readouterr().out
 
 

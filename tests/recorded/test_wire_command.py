@@ -18,6 +18,7 @@ from raft_ref.field_names import ROLES
 from spec import formats
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import ROOT
+from tests.support.untested import UNTESTED
 from tests.support.wire_scripts import Script, led
 
 REPORTS = Draft202012Validator(formats.schema("wire_report"))
@@ -37,7 +38,7 @@ def wire(tmp_path, monkeypatch, capsys):
         if fields is not None:
             (tmp_path / "fields.toml").write_text(fields)
             options += ("--fields", "fields.toml")
-        code = run(["wire", "run.ndjson", "--json", "report.json", *options])
+        code = run(["wire", "run.ndjson", UNTESTED, "--json", "report.json", *options])
         text, report = "".join(capsys.readouterr()), tmp_path / "report.json"
         if not report.exists():
             return code, None, text

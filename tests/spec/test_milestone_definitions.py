@@ -14,6 +14,16 @@ def refuses(s: StepFacts) -> bool:
     return False in votes + [each.success for each in s.out("AppendEntriesReply")]
 
 
+def turns_down(s: StepFacts) -> bool:
+    """At once, by silence, or in a later step that also adopts the candidate's term."""
+    is_new_term = s.new.term != s.old.term
+    if s.on_current("RequestVote"):
+        theirs = s.message.last_log_term, s.message.last_log_index
+        return refuses(s) or (is_new_term and theirs < (s.new.terms[s.new.last], s.new.last))
+    votes = [each.vote_granted for each in s.out("RequestVoteReply")]
+    return is_new_term and not hasattr(s.message, "term") and False in votes
+
+
 def campaigns(s: StepFacts) -> bool:
     return s.new.role == "candidate" and s.new.term > s.old.term
 
@@ -115,7 +125,7 @@ DEFINITIONS = {
         < s.new.term
     ),
     "election_with_entries": lambda s: s.is_elected and s.old.entries,
-    "vote_refused_for_log": lambda s: s.on_current("RequestVote") and refuses(s) and not s.new.vote,
+    "vote_refused_for_log": lambda s: not s.new.vote and turns_down(s),
     "stale_message": lambda s: getattr(s.message, "term", 99) < s.old.term,
     "restart_with_vote": lambda s: s.on == "Restart" and s.old.vote,
     "restart_in_a_term": lambda s: s.on == "Restart" and s.old.term,

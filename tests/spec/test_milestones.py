@@ -91,8 +91,14 @@ REACHED: dict[str, tuple[list[RaftStep], list[RaftStep]]] = {
         ],
     ),
     "vote_refused_for_log": (
-        [stays(server(1, log=(A,)), request_vote(), REFUSES)],
         [
+            stays(server(1, log=(A,)), request_vote(), REFUSES),
+            does(server(1, log=(A,)), request_vote(2), server(2, log=(A,))),
+            does(server(0, log=(A,)), QUIET, server(1, log=(A,)), REFUSES),
+        ],
+        [
+            does(server(1, log=(A,)), request_vote(2, (1, 1)), server(2, log=(A,))),
+            stays(server(1, log=(A,)), QUIET, REFUSES),
             stays(server(1, 3, log=(A,)), request_vote(), REFUSES),
             stays(server(2, log=(A,)), request_vote(1), REFUSES),
             stays(server(1, log=(A,)), request_vote()),

@@ -28,6 +28,7 @@ from spec.monitor.profiles import (
     parse_profile,
 )
 from tests.support.observed_steps import LEADER, append, request_vote, server, step
+from tests.support.untested import UNTESTED
 
 SINGLE = 'membership = ["single_server_changes"]\n'
 EVEN = (BUILT_IN / "even-quorum.toml").read_text("utf-8")
@@ -102,12 +103,8 @@ def test_a_deviation_must_be_used_among_changing_members() -> None:
 def test_another_variant_is_refused(
     options: str, code: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert (
-        run(
-            f"check --max-term 1 --servers 1 --engine reference --rules --profile {options}".split()
-        )
-        == code
-    )
+    command = f"check --max-term 1 --servers 1 --engine reference --rules --profile {options}"
+    assert run([*command.split(), UNTESTED]) == code
     assert ("is only for" in capsys.readouterr().err) == bool(code)
 
 

@@ -46,6 +46,7 @@ from tests.support.trace_lines import (
     verdict_on,
 )
 from tests.support.trace_writer import recorded
+from tests.support.untested import UNTESTED
 
 ALL: tuple[str, ...] = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
 BROKEN = (sys.executable, "-m", "tests.support.feature_bugs")
@@ -174,7 +175,7 @@ def test_a_timer_that_cannot_be_observed_may_have_fired(
     result = exposed(rule, event)
     assert (result.verdict, result.replay.unjudged[rule]) == ("played", (event,))
     (tmp_path / "trace").write_bytes(b"".join(without_event(traced(rule), event)))
-    assert run(["trace", str(tmp_path / "trace")]) == 0
+    assert run(["trace", UNTESTED, str(tmp_path / "trace")]) == 0
     assert f"{rule}, since the trace does not claim: complete {event}" in capsys.readouterr().out
 
 

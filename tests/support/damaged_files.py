@@ -26,6 +26,7 @@ from spec.monitor.profiles import ProfileError, read_profile
 from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
 from tests.support.paths import TESTS, TRACES
 from tests.support.recorded_runs import CALM, random_trace
+from tests.support.untested import UNTESTED
 
 RELEASED = TESTS / "compatibility/releases/2b9d725/files"
 SETTINGS = """id = 1
@@ -101,11 +102,11 @@ def _check_suite(path):
 
 
 def _trace(path):
-    return command("trace", path, "--json", path.with_name("report.json"))
+    return command("trace", UNTESTED, path, "--json", path.with_name("report.json"))
 
 
 def _etcd(path):
-    return command("trace", "--format", "etcd", path)
+    return command("trace", UNTESTED, "--format", "etcd", path)
 
 
 _READ_SCHEDULE = _refusing(read_schedule, click.ClickException, InputError)

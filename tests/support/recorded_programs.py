@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.support.wire_scripts import Script, led
+from tests.support.wire_scripts import Script, led, succeeded
 
 
 class GivenRun(NamedTuple):
@@ -23,7 +23,7 @@ def recorded_program(directory: Path, runs: Mapping[int, GivenRun]) -> Path:
     """The program. For any other seed, its run is correct."""
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir()
-    for seed, (script, notes, printed) in {"other": GivenRun(led()), **runs}.items():
+    for seed, (script, notes, printed) in {"other": GivenRun(succeeded()), **runs}.items():
         texts = (f"{kind}\t{it if isinstance(it, str) else json.dumps(it)}\n" for kind, it in notes)
         (directory / f"{seed}.wire").write_text(
             "".join(f"{json.dumps(it)}\n" for it in script.records)

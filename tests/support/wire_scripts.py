@@ -115,3 +115,12 @@ def led():
     script.vote(0, 1, 1)
     script.append(0, 1, 1, (0, 0), [1, 1])
     return script
+
+
+def succeeded():
+    """As `led`. The entries are then committed, and server 1 leads term 2."""
+    script = led()
+    script.append(0, 1, 1, (2, 1), commit=2)
+    script.vote(1, 2, 2, (2, 1))
+    script.append(1, 0, 2, (2, 1))
+    return script

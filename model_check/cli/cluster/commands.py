@@ -15,12 +15,14 @@ from pathlib import Path
 
 import click
 
+from model_check.adequacy import OF_SERVICE
 from model_check.cli.cluster import admin
 from model_check.cli.cluster.errors import complaining
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
 from model_check.cli.options import usage
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.groups import composite_field, pass_options
+from model_check.cli.options.untested import untested_option
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
 from raft_ref.cluster.io.limits import LIMIT_HELP
 
@@ -220,9 +222,11 @@ def demo_command(*, directory: Path | None) -> int:
 @_clients_option(8)
 @_empty_dir_option("Keep all files in this empty directory. By default, only if a check fails.")
 @_trace_option
+@untested_option(OF_SERVICE)
 @json_option
 def torture_command(
     *,
+    allow_untested: frozenset[str],
     traces: bool,
     seconds: float,
     seed: int,
@@ -252,7 +256,7 @@ def torture_command(
         scale = TortureScale(
             servers=servers, clients=clients, seconds=seconds, seed=seed, traces=traces
         )
-        return EXIT_CODES[run_torture(scale, directory, json_path)]
+        return EXIT_CODES[run_torture(scale, directory, json_path, allow_untested)]
 
 
 @cluster_command.command("simulate")
@@ -291,9 +295,11 @@ def torture_command(
     is_flag=True,
     help="Begin with the protocol of release 2b9d725, and upgrade the servers one by one.",
 )
+@untested_option(OF_SERVICE)
 @json_option
 def simulate_command(
     *,
+    allow_untested: frozenset[str],
     traces: bool,
     fixed: bool,
     upgrade: bool,
@@ -337,7 +343,7 @@ def simulate_command(
             traces=traces,
         )
         series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)
-        return EXIT_CODES[run_simulations(series, jobs, directory, json_path)]
+        return EXIT_CODES[run_simulations(series, jobs, directory, json_path, allow_untested)]
 
 
 for _command in admin.COMMANDS:

@@ -9,7 +9,7 @@ from time import monotonic
 import click
 
 from model_check.cli.output import live_status, write_json
-from model_check.cluster.checks import ClusterAnswer
+from model_check.cluster.checks import ClusterAnswer, cluster_adequacy
 from model_check.cluster.history import HISTORY
 from model_check.cluster.report import simulation_report
 from model_check.cluster.simulated import Series, Total, keep, run_and_judge_all
@@ -19,12 +19,21 @@ from raft_ref.cluster.simulation import simulate
 
 
 def run_simulations(
-    series: Series, jobs: int, chosen: Path | None, json_path: Path | None
+    series: Series,
+    jobs: int,
+    chosen: Path | None,
+    json_path: Path | None,
+    allow_untested: frozenset[str],
 ) -> ClusterAnswer:
     """Simulate the runs, and judge them."""
     start = monotonic()
     total = _simulated(series, jobs)
     seconds = monotonic() - start
+    if total.answer == "holds":
+        scale, remedy = series.scale, "raise --runs or --seconds"
+        total.adequacy = cluster_adequacy(
+            total.milestones, remedy, allow_untested, servers=scale.servers, traces=scale.traces
+        )
     kept = _keep_last_run(series, total, chosen)
     if write_json(simulation_report(series, total, seconds, kept), json_path):
         click.echo("\n".join(simulation_lines(series, total, seconds)))

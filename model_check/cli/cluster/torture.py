@@ -15,7 +15,7 @@ from rich.live import Live
 from rich.text import Text
 
 from model_check.cli.output import live_status, write_json
-from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, overall
+from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, cluster_adequacy, overall
 from model_check.cluster.history import HISTORY, write_history
 from model_check.cluster.report import torture_report
 from model_check.cluster.status import table_of
@@ -33,7 +33,9 @@ from raft_ref.cluster.torture.run import (
 )
 
 
-def run_torture(scale: TortureScale, chosen: Path | None, json_path: Path | None) -> ClusterAnswer:
+def run_torture(
+    scale: TortureScale, chosen: Path | None, json_path: Path | None, allow_untested: frozenset[str]
+) -> ClusterAnswer:
     """Run a cluster under faults, and judge the run.
 
     Raises:
@@ -45,6 +47,7 @@ def run_torture(scale: TortureScale, chosen: Path | None, json_path: Path | None
     try:
         outcome = _run_cluster(directory, scale)
         judged = _judged(outcome, directory, scale)
+        judged += _untested(judged, scale, allow_untested)
         is_worth_keeping = chosen is not None or overall(judged) != "holds"
         kept = str(directory) if is_worth_keeping else None
         if write_json(torture_report(scale, outcome, judged, kept), json_path):
@@ -71,6 +74,19 @@ def _judged(
     traces = LocalCluster(directory, scale.servers).traces if scale.traces else []
     with live_status("judging"):
         return list(judgements(outcome, traces))
+
+
+def _untested(
+    judged: list[ClusterJudgement], scale: TortureScale, allowed: frozenset[str]
+) -> list[ClusterJudgement]:
+    """Return a further check without a result, if all hold but have tested too little."""
+    reached = {name for each in judged for name in each.milestones}
+    tested = cluster_adequacy(
+        reached, "raise --seconds", allowed, servers=scale.servers, traces=scale.traces
+    )
+    if overall(judged) != "holds" or not tested.untested:
+        return []
+    return [ClusterJudgement("the main properties were tested", "inconclusive", tested.reason)]
 
 
 @contextmanager

@@ -36,6 +36,8 @@ class PairedEvents(NamedTuple):
     """The invocations of the calls that did not happen."""
     remarks: int
     """The events of the nemesis, and other ``:info`` that completes nothing."""
+    unanswered: list[JepsenEvent]
+    """The invocations that nothing completes, not even an ``:info``."""
 
 
 def event_error(event: JepsenEvent, cause: str, remedy: str) -> InputError:
@@ -75,7 +77,7 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
         else:
             failed.append(begun.invocation)
     calls += waiting.values()
-    return PairedEvents(calls, failed, remarks)
+    return PairedEvents(calls, failed, remarks, [call.invocation for call in waiting.values()])
 
 
 def _unpaired(event: JepsenEvent, begun: JepsenEvent | None) -> InputError:

@@ -7,6 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
 import msgspec
@@ -17,6 +18,23 @@ from model_check.linearizability.jepsen.edn_values import as_text, atom, content
 from raft_ref.files.loggers import cleaned, piece_of_object, without_colours
 from raft_ref.files.records import Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile, decoded
+
+_PART_OF_EVENT = re.compile(rb"(?:^|[\s{]):\w|\b(?i:ok|fail)\b|\w\t|^\s*\d+ |^[^{]*\}\s*$")
+
+
+@dataclass(slots=True)
+class SkippedLines(Skipped):
+    """The lines of one of Jepsen's files that have given no event."""
+
+    suspects: list[tuple[int, bytes]] = field(default_factory=list)
+    """Those that have some part of an event, each after its number."""
+
+    def add(self, number: int, line: bytes) -> None:
+        """Count a line without an event."""
+        self.count += 1
+        self.first = self.first or (number, line)
+        if _PART_OF_EVENT.search(line):
+            self.suspects.append((number, line))
 
 
 class JepsenEvent(msgspec.Struct, frozen=True, gc=False):
@@ -43,6 +61,7 @@ _TYPES = {
 }
 _FIELDS = (":process", ":type", ":f", ":key", ":value", ":time")
 _SECOND_RUN = "a second run begins here", "put each run in a file of its own"
+_MAP_REMEDY = "an event is a map with :process, :type, :f and :value"
 _WORD = re.compile(rb":?[a-z][a-z-]*")
 _FLAT = re.compile(rb'\[[^"\[\](){};#^\\\x80-\xff]*\]')
 
@@ -107,7 +126,7 @@ def _learn(layouts: list[_Layout], keys: tuple[str, ...], count: int) -> None:
 def edn_events(  # noqa: C901 - for speed
     source: InputFile,
     lines: Iterable[tuple[int, bytes]],
-    skipped: Skipped,
+    skipped: SkippedLines,
     end_before: Callable[[int], str] = lambda _: "\n",
 ) -> Iterator[JepsenEvent]:
     """The events in lines of EDN: maps, with or without a vector or list around them.
@@ -144,7 +163,7 @@ def edn_events(  # noqa: C901 - for speed
                 is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
                 text = _map_in(line) if is_logged else line
                 if is_logged and not text and not _OF_MAP.search(line):
-                    _skip(skipped, number, line)
+                    skipped.add(number, line)
                     continue
                 for form in parser.feed(decoded(text or line), end_before(number)):
                     yield _event_of_map(form, source, number, is_first=not seen)
@@ -161,11 +180,10 @@ def edn_events(  # noqa: C901 - for speed
 
 
 def _event_of_map(form: object, source: InputFile, number: int, *, is_first: bool) -> JepsenEvent:
-    remedy = "an event is a map with :process, :type, :f and :value"
     if not isinstance(form, dict):
-        raise NotEdn("it has something other than an event", remedy)
+        raise NotEdn("it has something other than an event", _MAP_REMEDY)
     if missing := [each for each in _FIELDS[:3] if each not in form]:
-        raise NotEdn(f"a map has no {missing[0]}", remedy)
+        raise NotEdn(f"a map has no {missing[0]}", _MAP_REMEDY)
     process, kind, f, key, value, time = map(form.get, _FIELDS)
     if not isinstance(kind := content(kind), str) or kind.lower() not in _TYPES:
         raise NotEdn(f"the type {kind} is unknown", "write invoke, ok, fail or info")
@@ -176,19 +194,26 @@ def _event_of_map(form: object, source: InputFile, number: int, *, is_first: boo
 
 _MAP = re.compile(rb"\{:(?=.*\btype :(?:invoke|ok|fail|info)\b)")
 
+_INVOCATION = re.compile(rb':type\s+[:"]?(?i:invoke)\b')
 _EVENT = re.compile(rb"\{:|:(?:invoke|ok|fail|info)\b")
 _STRINGS = re.compile(f"({_STRING})".encode())
 _RSYSLOG_TAB = b"#011"
 _QUOTED = re.compile(rb'(?:^| )msg=("(?:[^"\\]++|\\.)*+")')
 
 
-def maps_in_log(source: InputFile, skipped: Skipped) -> Iterator[tuple[int, bytes]]:
-    """The lines of a log that have an event as a map, without what the logger has added."""
+def maps_in_log(source: InputFile, skipped: SkippedLines) -> Iterator[tuple[int, bytes]]:
+    """The lines of a log that have an event as a map, without what the logger has added.
+
+    Raises:
+        InputError: if a line has a part of an invocation.
+    """
     for number, line in source.lines():
         if found := _map_in(line):
             yield number, found
+        elif _INVOCATION.search(line):
+            raise source.error("the event cannot be read", _MAP_REMEDY, number, line)
         else:
-            _skip(skipped, number, line)
+            skipped.add(number, line)
 
 
 def _map_in(line: bytes) -> bytes:
@@ -225,11 +250,6 @@ def _cleaned_around_strings(line: bytes) -> bytes:
         parts[1::2] = map(without_colours, parts[1::2])
     parts[::2] = [cleaned(each).encode().replace(_RSYSLOG_TAB, b"\t") for each in parts[::2]]
     return b"".join(parts)
-
-
-def _skip(skipped: Skipped, number: int, line: bytes) -> None:
-    skipped.count += 1
-    skipped.first = skipped.first or (number, line)
 
 
 # --- JSON ----------------------------------------------------------------------------------------
@@ -275,7 +295,11 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
         InputError: if one is malformed.
     """
     form = RecordFormat(
-        _decode_event, _is_event, re.compile(r"""["']f\\*["']\s*:"""), parser=EXACT_PARSER
+        _decode_event,
+        _is_event,
+        re.compile(r"""["']f\\*["']\s*:"""),
+        parser=EXACT_PARSER,
+        keys=frozenset({"process", "type", "value"}),
     )
     for count, (number, record) in enumerate(records(source, form, skipped)):
         given = record.value if isinstance(record, Loose) else record
@@ -293,10 +317,13 @@ def json_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
 
 _BRACE, _ESCAPE = b"{\x1b"
 _COLUMNS = re.compile(rb"(:(?:invoke|ok|fail|info))[ \t]+(\S+)[ \t]*([^\t]*)")
-_DAMAGED = re.compile(rb"(?:^|\s)\d+(?:\s+:(?:invoke|ok|fail|info)\b|\t:\w*(?:\t|$))")
+_DAMAGED = re.compile(
+    rb"(?:^|\s)\d+(?:\s+(?i::(?:invoke|ok|fail|info)\b|invoke\s+:?\w)|\t:\w*(?:\t|$))"
+    rb"|^\s*:invoke\s+:"
+)
 
 
-def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
+def column_events(source: InputFile, skipped: SkippedLines) -> Iterator[JepsenEvent]:
     """The events in lines that end with a process, a type, a function, a value and maybe an error.
 
     Raises:
@@ -315,7 +342,7 @@ def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
                 raise source.error("the event cannot be read", remedy, number, raw)
             if has_any and b"jepsen.core" in line and b"Running test" in line:
                 raise source.error(*_SECOND_RUN, number, raw)
-            _skip(skipped, number, raw)
+            skipped.add(number, raw)
             continue
         has_any = True
         kind, f, text = found.groups()

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
+from model_check.adequacy import Adequacy
 from model_check.plan.plan import with_scenes
 from model_check.plan.runs import CLIENTS, DISKS
 from model_check.plan.search import Depth, PlannedSearch
@@ -13,6 +14,7 @@ from model_check.plan.shares import shortened, trimmed
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.disk_faults import faults_caused_by
+from model_check.raft.vacuity import search_adequacy
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.replies import InitOk
@@ -21,7 +23,7 @@ from model_check.stepped.self_test.effects import remedy_for
 from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.stepped.self_test.visibility import visibility
 from model_check.stepped.servers.adapter import provided_events
-from model_check.stepped.setup import AdapterSetup
+from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.simulation.search import can_simulate
 from model_check.targets.target import target_of
 from raft_ref import ContactLost
@@ -117,6 +119,18 @@ class DeclaredSubject(Subject[Finding]):
         """The features that must have an effect: all declared features, except a no-op that cannot
         be seen since the adapter does not report applied entries."""
         return self.features - {"noop"} if "applied" in self.tested.hidden else self.features
+
+    def adequacy(self, reached: Collection[str], remedy: str) -> Adequacy:
+        """Return what the searches leave untested, which includes what the adapter hides."""
+        space = self.given.space
+        return search_adequacy(
+            space,
+            reached,
+            remedy,
+            allowed=self.given.allow_untested,
+            bounded=self._ruled_out,
+            unjudged=unjudged(space, self.tested.hidden),
+        )
 
     def remedy_for(self, name: str) -> str | None:
         """Return the remedy that the adapter's self-test names too."""

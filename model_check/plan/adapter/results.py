@@ -14,7 +14,7 @@ from model_check.plan.search import PlannedSearch, PlayedSchedules
 from model_check.raft.vacuity import NO_COMMIT
 from model_check.runs.run import Run
 from model_check.stepped.confirming.finding import Finding
-from model_check.stepped.coverage import UNCONTESTED
+from model_check.stepped.coverage import Untested
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.servers.confirmation import confirmed
@@ -33,8 +33,8 @@ def search_result(
     lacking = "; ".join(
         str(shortfall)
         for shortfall in checked.shortfalls
-        # A lack of contested elections is tolerated, since the plan's random searches have them.
-        if shortfall != UNCONTESTED and (needs_commit or shortfall.lack != NO_COMMIT)
+        # The searches of the plan must test the main properties together, not each by itself.
+        if not isinstance(shortfall, Untested) and (needs_commit or shortfall.lack != NO_COMMIT)
     )
     skipped = f"skipped: {lacking}" if lacking else None
     return SearchResult(

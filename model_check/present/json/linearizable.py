@@ -26,7 +26,6 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
-from model_check.linearizability.vacuity import VACUOUS_ADVICE
 from model_check.present.json.report import Count, Report, ReportPart
 
 
@@ -75,7 +74,7 @@ class HistoryReport(Report, frozen=True, kw_only=True):
 
 class MalformedHistoryReport(HistoryReport, frozen=True, kw_only=True):
     """The history cannot be read; if `inconclusive`, time or memory did not suffice for it, only
-    other initial values explain it, or it could not have shown a lost write."""
+    other initial values explain it, or it could not have shown a lost write or a stale read."""
 
     verdict: Literal["malformed", "inconclusive"] = "malformed"
     reason: str
@@ -145,9 +144,10 @@ def _history_report(outcome: HistoryOutcome) -> HistoryReport:
     files = names_of(outcome)
     if isinstance(outcome, UnreadHistory):
         return MalformedHistoryReport(files=files, verdict=outcome.verdict, reason=outcome.reason)
-    if outcome.may_be_right or outcome.vacuous:
-        advice = VACUOUS_ADVICE if outcome.vacuous else initial_advice(outcome)
-        reason = f"{outcome.vacuous or initial_explanation(outcome)}: {advice}"
+    if outcome.may_be_right or outcome.adequacy.untested:
+        reason = (
+            outcome.adequacy.reason or f"{initial_explanation(outcome)}: {initial_advice(outcome)}"
+        )
         return MalformedHistoryReport(files=files, verdict="inconclusive", reason=reason)
     history, found = outcome.history, outcome.found
     common: dict[str, Any] = {

@@ -40,7 +40,7 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     features = "" if setup.core else ", with all features"
     advice = {"holds": f"raft-ref check without bounds tries longer runs{features}"}
     finish = advice_after_stop(found.stopped_by, "let it explore every state")
-    advice["inconclusive"] = f"{finish}, or choose smaller bounds"
+    advice["inconclusive"] = f"{finish}, or choose smaller bounds" if found.stopped_by else ""
     answer = ShortAnswer(
         headline=check_headline(result),
         is_pass=found.verdict == "holds",

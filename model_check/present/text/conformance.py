@@ -30,7 +30,7 @@ from model_check.present.text.verdict_text import (
     notes_on_setup,
     notes_on_stop,
 )
-from model_check.stepped.coverage import describe_shortfalls
+from model_check.stepped.coverage import Untested, describe_shortfalls
 from model_check.stepped.describe import server_name
 from model_check.stepped.exploring.exploration import Conformance
 
@@ -66,6 +66,8 @@ def _advice_if_inconclusive(result: Conformance) -> str:
     stopped_by = result.exploration.stopped_by
     if stopped_by is None and result.unresolved:
         stopped_by = result.unresolved[0].stopped_by
+    if stopped_by is None and any(isinstance(it, Untested) for it in result.shortfalls):
+        return "raft-ref conform tries long random runs, and needs no bounds"
     if limit_of(stopped_by) in ("states", "memory", "beam"):
         return "let it explore every state, or choose smaller bounds"
     return advice_after_stop(

@@ -25,7 +25,6 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
-from model_check.linearizability.vacuity import VACUOUS_ADVICE, shows_write
 from model_check.present.text.rows import as_rows
 from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
@@ -81,8 +80,8 @@ def history_reason(outcome: HistoryOutcome) -> str:
     if outcome.may_be_right:
         return initial_explanation(outcome)
     match outcome.found:
-        case OrderedLines() if outcome.vacuous:
-            return outcome.vacuous
+        case OrderedLines() if outcome.adequacy.untested:
+            return outcome.adequacy.lack
         case OrderedLines():
             return "each key has an order of its operations that explains every answer"
         case RefutedLines(found):
@@ -96,9 +95,7 @@ def history_reason(outcome: HistoryOutcome) -> str:
 
 def inconclusive_advice(judged: JudgedHistory) -> str:
     """Return what would settle a history that is inconclusive; empty for any other."""
-    if judged.vacuous:
-        return VACUOUS_ADVICE
-    return initial_advice(judged) if judged.may_be_right else ""
+    return initial_advice(judged) if judged.may_be_right else judged.adequacy.advice
 
 
 def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
@@ -124,8 +121,7 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
         f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
         f"configurations, in {work.seconds:.1f} s",
     )
-    if verdict_of(judged) == "linearizable" and not shows_write(history.lines(), initial):
-        yield "limits", "a store that keeps no write would have given the same answers"
+    yield "not tested", judged.adequacy.caveat
     if isinstance(judged.found, RefutedLines) and not judged.may_be_right:
         yield "note", initial_explanation(judged)
         yield "answer", place_of_wrong_answer(history, judged.found, explains_times=True)

@@ -43,6 +43,7 @@ _ADVICE: Mapping[ReasonKind | None, str] = {
     "no majority": "check that elections and commits count a majority of all servers, and that "
     "nothing waits for the reply of every server",
     "control": "elections are all that was checked; check again once entries are replicated",
+    "untested": "run it again with more --runs",
     "run cut short": "look in the run's output for a loop that never sleeps, or try --real-time",
 }
 """The advice after the verdict ``inconclusive``, by the kind of its reason."""

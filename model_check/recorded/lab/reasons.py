@@ -15,6 +15,7 @@ ReasonKind: TypeAlias = Literal[
     "run cut short",
     "no majority",
     "control",
+    "untested",
 ]
 """The ways in which a run can show too little, although it breaks no rule."""
 

@@ -30,6 +30,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
 from model_check.findings.consequence import risks_no_data
 from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.kernel.deadline import Deadline
@@ -80,6 +81,7 @@ class LabOptions:
     has_restarts: bool = True
     has_snapshots: bool = True
     has_duplicates: bool = False
+    allow_untested: frozenset[str] = frozenset()
     corrections: FieldCorrections | None = None
     """The user's statements on what the fields of messages mean, from ``--fields``."""
     keep: Path | None = None
@@ -132,6 +134,7 @@ class LabRuns:
         self._specs = (RunSpec(seed=seed, test=test) for seed in seeds for test in tests)
         self._progress = RunProgress(planned=count * len(tests))
         self._reached: Counter[str] = Counter()
+        self._milestones: set[str] = set()
         self._scenes = Counter(dict.fromkeys(SCENES, 0))
         self._noticed: set[Control] = set()
         self._controls: list[ControlResult] = []
@@ -188,9 +191,24 @@ class LabRuns:
             shown = "the elections break no rule" if only_elects else "no rule is broken"
             kind: ReasonKind | None = "control" if only_elects else None
             reason = InconclusiveReason(f"{passes}{shown}, but {unshown[0]}", kind)
+        tested = self._adequacy()
+        if tested.untested and not reason:
+            reason = InconclusiveReason(f"no rule is broken, but {tested.reason}", "untested")
         if reason:
             return self._report("inconclusive", reason, self._inconclusive_run)
+        self._notes += filter(None, [tested.caveat])
         return self._report("conforms", f"{passes}no run breaks a rule", None)
+
+    def _adequacy(self) -> Adequacy:
+        """Return what the runs have left untested. A test of the lab is the user's own choice."""
+        options = self._options
+        return adequacy(
+            OF_RECORDING,
+            self._milestones,
+            "raise --runs",
+            allowed=options.allow_untested,
+            bounded=OF_RECORDING if options.test else (),
+        )
 
     def _calm_run(self) -> LabReport | None:
         """Make the calm run. Return the report if it decides the verdict, or else adapt later runs.
@@ -296,6 +314,7 @@ class LabRuns:
 
     def _add_to_totals(self, run: CheckedLabRun) -> None:
         self._reached.update(event_counts(run.wire))
+        self._milestones.update(run.wire.milestones)
         self._scenes.update(run.ended.notes.get("scene", ()))
         fullest = self._fullest_reading
         if fullest is None or len(run.wire.reading) > len(fullest.reading):

@@ -27,6 +27,7 @@ _DETAILS = "runs", "clients", "messages", "reached", "faults", "explore", "files
 """The labels of the rows of the full report that are not copied as caveats."""
 _ADVICE: dict[InconclusiveKind | None, str] = {
     "no-fault": "run it again with a longer --time-limit",
+    "untested": "run it again with a longer --time-limit",
     "undecided-history": "run raft-ref linearizable on the history in the files",
     "unchecked-wire": CHECK_FIELDS,
     "control": CHECK_FIELDS,

@@ -20,12 +20,14 @@ from typing import Literal, NamedTuple, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
+from model_check.adequacy import OF_RECORDING, OF_SERVICE, Adequacy, adequacy
 from model_check.findings.controls import Control, results_of, why_inconclusive
 from model_check.kernel.deadline import Deadline
 from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.judging import JudgedHistory, details, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
+from model_check.linearizability.vacuity import history_milestones
 from model_check.outputs.writer import new_directory
 from model_check.present.text.linearizable import history_reason
 from model_check.recorded.maelstrom.cluster import MaelstromCluster
@@ -64,6 +66,7 @@ InconclusiveKind: TypeAlias = Literal[
     "unchecked-wire",
     "no-majority",
     "control",
+    "untested",
 ]
 """The kind of reason for an inconclusive verdict, by which the advice to the user is chosen."""
 
@@ -77,13 +80,14 @@ class MaelstromOptions:
     seed: int = 1
     runs: int | None = None
     """The number of runs. By default `LEAST_RUNS`, and up to `MOST_RUNS` until each fault was
-    tried."""
+    tried, and the main properties are tested."""
     nodes: int | None = None
     """The size of the cluster. By default five in every third run, and else three."""
     seconds: float = 20
     rate: float = 30
     init_seconds: float = 20
     has_faults: bool = True
+    allow_untested: frozenset[str] = frozenset()
     corrections: FieldCorrections = field(default_factory=FieldCorrections)
     start: Callable[[Sequence[str], Sequence[str], Path], AbstractContextManager[NodeGroup]] = (
         started
@@ -115,14 +119,18 @@ def check_nodes(
     runs: list[MaelstromRunPart] = []
     shown, history = 0, None
     noticed: set[Control] = set()
+    reached: set[str] = set()
     inconclusive_kind: InconclusiveKind | None = None
     for number in range(options.runs or MOST_RUNS):
-        if options.runs is None and number >= LEAST_RUNS and not (faults and faults.is_first_round):
+        needs_more = faults and (faults.is_first_round or _adequacy(reached, options).untested)
+        if options.runs is None and number >= LEAST_RUNS and not needs_more:
             break
         on_progress(f"run {number + 1}")
         current = _NodesRun(options, number, deadline, noticed)
         run, run_history, run_kind = current.run_and_check(faults)
         runs.append(run)
+        reached.update(run.wire.milestones if run.wire else ())
+        reached.update(history_milestones(run_history.history.lines(), None) if run_history else ())
         has_found = run.verdict not in ("conforms", "inconclusive")
         # Show the run with a violation or failure; else the first inconclusive run; else the last.
         if has_found or not number or runs[shown].verdict == "conforms":
@@ -137,6 +145,12 @@ def check_nodes(
     if unshown := why_inconclusive(controls):
         verdict, reason = "inconclusive", f"nothing unsafe was seen, but {unshown[0]}"
         inconclusive_kind = "control"
+    tested = _adequacy(reached, options)
+    if verdict == "conforms" and tested.untested:
+        verdict, reason = "inconclusive", f"nothing unsafe was seen, but {tested.reason}"
+        inconclusive_kind = "untested"
+    elif verdict == "conforms" and tested.allowed:
+        runs[shown] = replace(runs[shown], notes=[*runs[shown].notes, tested.caveat])
     report = MaelstromReport(
         verdict=verdict,
         reason=reason,
@@ -146,6 +160,13 @@ def check_nodes(
         controls=controls,
     )
     return MaelstromResult(report, history, inconclusive_kind)
+
+
+def _adequacy(reached: set[str], options: MaelstromOptions) -> Adequacy:
+    """Return what all runs have left untested. Without faults, a leader need never change."""
+    bounded = () if options.has_faults else OF_RECORDING
+    remedy = "raise --time-limit or --runs"
+    return adequacy(OF_SERVICE, reached, remedy, allowed=options.allow_untested, bounded=bounded)
 
 
 class _NodesRun:

@@ -47,6 +47,7 @@ class Batch:
         self._progress, self._on_progress = RunProgress(planned=search.runs), on_progress
         self.tally = FindingTally(search.baseline, search.unusual)
         self.reached, self.scope = Counter[str](), CheckScope()
+        self.milestones: set[str] = set()
         self.comparison: FrequencyComparison | None = None
         self.limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
         self._unjudged: list[str] = []
@@ -117,6 +118,7 @@ class Batch:
         """Count a run, and show its findings of new kinds. Return it with the wanted findings."""
         search = self._search
         self.reached.update(run.reached)
+        self.milestones |= run.milestones
         _note_limits(run, self.limits)
         world = run.world
         if world and search.without_upgrades and not run.reached.get(f"runs with {UPGRADE}"):

@@ -50,6 +50,7 @@ from model_check.recorded.threaded.world.judges import WorldRun, excused_refusal
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.recorded.wire.files import check_wire_file
+from model_check.recorded.wire.report import WireVerdict
 from model_check.targets.errors import AdapterError, TargetError
 from model_check.targets.known_bugs import dependency_bugs
 from raft_ref.files.text import abridged, printable
@@ -112,6 +113,7 @@ class HarnessRun:
     settings: Sequence[SettingValue] = ()
     world: WorldRun | None = None
     """The checks and the schedule, if the world has made the run."""
+    milestones: frozenset[str] = frozenset()
 
     @property
     def changed_options(self) -> frozenset[str]:
@@ -239,13 +241,16 @@ def run_and_check(
         with without_collection():
             judged = judge_run(ended, harness, history, is_detailed=manner.is_detailed)
         found, reasons, reached, world = judged
+        milestones = judged.world.milestones
         found = [with_dependency_bug(it, ended.printed, harness.program) for it in found]
         found = [_worded(it, harness) for it in found]
         if first is not None and not ended.stopped_by:
             difference = first_difference(seed, first, records_of(ended))
             world = replace(world, is_repeated=True, difference=difference)
     else:
-        found, reasons, reached = _judge_library_run(ended, history)
+        wire = check_wire_file(ended.wire)
+        found, reasons, reached = _judge_library_run(ended, wire, history)
+        milestones = frozenset(wire.milestones)
     files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
     if history.exists():
         files["history"] = history
@@ -272,15 +277,15 @@ def run_and_check(
             ended.notes.get("settings", ["[]"])[0], type=list[SettingValue]
         ),
         world=world,
+        milestones=milestones,
     )
 
 
 def _judge_library_run(
-    ended: EndedRun, history_file: Path
+    ended: EndedRun, wire: WireVerdict, history_file: Path
 ) -> tuple[list[RunFinding], list[str], dict[str, int]]:
     """Return all findings in the run of a library's own harness, the reasons why it could not be
     checked in full, and the counts of its events."""
-    wire = check_wire_file(ended.wire)
     found = [
         *map(wire_finding, wire.findings),
         *harness_findings(ended),
@@ -299,7 +304,7 @@ def _judge_library_run(
     if noted := ended.notes.get("history"):
         history = _checked_history(noted, history_file)
         found += history_findings(history)
-        is_ordered = history.vacuous or verdict_of(history) == "linearizable"
+        is_ordered = verdict_of(history) == "linearizable"
         if is_ordered and (reads := ended.notes.get("unconfirmed")):
             found = _with_stale_read(found, [noted[0], reads[0]], history_file)
         if verdict_of(history) == "undecided":

@@ -10,12 +10,13 @@ from __future__ import annotations
 
 import tempfile
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain
 from pathlib import Path
 
+from model_check.adequacy import OF_HISTORY, OF_RECORDING, OF_SERVICE, Adequacy, adequacy
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause, numbered
@@ -76,6 +77,18 @@ class ThreadedResult:
     """The checks and faults that the runs have had, if the world has made them."""
     controls: Sequence[ControlResult] = ()
     """The results of the control runs, which are made only for a check that would pass."""
+    milestones: frozenset[str] = frozenset()
+
+    def adequacy(self, allowed: Collection[str]) -> Adequacy:
+        """Return what the runs have left untested. A program that tells of no leader is judged by
+        what its clients see."""
+        harness, has = self.search.harness, self.scope.has if self.scope else ()
+        needs = OF_SERVICE if "read" in has and "write" in has else OF_RECORDING
+        if harness.is_program and "election" not in self.milestones:
+            needs = OF_HISTORY
+        bounded = OF_RECORDING if harness.servers == 1 else ()
+        remedy = "give a greater --depth, or leave out fewer faults"
+        return adequacy(needs, self.milestones, remedy, allowed=allowed, bounded=bounded)
 
     def repeats(self, group: FindingGroup) -> bool:
         """Return whether the finding of the group's example can be shown again."""
@@ -143,6 +156,7 @@ def search_runs(
         old=batch.comparison.old if batch.comparison else Counter(),
         run_counts=batch.tally.run_counts,
         limits=[batch.limits[name] for name in sorted(batch.limits.keys() - new)],
+        milestones=frozenset(batch.milestones),
         scope=batch.scope if search.harness.is_world else None,
     )
 

@@ -24,7 +24,7 @@ from model_check.recorded.traces.steps import EmptyTrace, MissingHeader, Place, 
 from model_check.recorded.traces.whole import Trace
 from raft_ref.files.errors import InputError, NotText, PackedFile, excerpt
 from raft_ref.files.finding import logs_of
-from raft_ref.files.records import Loose, RecordFormat, Skipped, records
+from raft_ref.files.records import FRAGMENT, Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile
 from raft_ref.files.text import abridged, listed, printable
 
@@ -149,6 +149,8 @@ class _TraceFiles:
                 if self._is_one or len(log) > 1 or isinstance(error, PackedFile):
                     raise
                 each.unread = "is not a text file"
+            if each.records and each.skipped.fragment:
+                raise each.file.error(*FRAGMENT, *each.skipped.fragment)
             cut = each.skipped.cut
             if cut and each is not log[-1]:
                 cause = "the file is cut off here, and its log goes on in a later file"

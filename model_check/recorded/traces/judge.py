@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.traces.delivery import Delivery
+from model_check.recorded.traces.milestones import TraceMilestones
 from model_check.recorded.traces.monitor import TraceMonitor
 from model_check.recorded.traces.order import NextStep, in_order_with_plain
 from model_check.recorded.traces.steps import TraceStep
@@ -31,6 +32,7 @@ def judge_trace(
     deadline = deadline or Deadline()
     potential: list[TraceViolation] = []
     checked, last, unclear = 0, None, None
+    milestones = TraceMilestones()
     current: NextStep | None = None
     found: TraceViolation | InconclusiveStep | None = None
     try:
@@ -39,7 +41,12 @@ def judge_trace(
             _, _, _, _, step, plain = current
             if plain is None or checked % 16 == 0:
                 deadline.check()
-            found = monitor.check(step) if plain is None else monitor.check_plain(plain, step)
+            if plain is None:
+                found = monitor.check(step)
+                milestones.add(step)
+            else:
+                found = monitor.check_plain(plain, step)
+                milestones.add_plain(plain, step)
             if found is not None:
                 if isinstance(found, TraceViolation):
                     break
@@ -56,11 +63,10 @@ def judge_trace(
             _full_step(current), deadline.interrupted(interrupt), is_final=True
         )
     violation = found if isinstance(found, TraceViolation) else None
-    if current and not violation and len(trace.steps.starts) == len(trace.steps):
-        reason = "the trace shows how servers started, and nothing that they did"
-        unclear = unclear or InconclusiveStep(_full_step(current), reason, is_final=False)
     matched, end = checked - len(potential), last and _full_step(last).end
-    return TraceVerdict(trace, profile, matched, end, violation, unclear, tuple(potential))
+    return TraceVerdict(
+        trace, profile, matched, end, violation, unclear, tuple(potential), milestones.reached
+    )
 
 
 def _full_step(step: NextStep) -> TraceStep:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Literal
 
-from msgspec import Meta
+from msgspec import Meta, field
 
 from model_check.present.json.report import Count, Positive, Report, ReportPart
 from model_check.recorded.traces.describe import (
@@ -160,6 +160,9 @@ class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
     """The steps that seem to break a rule, but that the trace claims too little to be sure of."""
     notes: Sequence[str]
     """Remarks on how the trace was read, as sentences."""
+    untested: Mapping[str, str] = field(default_factory=dict)
+    """If Raft allows every step: the main properties that had no chance to fail, each with the
+    first milestone that it lacked. The trace conforms only if `--allow-untested` names them all."""
 
 
 def trace_report(
@@ -193,6 +196,7 @@ def trace_report(
             _potential_violation_part(violation) for violation in verdict.potential_violations
         ],
         notes=trace.notes,
+        untested={**verdict.adequacy.untested, **verdict.adequacy.allowed},
     )
 
 

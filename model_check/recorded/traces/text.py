@@ -63,6 +63,7 @@ def _verbose_lines(verdict: TraceVerdict) -> Iterator[str]:
         rows.append(("features", ", ".join(sorted(trace.features))))
     if partly := _describe_gaps(trace):
         rows.append(("not shown", partly))
+    rows += [("not tested", verdict.adequacy.caveat), ("next", verdict.adequacy.advice)]
     if verdict.potential_violations:
         rows.append(("may violate", _describe_potential(verdict.potential_violations)))
     yield from as_rows(rows)
@@ -88,6 +89,7 @@ def trace_answer(verdict: TraceVerdict, replay: Sequence[str]) -> ShortAnswer:
         caveats=[
             *([FIRST_ONLY] if has_unchecked_steps else []),
             ("may violate", _describe_potential(potential) if potential else ""),
+            ("not tested", verdict.adequacy.caveat),
             *unjudged_rows(dict(_unjudged_rules(verdict))),
             ("not shown", _describe_gaps(trace), _describe_gaps(trace, is_brief=True)),
             allowed_caveat(verdict.profile),
@@ -104,6 +106,8 @@ def _advice(verdict: TraceVerdict) -> str:
     if verdict.potential_violations:
         claims = verdict.trace.claims_of(verdict.potential_violations[0].step.server)
         return f"{_how_to_settle(verdict.trace, claims)}; see spec/formats/trace_format.md"
+    if verdict.adequacy.untested:
+        return verdict.adequacy.advice
     if verdict.reason is None:
         return "this covers one recorded run; raft-ref conform searches others"
     return "log the missing steps or fields, and check again; see spec/formats/trace_format.md"

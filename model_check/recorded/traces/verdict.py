@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Collection
+from dataclasses import dataclass, field, replace
 from typing import Literal, TypeAlias
 
+from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
 from model_check.recorded.traces.steps import Place, TraceStep
 from model_check.recorded.traces.whole import Trace
 from spec.monitor.deviations import Deviation
@@ -24,6 +26,8 @@ WITHIN = "a state within the step"
 
 THE_LOG = "the log"
 """Names the fault: no event leads to the log that is shown."""
+
+_REMEDY = "log messages or states while entries commit and the leader then changes"
 
 
 @dataclass(frozen=True)
@@ -70,6 +74,19 @@ class TraceVerdict:
     inconclusive: InconclusiveStep | None = None
     potential_violations: tuple[TraceViolation, ...] = ()
     """The steps that would be violations if the trace claimed more; see `claims`."""
+    milestones: frozenset[str] = frozenset()
+    """The milestones that the checked steps show."""
+    adequacy: Adequacy = field(default_factory=Adequacy)
+    """The main properties that had no chance to fail; see `with_adequacy`."""
+
+    def with_adequacy(self, allowed: Collection[str] = ()) -> TraceVerdict:
+        """Return this verdict on the steps as one on the servers, which conform only if the trace
+        has tested the main properties other than the ``allowed``."""
+        if self.verdict != "conforms":
+            return self
+        return replace(
+            self, adequacy=adequacy(OF_RECORDING, self.milestones, _REMEDY, allowed=allowed)
+        )
 
     @property
     def unjudged(self) -> dict[str, tuple[str, ...]]:
@@ -87,7 +104,7 @@ class TraceVerdict:
             return f"at {first.step.place}: {first.name} may be broken: {first.explanation}"
         if self.inconclusive is not None:
             return f"at {self.inconclusive.step.place}: {self.inconclusive.reason}"
-        return self.trace.reading.doubt
+        return self.trace.reading.doubt or self.adequacy.lack or None
 
     @property
     def verdict(self) -> TraceJudgement:

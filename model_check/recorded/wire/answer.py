@@ -78,8 +78,14 @@ def wire_answer(
         causes=causes,
         checked=f"{shown.file}{f' and {len(others):,} more' if others else ''}: {lines}, "
         + describe_reached(reached),
-        caveats=[*([] if causes else [ONLY_MESSAGES]), *_caveats(wires, names)],
-        advice=explore_advice(shown.file) if causes else _advice(shown, stopped_by),
+        caveats=[
+            *([] if causes else [ONLY_MESSAGES]),
+            ("not tested", report.untested),
+            *([] if report.remedy and others else _caveats(wires, names)),
+        ],
+        advice=explore_advice(shown.file)
+        if causes
+        else report.remedy or _advice(shown, stopped_by),
         replay=wire_replay(shown.file, fields) if causes else (),
     )
 

@@ -22,7 +22,7 @@ from model_check.recorded.wire.recording import WireRecording
 from model_check.recorded.wire.report import WireVerdict
 from model_check.recorded.wire.verdict import check_recording
 from raft_ref.files.errors import InputError, excerpt
-from raft_ref.files.records import Loose, RecordFormat, Skipped, records
+from raft_ref.files.records import FRAGMENT, Loose, RecordFormat, Skipped, records
 from raft_ref.files.sources import InputFile
 
 _SEE = "see spec/formats/wire_format.md"
@@ -30,6 +30,7 @@ _FORMAT: RecordFormat[WireRecord] = RecordFormat(
     msgspec.json.Decoder(WireRecord).decode,
     lambda value: "e" in value,
     re.compile(r'"e\\*"\s*:\s*\\*"(?:up|down|send|deliver|handled|return|apply|item|gap)\b'),
+    keys=frozenset({"e", "life", "call", "v"}),
 )
 """How to decode a record, and how to recognise one in a JSON object or in a line of text."""
 
@@ -60,6 +61,8 @@ def read_and_check_wire(
         first = _records_in(source, skipped, notes)
         wire = WireRecording(first, corrections or FieldCorrections(), again)
         verdict = check_recording(wire, allowance)
+        if skipped.fragment:
+            raise source.error(*FRAGMENT, *skipped.fragment)
         if not verdict.lines:
             raise source.error("it has no line of a wire", _SEE)
     except MalformedWire as error:

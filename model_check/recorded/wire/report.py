@@ -7,12 +7,13 @@ also the descriptions in the JSON schema.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, get_args
 
 from msgspec import field
 from msgspec.structs import replace
 
+from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
 from model_check.present.json.report import Count, Report, ReportPart
 
 WireVerdictName: TypeAlias = Literal["violates", "malformed", "inconclusive", "conforms"]
@@ -105,6 +106,8 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     """For each kind of index, its value for an empty log; two values if both are allowed for."""
     reached: Mapping[str, Count] = field(default_factory=dict)
     """How many servers, terms, leaders, commits, restarts and so on the run had."""
+    milestones: Sequence[str] = ()
+    """The events of the run without which a main property cannot fail, such as a commit."""
 
 
 class WireReport(Report, frozen=True, kw_only=True):
@@ -114,12 +117,22 @@ class WireReport(Report, frozen=True, kw_only=True):
     verdict: WireVerdictName
     """The worst verdict of all runs."""
     wires: Sequence[WireVerdict]
+    untested: str = ""
+    """What a pass does not cover, since `--allow-untested` names it."""
+    remedy: str = ""
+    """If no run breaks a rule, but together they have tested too little: what to do."""
 
 
-def wire_report(wires: Sequence[WireVerdict]) -> WireReport:
-    """Return the report on one or more runs. They are no pass unless one of them has a leader."""
-    if all(wire.verdict == "conforms" and not wire.reached["leaders"] for wire in wires):
-        why = ["no server acts as a leader, so only votes were checked"]
+def wire_report(wires: Sequence[WireVerdict], allow_untested: Collection[str] = ()) -> WireReport:
+    """Return the report on one or more runs. They pass only if together they have tested the main
+    properties."""
+    reached = {name for wire in wires for name in wire.milestones}
+    remedy = "record a run in which entries commit and the leader then changes"
+    tested = adequacy(OF_RECORDING, reached, remedy, allowed=allow_untested)
+    if not all(wire.verdict == "conforms" for wire in wires):
+        tested = Adequacy()
+    elif tested.untested:
+        why = [tested.lack]
         wires = [replace(wire, verdict="inconclusive", reasons=why, withheld=why) for wire in wires]
     worst = min((wire.verdict for wire in wires), key=get_args(WireVerdictName).index)
-    return WireReport(verdict=worst, wires=wires)
+    return WireReport(verdict=worst, wires=wires, untested=tested.caveat, remedy=tested.advice)

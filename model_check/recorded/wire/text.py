@@ -58,6 +58,7 @@ def wire_lines(report: WireReport) -> Iterator[str]:
             yield from finding_lines(finding, {})
         if len(wire.findings) > 1:
             yield from ("", LATER_FINDINGS)
+    yield from as_rows([("not tested", report.untested), ("next", report.remedy)])
 
 
 def wire_tally(report: WireReport) -> str:

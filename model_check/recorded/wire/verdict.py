@@ -18,6 +18,7 @@ from model_check.recorded.wire.calls import TappedRequest
 from model_check.recorded.wire.checks import REASONS, Allowance, Citation, WireViolation
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.format import NumberedRecords
+from model_check.recorded.wire.milestones import wire_milestones
 from model_check.recorded.wire.recording import WireRecording
 from model_check.recorded.wire.report import (
     QuotedRecord,
@@ -99,6 +100,7 @@ def check_recording(wire: WireRecording, allowance: Allowance | None = None) -> 
             for (method, kind), names in wire.shapes.reading.items()
         ],
         origins=wire.origins.by_name(),
+        milestones=wire_milestones(wire, checks),
         reached={
             "servers": len(wire.servers),
             "terms": len(checks.signs.terms),

@@ -29,6 +29,7 @@ from model_check.kernel.deadline import REPLAY_GRACE
 from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
 from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
 from model_check.kernel.stop_reason import StopReason, limit_of
+from model_check.raft.vacuity import exploration_adequacy
 from model_check.runs.failures import is_known
 from model_check.stepped.confirming.determinism import NotRepeated, as_nondeterminism
 from model_check.stepped.confirming.failures import failure_label
@@ -37,7 +38,7 @@ from model_check.stepped.confirming.finding import Finding, first_rule_violation
 from model_check.stepped.confirming.promises import PromiseKept, promise_finding
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
-from model_check.stepped.coverage import Shortfall, exploration_shortfalls
+from model_check.stepped.coverage import Shortfall, exploration_shortfalls, untested
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.learnt_node import LearntNode
@@ -95,7 +96,15 @@ class Conformance(AdapterResult):
         """The events that never happened within the bounds, so that a pass means little."""
         if self.findings or self.exploration.verdict != "holds":
             return ()
-        return exploration_shortfalls(self.exploration.reached, self.hidden)
+        setup, reached = self.setup, self.exploration.reached
+        tested = exploration_adequacy(
+            setup.space,
+            reached,
+            allowed=setup.allow_untested,
+            has_default_terms=setup.has_default_terms,
+            unjudged=self.unjudged,
+        )
+        return exploration_shortfalls(reached, self.hidden) or untested(tested)
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:

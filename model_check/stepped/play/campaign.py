@@ -31,7 +31,7 @@ from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, verdict_on
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import AdapterResult
-from model_check.stepped.coverage import UNCONTESTED, Coverage, Shortfall, shortfalls
+from model_check.stepped.coverage import Coverage, Shortfall, play_shortfalls
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.recording import RecordingDriver
@@ -76,8 +76,8 @@ class Campaign(AdapterResult):
         """Events that did not happen, so that finding no violation means little."""
         if self.findings or self.unconfirmed is not None:
             return ()
-        is_untested = _lacks_contest(self.setup, self.selection, self.progress)
-        return shortfalls(self.progress, self.hidden) or ((UNCONTESTED,) if is_untested else ())
+        setup = self.setup
+        return play_shortfalls(self.progress, self.hidden, setup.space, setup.allow_untested)
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:
@@ -96,7 +96,7 @@ class Campaign(AdapterResult):
 
 def _lacks_contest(setup: AdapterSetup, selection: RunSelection, coverage: Coverage) -> bool:
     """Whether no term had two candidates, although the mutants' runs on three voters should cause
-    that. Any other selection of runs only gets a warning for it."""
+    that. A further run then tries."""
     has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
     is_wanted = (
         has_three and "mutants" in selection.kinds and "ElectionSafety" in setup.space.properties

@@ -25,6 +25,7 @@ from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.wire import with_length
 from tests.support.live_servers import HANG_TIMEOUT, SERVER
+from tests.support.untested import UNTESTED
 
 
 @pytest.fixture(scope="module")
@@ -184,7 +185,7 @@ def test_a_killed_leader_is_replaced_without_loss_or_repetition(
     wait_for(lambda: (first.info() or {}).get("commit_index") == last, "the first to catch up")
     cluster.stop()
     assert [member.wait() for member in cluster.members.values()] == [0, 0, 0]
-    assert run(["trace", *map(str, cluster.traces)]) == 0
+    assert run(["trace", UNTESTED, *map(str, cluster.traces)]) == 0
     assert "conforms" in capsys.readouterr().out
 
 

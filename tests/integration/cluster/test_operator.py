@@ -11,6 +11,7 @@ from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.secret import make_secret
 from raft_ref.cluster.io.session import SessionClient
 from raft_ref.cluster.io.wire import with_length
+from tests.support.untested import UNTESTED
 
 SETTINGS = "\n[snapshots]\nentries = 10\nchunk = 100\n"
 
@@ -58,7 +59,7 @@ def test_the_life_of_a_cluster(it, capsys, tmp_path):
     ):
         part(it, capsys, tmp_path)
     it.cluster.stop()
-    assert run(["trace", *map(str, it.cluster.traces)]) == 0, capsys.readouterr().out
+    assert run(["trace", UNTESTED, *map(str, it.cluster.traces)]) == 0, capsys.readouterr().out
 
 
 def a_wrong_secret_and_wrong_orders_are_refused(it, capsys, tmp_path):

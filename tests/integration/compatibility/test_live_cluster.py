@@ -27,6 +27,7 @@ from tests.compatibility.stored_clusters import (
     unpack,
 )
 from tests.support.live_servers import managed_servers
+from tests.support.untested import UNTESTED
 
 ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
 
@@ -80,7 +81,7 @@ def test_a_stored_cluster_continues_with_its_keys_sessions_and_traces(tmp_path, 
     for path, before in traces.items():
         assert path.read_bytes().startswith(before)
         assert path.stat().st_size > len(before)
-    judged = run("-m", "model_check", "trace", *traces)
+    judged = run("-m", "model_check", "trace", UNTESTED, *traces)
     assert judged.returncode == 0, judged.stdout + judged.stderr
 
 

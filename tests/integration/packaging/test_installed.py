@@ -75,7 +75,7 @@ def test_the_python_skeleton_runs_in_a_python_without_raft_ref(tool, tmp_path):
 
 
 def test_the_error_for_a_missing_extra_gives_the_command_that_adds_it(tool, tmp_path):
-    simulate = "raft-ref cluster simulate --runs 1 --jobs 1 --seconds 0.1"
+    simulate = "raft-ref cluster simulate --runs 1 --jobs 1"
     refused = attempt(simulate, tmp_path, **tool)
     (line,) = refused.stderr.splitlines()
     uv, *words = shlex.split(line.partition(" is missing: ")[2])

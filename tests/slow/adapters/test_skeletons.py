@@ -44,7 +44,9 @@ def test_a_skeleton_conforms_as_it_is_written(
     assert run(["adapter", "test", *command]) == 0
     assert json.loads(Path("report.json").read_text())["warnings"] == []
     assert run(["conform", "play", "--schedules", "mutants", *command]) == 0
-    assert run(["conform", "explore", "--values", "1", "--restarts", *command]) == 0
+    assert (
+        run(["conform", "explore", "--max-term", "1", "--values", "1", "--restarts", *command]) == 0
+    )
     assert json.loads(Path("report.json").read_text())["states"] == 79_587  # in each language
     if any(name.lower().startswith("simulation") for name in skeleton_files(language)):
         assert run(["conform", "--depth=quick", *command]) == 0

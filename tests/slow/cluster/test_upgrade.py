@@ -19,6 +19,7 @@ from raft_ref.cluster.io.client import ClientError
 from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
 from raft_ref.cluster.io.session import SessionClient
 from tests.support.paths import ROOT
+from tests.support.untested import UNTESTED
 
 
 @pytest.fixture(scope="module")
@@ -120,7 +121,7 @@ def test_the_features_begin_once_all_servers_have_them(tmp_path, release, leader
         wait_for(partial(has, new, "voters", "1 2 3 4"), "the promotion")
         cluster.admin().remove(1)
         progress()
-    assert run(["trace", *map(str, cluster.traces)]) == 0, capsys.readouterr()
+    assert run(["trace", UNTESTED, *map(str, cluster.traces)]) == 0, capsys.readouterr()
 
 
 def test_a_server_that_never_returns_can_be_removed(tmp_path, release):

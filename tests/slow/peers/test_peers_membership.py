@@ -23,6 +23,7 @@ from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import OF_MEMBERSHIP, Build, diagnoses, explore, options_in, play
 from tests.support.record_traces import trace_of
 from tests.support.schedules import played
+from tests.support.untested import UNTESTED
 
 BATCHES = "max_size_per_msg=1000"
 SITUATIONS = {"joint_entered", "joint_left", "learner_promoted", "leader_removed"}
@@ -171,7 +172,7 @@ def checked(lines: Iterable[bytes], directory: Path) -> tuple[int, dict[str, Any
     """The exit code and the report of ``raft-ref trace``."""
     trace, report = directory / "trace.ndjson", directory / "report.json"
     trace.write_bytes(b"".join(lines))
-    code = run_command(["trace", str(trace), "--profile", "etcd", "--json", str(report)])
+    code = run_command(["trace", UNTESTED, str(trace), "--profile", "etcd", "--json", str(report)])
     return code, json.loads(report.read_text("utf-8"))
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from model_check.linearizability.files import find_runs, read_history
-from model_check.linearizability.judging import judge_history, verdict_of
+from model_check.linearizability.judging import judge_history, verdict_of, with_adequacy
 from model_check.targets.release import release_files
 from tests.recorded.test_traces_etcd import require_conformance
 from tests.support.paths import ROOT
@@ -56,7 +56,9 @@ def test_public_histories_get_their_verdicts(pattern):
         expected = "linearizable" if IS_LINEARIZABLE[pattern](path) else "not-linearizable"
         if ":ok" not in path.read_text("utf-8"):  # four of Knossos' good histories have no success
             expected = "inconclusive"
-        assert verdict_of(judge_history(read_history(find_runs([path])[0]))) == expected, path
+        assert (
+            verdict_of(with_adequacy(judge_history(read_history(find_runs([path])[0])))) == expected
+        ), path
 
 
 def test_the_example_that_etcd_raft_ships_conforms():

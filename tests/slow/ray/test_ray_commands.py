@@ -27,7 +27,7 @@ ADAPTER = ("--", sys.executable, str(ROOT / "tests/peers/toy/adapter.py"))
 @pytest.mark.parametrize(
     "words",
     [
-        "conform explore --servers 2 --workers 2",
+        "conform explore --max-term 1 --servers 2 --workers 2",
         "conform play --schedules random --walks 25 --workers 2",
         "mutants --id vote-forgets-voted-for",
         "rules necessary --id ELECT-QUORUM",

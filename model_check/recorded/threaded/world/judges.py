@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from model_check.linearizability.judging import verdict_of
+from model_check.linearizability.vacuity import history_milestones
 from model_check.recorded.runner.process import EndedRun
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.program_terms import in_program_terms
@@ -30,6 +31,7 @@ from model_check.recorded.threaded.world.effects import (
 )
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, obstacles_of_kit
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
+from model_check.recorded.threaded.world.milestones import run_milestones
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
     AimNote,
@@ -107,6 +109,7 @@ class WorldRun:
     has_unjudged_gap: bool = False
     skips_repetitions: bool = False
     """Whether the adapter has reported a repeated command that has had no effect."""
+    milestones: frozenset[str] = frozenset()
     is_repeated: bool = False
     """Whether the run was made twice."""
     difference: Difference | None = None
@@ -241,6 +244,7 @@ class _Judges:
             doubted=self._doubted,
             has_unjudged_gap=self._applied.has_unjudged_gap,
             skips_repetitions=self._skips_repetitions,
+            milestones=self._milestones(),
             servers=len(world.servers),
             spares=len(world.spares or ()),
             cost=_COST_OF_LIMIT if declined.prevents_pass else _cost(world, self._notes),
@@ -323,6 +327,12 @@ class _Judges:
             "messages": not self._messages.obstacle,
         }
         return frozenset(name for name, applies in checks.items() if applies)
+
+    def _milestones(self) -> frozenset[str]:
+        reached = run_milestones(self._notes, self._states, self._messages)
+        if judged := self._history:
+            reached |= history_milestones(judged.history.lines(), judged.model.initial)
+        return frozenset(reached)
 
     def _shows_snapshot(self) -> bool:
         restores = any(note.restore for note in notes_of(AppliedNote, self._notes))

@@ -48,6 +48,7 @@ class JudgedMessages:
     leaders: dict[int, tuple[int, str]] = field(default_factory=dict)
     """By term, the line of its leader's first request, and the name of that leader."""
     reached: dict[str, int] = field(default_factory=dict)
+    milestones: Sequence[str] = ()
     deviations: frozenset[str] = frozenset()
     """The allowed deviations that the run has needed."""
     warnings: dict[str, str] = field(default_factory=dict)
@@ -98,6 +99,7 @@ def judge_messages(
         findings=findings,
         leaders=leaders,
         reached=dict(verdict.reached),
+        milestones=verdict.milestones,
         deviations=frozenset(allowance.used),
         warnings={"voters": _FEWER_VOTERS} if early else {},
         has_snapshots="snapshot" in kinds,

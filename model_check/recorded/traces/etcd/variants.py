@@ -41,7 +41,12 @@ def _is_record(value: dict[str, Any]) -> bool:
     return len(names & {"nid", "name", "state", "role"}) >= (2 if "nid" in names else 3)
 
 
-FORMAT = RecordFormat(_decode, _is_record, re.compile(r"""\b(?:nid|logTerm)\\*["']\s*:"""))
+FORMAT = RecordFormat(
+    _decode,
+    _is_record,
+    re.compile(r"""\b(?:nid|logTerm)\\*["']\s*:"""),
+    keys=frozenset({"state", "role", "conf", "term", "commit", "reject"}),
+)
 
 
 def event_in(place: Place, line: bytes) -> EtcdEvent:

@@ -51,6 +51,13 @@ _OWN = {kind: _names(kind) | {"event"} for kind in _TYPES.values()} | {
 """The field names of each type of line, in lower case and without separators (`plain`)."""
 _NESTED_FIELDS = _names(ObservedFieldsPart, ObservedMessagePart)
 _LINE_FIELDS = _names(*_TYPES.values())
+_KEYED: tuple[type[Struct], ...] = (*_TYPES.values(), ObservedFieldsPart, ObservedMessagePart)
+_KEYS = frozenset(
+    each.encode_name
+    for kind in _KEYED
+    for each in fields(kind)
+    if not is_logger_field(each.encode_name)
+)
 _ANY_EVENT = "|".join(each.replace("_", "[-_]?") for each in _EVENTS)
 _HINT = re.compile(
     rf"""event\\*["']\s*:\s*\\*["'](?:{_ANY_EVENT})\\*["']|format\\*["']\s*:\s*\\*["']raft-ref"""
@@ -110,7 +117,7 @@ class Variants:
         """The names of the fields that were dropped."""
         self._harmless: set[str] = set()
         """The dropped names that no type of line uses, which can be dropped from every line."""
-        self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING)
+        self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING, keys=_KEYS)
 
     def _decode(self, text: bytes) -> AnyTraceLine:
         line: AnyTraceLine

@@ -1,0 +1,32 @@
+"""The option with which a user accepts a pass that has not tested a main property."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, TypeVar
+
+import click
+
+from model_check.adequacy import OPTION
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+
+def untested_option(names: Collection[str]) -> Callable[[_F], _F]:
+    """Return ``--allow-untested`` for some of ``names``, as the parameter ``allow_untested``."""
+
+    def chosen(_context: object, _option: object, lists: Sequence[str]) -> frozenset[str]:
+        given = frozenset(name.strip() for each in lists for name in each.split(","))
+        if unknown := given.difference(names):
+            raise click.BadParameter(f"{min(unknown)!r} is not one of {', '.join(names)}")
+        return given
+
+    return click.option(
+        OPTION,
+        "allow_untested",
+        metavar="NAME,...",
+        multiple=True,
+        callback=chosen,
+        help=f"Pass even if these had no chance to fail: some of {', '.join(names)}. They are "
+        "still checked.",
+    )

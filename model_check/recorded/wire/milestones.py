@@ -1,0 +1,26 @@
+"""The milestones that recorded messages show; see `model_check.adequacy`."""
+
+from __future__ import annotations
+
+from model_check.recorded.wire.all_checks import AllChecks
+from model_check.recorded.wire.calls import NO_TERM
+from model_check.recorded.wire.recording import WireRecording
+
+
+def wire_milestones(wire: WireRecording, checks: AllChecks) -> list[str]:
+    """Return the names of the milestones that a checked recording has reached."""
+    leaders = {term: log.first.sender for term, log in checks.tree.leaders.items()}
+    candidates = {*leaders.values(), *(server for server, _ in wire.messages.campaigns)}
+    committing = [
+        term
+        for (_, term), progress in checks.knowledge.progress.items()
+        if progress.announced[0] > wire.start_index
+    ]
+    shown = {
+        "election": leaders,
+        "second_candidate": len(candidates) > 1,
+        "replication": any(each.highest != NO_TERM for each in checks.tree.carried.values()),
+        "commit": committing,
+        "election_after_commit": committing and min(committing) < max(leaders, default=NO_TERM),
+    }
+    return [name for name in shown if shown[name]]
