@@ -29,7 +29,7 @@ from model_check.recorded.traces.files import TraceFormat, read_trace
 from model_check.recorded.traces.report import malformed_report, trace_report
 from model_check.recorded.traces.steps import TraceError
 from model_check.recorded.traces.text import trace_answer, trace_lines
-from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 
 PROFILE_OF: dict[TraceFormat, str] = {"raft-ref": PAPER.name, "etcd": ETCD.name}
@@ -103,7 +103,11 @@ def trace_command(
         enforced(deadline),
     ):
         verdict = judge_with_fallbacks(
-            trace, chosen, fallbacks_for(profile), deadline, lambda done: update(done, steps)
+            trace,
+            chosen,
+            with_conditional(fallbacks_for(profile)),
+            deadline,
+            lambda done: update(done, steps),
         )
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)

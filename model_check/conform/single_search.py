@@ -26,7 +26,7 @@ from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import AdapterSetup
-from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
 
 _ResultT = TypeVar("_ResultT", Conformance, Campaign)
@@ -101,4 +101,6 @@ def _allowing_deviations(
     search: Callable[[AdapterSetup], _ResultT], setup: AdapterSetup, limit: Profile | None
 ) -> _ResultT:
     """Repeat ``search`` with the harmless deviations from the paper that its findings call for."""
-    return with_fallbacks(search, setup, fallbacks_for(limit), lambda result: result)
+    return with_fallbacks(
+        search, setup, with_conditional(fallbacks_for(limit)), lambda result: result
+    )

@@ -24,7 +24,7 @@ from model_check.plan.variants import with_further_causes
 from model_check.plan.verdict import PlanResult
 from model_check.plan.worse import with_worse_bugs
 from raft_ref.entry.systems import require
-from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import Profile
 
 MOST_WORKERS = 16
@@ -75,7 +75,10 @@ def check_by_plan(
     started. ``limit`` decides which deviations the check may allow by itself. ``locate`` is called
     between the searches and their consequences, with the function that shows a phase. It may return
     the name of a finding with its place in the source."""
-    subject.fallbacks, stop_at_first = fallbacks_for(limit), settings.stop_at_first
+    subject.fallbacks = fallbacks_for(limit)
+    if subject.kind == "adapter":
+        subject.fallbacks = with_conditional(subject.fallbacks)
+    stop_at_first = settings.stop_at_first
     searches = subject.plan(settings.depth)
     with ExitStack() as stack:
         stack.callback(gc.set_threshold, *gc.get_threshold())

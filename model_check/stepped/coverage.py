@@ -18,6 +18,7 @@ from model_check.encoding.messages import KNOWN_KINDS, PULL_KINDS
 from model_check.raft.setup import Setup
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER, ruled_out, search_adequacy
 from raft_ref import NodeId
+from spec.monitor.fallbacks import FallbackChoice
 
 UndecidedRules: TypeAlias = dict[str, tuple[str, ...]]
 """For each rule that could not be checked on some step: what was not observed."""
@@ -95,6 +96,12 @@ class Untested(Shortfall):
 def untested(tested: Adequacy) -> tuple[Shortfall, ...]:
     """Return the shortfall of ``tested``, if it has one."""
     return (Untested(tested.lack, tested.advice),) if tested.untested else ()
+
+
+def open_questions(choice: FallbackChoice | None) -> tuple[Shortfall, ...]:
+    """Return the shortfall of a check that has allowed a deviation which may be a bug."""
+    lack, _, advice = (choice.open_question if choice else "").partition(": ")
+    return (Shortfall(lack, advice),) if lack else ()
 
 
 MORE = "play more runs (--schedules, --walks)"

@@ -11,6 +11,7 @@ from typing import NoReturn
 from raft_ref.entry import STARTED, find_ours_first
 from raft_ref.entry.github import annotate_failure
 from raft_ref.entry.systems import ELSEWHERE, is_posix
+from raft_ref.files.text import without_credentials
 
 EXIT_USAGE = 2
 EXIT_UNKNOWN = 4
@@ -74,13 +75,13 @@ def _outside_cause(error: Exception) -> str | None:
 
 def report_internal_error(command: str) -> None:
     """Report the exception being handled as a bug of raft-ref, on standard error."""
-    traceback.print_exc()
-    print(
-        f"raft-ref: internal error: this is a bug in raft-ref, not a verdict on what was checked. "
+    report = (
+        f"{traceback.format_exc()}"
+        "raft-ref: internal error: this is a bug in raft-ref, not a verdict on what was checked. "
         f"Please report it with all of the above, the input, and this line: {this_version()}; "
-        f"{command}",
-        file=sys.stderr,
+        f"{command}"
     )
+    print(without_credentials(report), file=sys.stderr)
 
 
 def this_version() -> str:

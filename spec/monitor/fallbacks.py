@@ -28,6 +28,8 @@ FALLBACKS: Fallbacks = tuple(
 )
 """A read at the applied index, or a commit by an outdated request, looks the same where it is a
 bug. So the user must ask for those."""
+_CONDITIONAL: Fallbacks = tuple(each for each in DEVIATIONS.values() if each.answers_from_applied)
+"""Safe only on a condition that no check can confirm."""
 
 
 def fallbacks_for(given: Profile | None) -> Fallbacks:
@@ -39,6 +41,23 @@ def fallbacks_for(given: Profile | None) -> Fallbacks:
         return ()
     unexplored = tuple(each for each in FALLBACKS if not each.concerns_safety)
     return unexplored if given.deviations else DEFAULT_DEVIATIONS
+
+
+def with_conditional(fallbacks: Fallbacks) -> Fallbacks:
+    """``fallbacks``, for a check that is inconclusive if it has an `open_question`. Such a check
+    need not report a design that may be safe."""
+    return (*fallbacks, *_CONDITIONAL) if fallbacks == FALLBACKS else fallbacks
+
+
+def open_question(start: Profile, reached: Profile) -> str:
+    """What only the user can know, if fallbacks have turned ``start`` into ``reached``."""
+    if {*reached.deviations}.difference(start.deviations).isdisjoint(_CONDITIONAL):
+        return ""
+    return (
+        "a leader answers reads at its applied index, below its commit index: make reads wait "
+        "for the commit index, or, if a write is only ever answered by the server that appended "
+        "it, after applying it, give --profile applied-reads"
+    )
 
 
 class ViolatingRun(NamedTuple):
@@ -143,6 +162,11 @@ class FallbackChoice:
         """The one in force."""
         self._start, self._fallbacks = start, fallbacks
         self._cleared: tuple[ViolatingRun, ...] = ()
+
+    @property
+    def open_question(self) -> str:
+        """The `open_question` of the profile in force."""
+        return open_question(self._start, self.profile)
 
     def clears(self, run: ViolatingRun) -> bool:
         """Put a profile in force that also clears ``run``, if there is one."""

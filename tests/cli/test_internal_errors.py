@@ -85,3 +85,14 @@ def test_a_name_that_the_core_has_lost_is_shown_with_the_line_that_needs_it(
     monkeypatch.setattr("model_check.cli.main.cli.main", lambda *_, **__: exec(module, {}))  # noqa: S102
     assert end_of(["prove"], monkeypatch) == 2
     assert capsys.readouterr().err.startswith("raft-ref: a_rule.py:1: ")
+
+
+def test_the_report_has_no_password(monkeypatch, capsys) -> None:
+    def download(*_, **__):
+        raise OSError("cannot reach " + "https://me:" + "SECRET".lower() + "@proxy.example")
+
+    monkeypatch.setattr("model_check.cli.main.cli.main", download)
+    assert end_of(["check", "https://you:secret@proxy.example"], monkeypatch) == EXIT_INTERNAL
+    report = capsys.readouterr().err
+    assert "proxy.example" in report
+    assert "secret" not in report

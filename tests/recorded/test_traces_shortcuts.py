@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from model_check.cli.main import run
 from raft_ref.features import events_of
 from tests.recorded.test_traces_oddities import judged
 from tests.support.sizes import each_value_once
@@ -23,6 +24,7 @@ from tests.support.trace_lines import (
     showing,
     verdict_on,
 )
+from tests.support.untested import UNTESTED
 
 CLAIMS = {"exact": {}, "threads": {"synchronous": False}, "lossy": {"complete": []}}
 READS = ["read_index", "follower_reads"]
@@ -142,7 +144,9 @@ def test_a_read_index_may_be_passed_on(lines, index, verdict) -> None:
     ("profile", "applied", "is_accused"),
     [("paper", (), True), ("applied-reads", (), False), ("applied-reads", (applies(1),), True)],
 )
-def test_a_read_at_the_applied_index_needs_its_profile(profile, applied, is_accused) -> None:
+def test_a_read_at_the_applied_index_needs_its_profile(
+    profile, applied, is_accused, tmp_path, capsys
+) -> None:
     def acknowledged(**fields):
         return receives("AppendEntriesReply", term=1, success=True, **fields)
 
@@ -157,7 +161,10 @@ def test_a_read_at_the_applied_index_needs_its_profile(profile, applied, is_accu
     ]
     found = verdict_on(encoded([SPARSE | WITH_READS, START, *lines]), profile)
     assert found.verdict == ("violates" if is_accused else "conforms")
-    assert judged(*lines, **WITH_READS)[0] == "READ-INDEX"
+    path = tmp_path / "trace"
+    path.write_bytes(b"".join(encoded([SPARSE | WITH_READS, START, *lines])))
+    assert run(["trace", str(path), UNTESTED]) == (1 if applied else 4)
+    assert ("--profile applied-reads" in " ".join(capsys.readouterr().out.split())) == (not applied)
 
 
 @pytest.mark.parametrize(

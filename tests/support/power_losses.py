@@ -7,7 +7,8 @@ A program has these steps:
 - ``put F PAGE TEXT`` writes at the start of a page, and ``dsync F PAGE TEXT`` does so with O_DSYNC;
 - ``map F PAGE TEXT`` does so through a mapping, and ``msync F PAGE TEXT`` then syncs that page;
 - ``sync F`` syncs a file or a directory, such as ``.``;
-- ``rename F G``, ``link F G``, ``symlink F G``, ``remove F``, ``empty F``, ``mkdir F``, ``rmdir F``;
+- ``rename F G``, ``link F G``, ``symlink F G``;
+- ``remove F``, ``empty F``, ``mkdir F``, ``rmdir F``;
 - ``kill`` kills the process, and starts it again.
 
 An outcome is the texts of the files ``a`` and ``b`` without zeros, joined by a comma. A missing

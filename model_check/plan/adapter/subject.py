@@ -53,6 +53,7 @@ from model_check.stepped.servers.against import compare_finding
 from model_check.stepped.setup import AdapterSetup
 from raft_ref.files.text import printable
 from spec.monitor.checker import RuleChecker
+from spec.monitor.fallbacks import open_question
 from spec.monitor.profiles import REPLACING, Profile
 
 
@@ -87,9 +88,11 @@ class AdapterSubject(DeclaredSubject):
     """
 
     def shortfalls(self) -> Iterator[str]:
-        """Yield the reasons to distrust a pass that the adapter's self-test has found, and those
-        that the adapter gives itself."""
+        """Yield the reasons to distrust a pass that the adapter's self-test has found, those
+        that the adapter gives itself, and the question that a fallback may raise."""
         yield from map(printable, self.init.unconfirmed)
+        if question := open_question(self.given.profile, self.profile):
+            yield question
         if not self._has_old_crash_in_self_test:
             yield from (f"in the self-test, {shortfall}" for shortfall in self.tested.shortfalls)
 

@@ -9,6 +9,7 @@ at least as far. This repeats until the profile stops changing.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from functools import cache, partial
 
 from model_check.kernel.deadline import Deadline
@@ -55,7 +56,7 @@ def judge_with_fallbacks(
             if fault.name in verdict.profile.promised or not _is_hopeless(fault, fallbacks):
                 choice.clears(ViolatingRun(fault.name, partial(is_cleared, fault, verdict), causes))
         if choice.profile == verdict.profile:
-            return verdict
+            return replace(verdict, open_question=choice.open_question)
 
 
 def _is_hopeless(fault: TraceViolation, added: Collection[Deviation]) -> bool:

@@ -32,7 +32,7 @@ from raft_ref import (
 )
 from spec.monitor.checker import atomic_steps
 from spec.monitor.deviations import Deviation
-from spec.monitor.fallbacks import FALLBACKS
+from spec.monitor.fallbacks import FALLBACKS, with_conditional
 from spec.monitor.profiles import PROFILES, Profile
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, observe
@@ -41,7 +41,8 @@ from spec.rules.vote import vote_once, vote_requested, vote_self
 MAX_REFUSALS = 1024
 """The maximum number of rejected candidate steps that are kept for one server."""
 
-_WEAKENED = frozenset(each.rule.id for each in FALLBACKS)
+_POSSIBLE = with_conditional(FALLBACKS)
+_WEAKENED = frozenset(each.rule.id for each in _POSSIBLE)
 _OF_VOTES = frozenset(each for each in FALLBACKS if each.rule in (vote_once, vote_requested))
 
 
@@ -64,7 +65,7 @@ class Refusals:
         shows."""
         while self._unexamined:
             way = self._unexamined.pop()
-            others = (each for each in FALLBACKS if each not in self._tolerating)
+            others = (each for each in _POSSIBLE if each not in self._tolerating)
             self._tolerating |= {each for each in others if _may_tolerate(each, way)}
         if self.may_hide_votes and _shows_vote(step):
             return self._tolerating | _OF_VOTES

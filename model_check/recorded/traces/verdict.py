@@ -78,6 +78,8 @@ class TraceVerdict:
     """The milestones that the checked steps show."""
     adequacy: Adequacy = field(default_factory=Adequacy)
     """The main properties that had no chance to fail; see `with_adequacy`."""
+    open_question: str = ""
+    """What the user must confirm, if a fallback that was enabled may be a bug."""
 
     def with_adequacy(self, allowed: Collection[str] = ()) -> TraceVerdict:
         """Return this verdict on the steps as one on the servers, which conform only if the trace
@@ -104,7 +106,7 @@ class TraceVerdict:
             return f"at {first.step.place}: {first.name} may be broken: {first.explanation}"
         if self.inconclusive is not None:
             return f"at {self.inconclusive.step.place}: {self.inconclusive.reason}"
-        return self.trace.reading.doubt or self.adequacy.lack or None
+        return self.trace.reading.doubt or self.open_question or self.adequacy.lack or None
 
     @property
     def verdict(self) -> TraceJudgement:

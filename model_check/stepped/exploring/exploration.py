@@ -38,7 +38,7 @@ from model_check.stepped.confirming.finding import Finding, first_rule_violation
 from model_check.stepped.confirming.promises import PromiseKept, promise_finding
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
-from model_check.stepped.coverage import Shortfall, exploration_shortfalls, untested
+from model_check.stepped.coverage import Shortfall, exploration_shortfalls, open_questions, untested
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.learnt_node import LearntNode
@@ -104,7 +104,8 @@ class Conformance(AdapterResult):
             has_default_terms=setup.has_default_terms,
             unjudged=self.unjudged,
         )
-        return exploration_shortfalls(reached, self.hidden) or untested(tested)
+        found = exploration_shortfalls(reached, self.hidden) or untested(tested)
+        return *open_questions(setup.fallbacks), *found
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:

@@ -31,7 +31,7 @@ from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, verdict_on
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import AdapterResult
-from model_check.stepped.coverage import Coverage, Shortfall, play_shortfalls
+from model_check.stepped.coverage import Coverage, Shortfall, open_questions, play_shortfalls
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.recording import RecordingDriver
@@ -77,7 +77,8 @@ class Campaign(AdapterResult):
         if self.findings or self.unconfirmed is not None:
             return ()
         setup = self.setup
-        return play_shortfalls(self.progress, self.hidden, setup.space, setup.allow_untested)
+        found = play_shortfalls(self.progress, self.hidden, setup.space, setup.allow_untested)
+        return *open_questions(setup.fallbacks), *found
 
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:
