@@ -12,6 +12,7 @@ can be saved, which `replay_file` repeats, and made without faults, which `self_
 
 from __future__ import annotations
 
+import json
 import shlex
 import shutil
 from collections.abc import Iterator, Sequence
@@ -41,6 +42,7 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.cause import Cause, numbered
+from model_check.findings.conditions import LOST_WRITE
 from model_check.findings.controls import why_inconclusive
 from model_check.findings.known import known_text, unknown_first
 from model_check.findings.location import CauseLocation
@@ -75,8 +77,9 @@ from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
 
 _CALM, _CONTROLS = "making runs without faults", "making control runs"
-_WORLD_UNUSUAL = frozenset({"lost write"})
-"""Many Rafts sync nothing. All that follows the loss of unsynced data is then one cause."""
+_WORLD_UNUSUAL = frozenset({LOST_WRITE})
+"""The loss of unsynced data shows as almost any violation, as a race does."""
+_MOST_UPDATES = 8
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -156,10 +159,11 @@ class ThreadedCheck:
             may_end_early=options.baseline.extend is None,
             workers=options.plan.local_workers,
             stop_at_first=options.plan.stop_at_first,
-            baseline=options.baseline.entries,
             known=signatures_of(self.target.known_bugs),
             keep=options.recordings,
         )
+        entries = tuple(self._with_files(entry, search) for entry in options.baseline.entries)
+        search = replace(search, baseline=entries)
         if base:
             old = replace(harness, command=tuple(base.command))
             unshared = unshared_functions(self.target.package, harness.program, old.program)
@@ -333,10 +337,27 @@ class ThreadedCheck:
         causes.sort(key=lambda cause: (unknown_first(cause.known), bool(cause.candidates)))
         return replace(result, causes=numbered(causes))
 
-    def _with_baseline_updated(self, result: ThreadedResult) -> ThreadedResult:
+    def _with_files(self, entry: Signature, search: ThreadedSearch) -> Signature:
+        """Return ``entry`` with the files whose loss it accepts. If it names none, these are the
+        files that the first run with its own violation needs."""
+        if entry.files or LOST_WRITE not in entry.needs or not search.harness.is_world:
+            return entry
+        wanted = replace(entry, needs=frozenset())
+        first = replace(search, wanted=(wanted,), stop_at_first=True, keep=self.session.scratch())
+        with self.observer.status("finding the files of a baseline's entry") as update:
+            causes = search_runs(first, self.options.deadline(), update).causes
+        files = causes[0].worst.needed_files if causes else frozenset()
+        if files:
+            self.observer.say(
+                f"the baseline's entry {entry} accepts the loss of these files only; to save "
+                f"this search, add: files = {json.dumps(sorted(files))}"
+            )
+        return replace(entry, files=files)
+
+    def _with_baseline_updated(self, result: ThreadedResult, updates: int = 1) -> ThreadedResult:
         """If the user has asked for it, add the causes to the baseline, and return ``result`` with
-        them accepted. A baseline changes no run, so no run is made again."""
-        if (extend := self.options.baseline.extend) is None:
+        them accepted. Only an entry with files changes the runs, which are then made again."""
+        if (extend := self.options.baseline.extend) is None or updates > _MOST_UPDATES:
             return result
         search, groups = (
             result.search,
@@ -345,7 +366,8 @@ class ThreadedCheck:
         added: list[NewEntry] = []
         for group in groups:
             entry = group.baseline_entry(result.run_counts)
-            is_covered = any(accepts(new.signature, entry, search.unusual) for new in added)
+            earlier = (new.signature for new in added if new.signature.files >= entry.files)
+            is_covered = any(accepts(other, entry, search.unusual) for other in earlier)
             if group.exceeded or not is_covered:
                 added.append(NewEntry(entry, (f"For example: {group.finding.summary}.",)))
         if (baseline := extend(added)) is None:
@@ -355,12 +377,17 @@ class ThreadedCheck:
                 shutil.rmtree(folder)
         if added:
             self.observer.say(f"added {len(added)} to {self.options.baseline.path}")
-        return replace(result, causes=(), search=replace(search, baseline=baseline))
+        # The earlier entries keep the files that `_with_files` has found for them.
+        search = replace(search, baseline=(*search.baseline, *baseline[len(search.baseline) :]))
+        if any(new.signature.files for new in added) and not self.options.deadline().ended:
+            return self._with_baseline_updated(self._named_result(search), updates + 1)
+        return replace(result, causes=(), search=search)
 
     def _outcome(self, result: ThreadedResult) -> ThreadedOutcome:
         """Return the outcome for ``result``. A cause outweighs an incomplete search, unless it
         may be old."""
-        search, before = result.search, self.options.baseline.entries
+        search = result.search
+        before = search.baseline[: len(self.options.baseline.entries)]
         reasons = [*map(search.harness.worded, result.inconclusive_reasons)]
         verdict: CheckVerdict = "inconclusive" if reasons else "conforms"
         is_complete = result.runs == search.runs

@@ -79,6 +79,7 @@ class _Entry(msgspec.Struct, forbid_unknown_fields=True):
     key: str | None = None
     detail: str | None = None
     max_rate: Annotated[float, msgspec.Meta(gt=0, le=1)] = 1
+    files: list[str] = []
     comment: str = ""
 
 
@@ -132,8 +133,15 @@ def signature_in(table: dict[str, object], conditions: Collection[str]) -> Signa
     _require_known("condition", general, (*_NEEDS, *conditions))
     _require_known("field of a step", entry.step, OF_STEPS)
     step = frozenset((name, value) for name, values in entry.step.items() for value in values)
-    needs, detail = frozenset(entry.needs), entry.detail or ""
-    return Signature(entry.violates, key, needs, step, entry.max_rate, detail)
+    return Signature(
+        entry.violates,
+        key,
+        frozenset(entry.needs),
+        step,
+        entry.max_rate,
+        files=frozenset(entry.files),
+        detail=entry.detail or "",
+    )
 
 
 def _require_known(what: str, names: Iterable[str], known: tuple[str, ...]) -> None:
@@ -179,7 +187,10 @@ def extend_baseline(
 
 def _is_listed(entry: Signature, known: Baseline) -> bool:
     """Return whether a ``known`` entry already accepts everything that ``entry`` accepts."""
-    return any(listed.covers(entry) and listed.max_rate >= entry.max_rate for listed in known)
+    return any(
+        listed.covers(entry) and listed.max_rate >= entry.max_rate and listed.files >= entry.files
+        for listed in known
+    )
 
 
 def _require_extended(draft: Path, path: Path, conditions: Collection[str]) -> None:
@@ -221,6 +232,7 @@ def _entry_text(entry: NewEntry) -> str:
         f"detail = {_toml_value(signature.detail)}",
         f"step = {{{fields}}}",
         f"needs = {_toml_value(sorted(signature.needs))}",
+        *([f"files = {_toml_value(sorted(signature.files))}"] if signature.files else []),
         *([f"max_rate = {signature.max_rate}"] if signature.max_rate < 1 else []),
     )
     return "\n".join(lines) + "\n"

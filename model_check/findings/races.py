@@ -9,7 +9,8 @@ An entry with an unusual condition accepts every finding that follows the condit
 finding is more severe than the entry. For example, an entry for a falling term after a concurrent
 heartbeat also accepts two leaders after such a heartbeat, but an entry for a lack of progress does
 not. Most runs never meet a given unusual condition, so these runs still show the bugs that the
-entry hides.
+entry hides. That is not true of the loss of unsynced data, so an experiment must confirm such an
+entry: see `model_check.recorded.threaded.accepted_losses`.
 """
 
 from __future__ import annotations
@@ -17,12 +18,15 @@ from __future__ import annotations
 from dataclasses import replace
 
 from model_check.compat.files.harness_keys import is_successor
+from model_check.findings.conditions import LOST_WRITE
 from model_check.findings.severity import severity_class
 from model_check.findings.signature import Signature
 
 
 def accepts(entry: Signature, found: Signature, unusual: frozenset[str]) -> bool:
     """Return whether ``entry`` accepts the finding, given the target's ``unusual`` conditions."""
+    if LOST_WRITE in entry.needs and found.spared is not None and entry.files <= found.spared:
+        return False
     follows_the_race = bool(entry.needs & unusual) and entry.needs <= found.needs
     # A lower class is more severe.
     is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)

@@ -77,6 +77,11 @@ class Signature:
     max_rate: float = 1
     """The greatest share of all runs in which an entry accepts its finding. It applies only to a
     library that runs on its own threads."""
+    files: frozenset[str] = frozenset()
+    """The kinds of files whose unsynced data an entry allows a crash to take. It applies only to a
+    Raft that runs in the world."""
+    spared: frozenset[str] | None = field(default=None, compare=False)
+    """The `files` of a baseline, if the violation has shown although no crash took their data."""
     detail: str = field(default="", compare=False)
     """The meaning of the key in words, for readers. It is never compared."""
     ends_process: bool = field(default=False, compare=False)

@@ -24,6 +24,7 @@ from operator import or_
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
+from model_check.findings.conditions import LOST_WRITE
 from model_check.findings.consequence import (
     CONSEQUENCES,
     SAFETY_VIOLATIONS,
@@ -88,6 +89,13 @@ class FindingGroup:
         return frozenset(loss.form for loss in self.lost_files or ())
 
     @property
+    def needed_files(self) -> frozenset[str]:
+        """`lost_forms`, or all that the example has lost if it was not shortened that far."""
+        if self.run.world is None or LOST_WRITE not in self.needs:
+            return frozenset()
+        return self.lost_forms or frozenset(loss.form for loss in self.run.world.losses)
+
+    @property
     def runs(self) -> int:
         """The number of runs with such a finding."""
         return self.run_bits.bit_count()
@@ -133,8 +141,11 @@ class FindingGroup:
         return f"{finding.rule} ({mark})" if mark else finding.rule
 
     def baseline_entry(self, counts: RunCounts) -> Signature:
-        """Return `signature`, with a maximum rate that follows from the runs that it accepts."""
+        """Return `signature`, with the files whose loss it needs, or else with a maximum rate that
+        follows from the runs that it accepts."""
         entry, unusual = self.signature, self.run.unusual
+        if self.needed_files:
+            return replace(entry, files=self.needed_files)
         seen = sum(
             count
             for findings, count in counts.items()

@@ -17,6 +17,7 @@ from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.recorded.runner.series import results_in_order
+from model_check.recorded.threaded.accepted_losses import without_accepted_losses
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import Harness
@@ -140,7 +141,9 @@ class Runner:
             chain_of_seeds = with_disk_faults(chain_of_seeds)
         haste = HASTY if hasty_from else 0
         seeds = (seed | haste for seed in islice(chain_of_seeds, hasty_from, self.search.runs))
-        make = partial(_planned_run, twice=twice, is_calm=self.search.is_calm)
+        make = partial(
+            _planned_run, twice=twice, is_calm=self.search.is_calm, baseline=self.search.baseline
+        )
         runs = self._results(make, ((harness, seed) for seed in seeds), untaken)
         for number, run in enumerate(runs):
             untaken.pop(number, None)
@@ -181,6 +184,7 @@ def _planned_run(
     *,
     twice: frozenset[int],
     is_calm: bool,
+    baseline: Baseline,
 ) -> HarnessRun:
     """Return the checked run of a seed, which is made twice if it is among those seeds."""
     manner = RunManner(is_calm=is_calm, is_repeated=seed & ~HASTY in twice)
@@ -190,7 +194,7 @@ def _planned_run(
         first, run = run, run_and_check(harness, patient, directory, unusual, options, manner)
         if first.world and run.world:
             run = replace(run, world=replace(run.world, cost=first.world.cost + run.world.cost))
-    return run
+    return without_accepted_losses(run, baseline, harness, directory)
 
 
 def findings_of_seed(

@@ -82,7 +82,7 @@ def split_by_losses(
     parts = [it for forms, it in group.by_losses.items() if forms != own]
     others = sorted((it for it in parts if it.run.seed != group.run.seed), key=lambda it: -it.runs)
     for part in others[:_MOST_TRIED] if _is_explained(group) and not group.exceeded else ():
-        if other := shown_by(play(part.run, sparing(part, own)), part):
+        if other := shown_by(play(part.run, sparing(part.run, own)), part):
             *_, other = shorter(other)
             if not _is_explained(other) or other.lost_forms == own:
                 break

@@ -241,9 +241,11 @@ def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
     return None
 
 
-def sparing(group: FindingGroup, forms: Iterable[str]) -> RunSchedule:
-    """Return the example's schedule, in which no crash loses these kinds of files."""
-    (end, items, _), spared = _schedule(group), {"spares": sorted(forms)}
+def sparing(run: HarnessRun, forms: Iterable[str]) -> RunSchedule:
+    """Return the schedule of a run of the world, in which no crash loses these kinds of files."""
+    assert run.world is not None
+    assert run.world.schedule is not None
+    (end, items, _), spared = run.world.schedule, {"spares": sorted(forms)}
     losing = "power", "torn-record"
     return RunSchedule(end, tuple(it | spared if it["kind"] in losing else it for it in items))
 

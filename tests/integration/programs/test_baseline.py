@@ -1,0 +1,47 @@
+"""A baseline's entry accepts the loss of the files that it names, and no other."""
+
+import platform
+import shutil
+from itertools import repeat
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.findings.races import accepts
+from model_check.findings.signature import Signature
+from model_check.recorded.threaded.accepted_losses import without_accepted_losses
+from model_check.recorded.threaded.harness import Harness
+from model_check.recorded.threaded.runs import run_and_check
+from model_check.recorded.threaded.scenes import scene_seeds
+from model_check.targets.projects.build import build_project
+from model_check.targets.projects.file import find_project
+
+pytestmark = pytest.mark.skipif(
+    not shutil.which("go") or platform.machine() != "x86_64", reason="needs go on x86-64"
+)
+
+LOST = frozenset({"lost write"})
+
+
+def test_an_entry_accepts_only_what_the_loss_of_its_files_explains(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert run(["adapter", "new", "--program"]) == 0
+    example = Path("raft-check/example.py")
+    example.write_text(example.read_text().replace("os.fsync(journal.fileno())", ""))
+    build_project(project := find_project(tmp_path), print)
+    harness = Harness(project.command, is_world=True, is_program=True)
+    (work := tmp_path / "runs").mkdir()
+    (blackout,) = scene_seeds(1, repeat(0))
+    made = run_and_check(harness, blackout, work, LOST)
+    (journal,) = {loss.form for loss in made.world.losses}
+
+    def is_accepted(*files):
+        entry = Signature("ClientAnswers", "lost-write", LOST, files=frozenset(files))
+        findings = without_accepted_losses(made, (entry,), harness, work).findings
+        assert findings
+        return all(accepts(entry, it.signature, LOST) for it in findings)
+
+    assert is_accepted(journal)
+    assert not is_accepted("data/vote")
+    assert not is_accepted()
