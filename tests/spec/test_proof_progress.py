@@ -6,8 +6,10 @@ from random import Random
 
 import pytest
 
+from model_check.cli.main import run
 from model_check.proof.progress import runs
-from model_check.proof.progress.prove import LEMMAS
+from model_check.proof.progress.answer import IN_PROSE, OF_MINORITY
+from model_check.proof.progress.prove import LEMMAS, ProgressProof
 from model_check.proof.progress.runs import HEARTBEAT, RunScale, outcomes
 from raft_ref import (
     ElectionTimeout,
@@ -78,3 +80,15 @@ def test_the_argument_cites_exactly_the_lemmas():
     page = (ROOT / "docs/explanation/progress.md").read_text()
     cited = {it for names in re.findall(r"\[(`[^]]+`)\](?!\()", page) for it in names.split(", ")}
     assert cited == {f"`{each.__name__.replace('_', '-')}`" for each in LEMMAS}
+
+
+def test_the_answer_says_what_prose_joins_and_what_it_assumes_of_the_minority(monkeypatch, capsys):
+    monkeypatch.setattr(ProgressProof, "verdict", "proved")
+    monkeypatch.setattr(
+        "model_check.cli.prove_progress.prove_progress",
+        lambda subject, solvers, *_, **__: ProgressProof(subject, solvers),
+    )
+    assert run(["prove", "progress"]) == 0
+    answer = " ".join(capsys.readouterr().out.split())
+    assert IN_PROSE in answer
+    assert OF_MINORITY in answer

@@ -17,11 +17,19 @@ from model_check.stepped.describe import describe_event, describe_log, listed
 from raft_ref import Leader, NodeState
 
 ASSUMPTIONS = (
-    "a majority stays up, and hears no more from the other servers",
+    "a majority stays up",
     "its messages arrive within some time d",
     "leaders send heartbeats every h",
     "election timers run longer than h + d, and then fire",
     "elections begin more than h + 3d apart",
+)
+OF_MINORITY = (
+    "no more of its messages reach the majority, as if it were down or cut off. So a server that "
+    "can send but not receive, and keeps starting elections, is not covered"
+)
+IN_PROSE = (
+    "no solver checks the argument that joins these lemmas on single steps into the theorem, with "
+    "all its timing: docs/explanation/progress.md"
 )
 _THEOREM = "a leader is elected, its followers catch up, and a new command is applied"
 
@@ -46,7 +54,10 @@ def with_progress(safety: ShortAnswer, proof: ProgressProof) -> ShortAnswer:
     """The answer of ``raft-ref prove``, with a row on progress."""
     text = f"{proof.verdict}: {proof.stuck.lack if proof.stuck else _reason(proof)}"
     if proof.verdict == "proved":
-        text = "proved for Figure 2, once timers stop competing"
+        text = (
+            "proved for Figure 2, by lemmas that prose joins, once timers stop competing and the "
+            "minority is silent"
+        )
     others = [each for each in safety.caveats if each != ("not proved", "liveness")]
     return replace(safety, caveats=[("progress", f"{text}; see prove progress"), *others])
 
@@ -88,6 +99,8 @@ def _rows(proof: ProgressProof, lemmas: int) -> Iterator[AnswerRow]:
         features = ", ".join(sorted(proof.features))
         yield "theorem", _THEOREM + f"; for Figure 2, also with {features}" * bool(features)
         yield "assumed", "from some time on: " + "; ".join(ASSUMPTIONS)
+        yield "minority", f"assumed: {OF_MINORITY}"
+        yield "in prose", IN_PROSE
         return
     for lemma in proof.open_lemmas[:lemmas]:
         yield "not proved", f"{lemma.name} ({lemma.case}): {lemma.statement}"

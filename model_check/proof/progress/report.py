@@ -11,7 +11,7 @@ from model_check.present.json.report import Count, Duration, Report, ReportPart
 from model_check.proof.core.prove import CoreVerdict
 from model_check.proof.core.replay import as_python
 from model_check.proof.core.report import CorePart
-from model_check.proof.progress.answer import ASSUMPTIONS
+from model_check.proof.progress.answer import ASSUMPTIONS, IN_PROSE, OF_MINORITY
 from model_check.proof.progress.prove import ProgressProof
 from model_check.proof.progress.runs import StuckRun
 from model_check.proof.solvers import SolverName
@@ -54,6 +54,8 @@ class ProgressPart(ReportPart, frozen=True, kw_only=True):
     """The concrete runs that have met the assumptions, and have made progress."""
     stuck: StuckPart | None
     seconds: Duration
+    in_prose: str | None = None
+    """The part of the proof that no solver checks."""
 
 
 class ProveProgressReport(Report, frozen=True, kw_only=True):
@@ -82,7 +84,8 @@ def progress_part(proof: ProgressProof) -> ProgressPart:
     return ProgressPart(
         verdict=proof.verdict,
         features=sorted(proof.features),
-        assumptions=ASSUMPTIONS,
+        assumptions=(*ASSUMPTIONS, f"of the minority: {OF_MINORITY}"),
+        in_prose=IN_PROSE,
         obstacle=proof.obstacle,
         goals=proof.goals,
         open=lemmas,
