@@ -41,7 +41,7 @@ from functools import cache, wraps
 from importlib import import_module
 from inspect import getmodule, isclass, isfunction, ismodule
 from types import MappingProxyType, ModuleType
-from typing import cast
+from typing import Any, cast
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import Mutant
@@ -143,17 +143,27 @@ def _replacing(name: str, place: str, wanted: str) -> Mutant:
 
 
 @cache  # as an import is: types that the code defines must be the same each time
-def _function(name: str) -> CoreFunction:
-    place, _, function = name.rpartition(":")
+def globals_for(name: str) -> Mapping[str, Any]:
+    """The globals of the module or file that ``MODULE:FUNCTION`` or ``FILE.py:FUNCTION`` names.
+
+    Raises:
+        ValueError: if it cannot be loaded.
+    """
+    place = name.rpartition(":")[0]
     if not place:
         raise ValueError(f"{name!r} must look like MODULE:FUNCTION or FILE.py:FUNCTION")
     if os.getcwd() not in sys.path:
         sys.path.append(os.getcwd())
     try:
-        names = runpy.run_path(place) if place.endswith(".py") else vars(import_module(place))
+        return runpy.run_path(place) if place.endswith(".py") else vars(import_module(place))
     except Exception as error:  # whatever the user's code raises
         raise ValueError(f"{name}: cannot load {place}: {type(error).__name__}: {error}") from None
-    found = names.get(function)
+
+
+@cache
+def _function(name: str) -> CoreFunction:
+    place, _, function = name.rpartition(":")
+    found = globals_for(name).get(function)
     if not callable(found):
         raise ValueError(f"{name}: {place} has no function {function!r}")
     return cast(CoreFunction, found)

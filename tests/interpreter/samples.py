@@ -155,7 +155,7 @@ class Noting(Exception):
     def __init__(self, value):
         SEEN.append(value)
 
-    def __format__(self, _):
+    def __str__(self):
         SEEN.append(0)
 
 
@@ -769,7 +769,7 @@ def reads_a_property_of_a_class(n, xs, ids):
     return bool(Chained.limit)  # here
 
 
-@outside("the attribute limit")
+@outside("the metaclass Computing")
 def reads_a_property_of_a_metaclass(n, xs, ids):
     return Computed.limit  # here
 
@@ -784,7 +784,7 @@ def formats_with_an_effect(n, xs, ids):
     return f"{NOTING}"  # here
 
 
-@outside("the equality of")
+@outside("no plain enumeration")
 def compares_a_member_that_is_a_number(n, xs, ids):
     return n == Level.LOW  # here
 

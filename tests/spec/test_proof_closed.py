@@ -5,10 +5,9 @@
 
 from __future__ import annotations
 
-import sys
 from dataclasses import dataclass, field, make_dataclass, replace
 from functools import wraps
-from textwrap import dedent
+from unittest.mock import patch
 
 import pytest
 
@@ -129,27 +128,6 @@ def test_an_export_that_is_not_proved_is_named(name, value, reason, monkeypatch)
     assert reason in prove_core(CORE, frozenset(), jobs=1).obstacle
 
 
-@pytest.mark.parametrize(
-    ("source", "reason"),
-    [
-        ("import os\nFAST = 'FAST' in os.environ", "mine.py:1 imports os"),
-        ("FAST = not __debug__", "mine.py:1 uses __debug__"),
-        ("FAST = False\ndef hurry():\n    global FAST", "mine.py:3 may change one"),
-        ("HOOKS = []\ndef add(hook):\n    HOOKS.append(hook)", "mine.py:3 may change one"),
-        ("SIZES = {}\ndef put(size):\n    SIZES[0] = size", "mine.py:3 may change one"),
-        ("def put(kind):\n    kind.QUORUM = 1", "mine.py:2 may change one"),
-        ("SIZES = {}\ndef get(own):\n    own[0] = SIZES.get(0)", None),
-    ],
-)
-def test_a_global_that_may_vary_is_named(source, reason, tmp_path, monkeypatch):
-    (tmp_path / "mine.py").write_text(dedent(source), "utf-8")
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr(module_state, "_ROOTS", ("mine",))
-    found = module_state.varying_global()
-    del sys.modules["mine"]
-    assert found is None if reason is None else found.endswith(reason)
-
-
 @pytest.mark.expensive
 def test_a_new_program_gets_the_code_that_was_read():
     assert other_than_imported() is None
@@ -197,13 +175,12 @@ def test_a_feature_that_is_not_proved_must_be_off_by_default(monkeypatch):
     assert unmodelled(EVERY_FEATURE).startswith("members_on_apply is on by default")
 
 
-def test_each_configuration_is_that_of_some_case(monkeypatch):
-    monkeypatch.delitem(NEEDS, "auto_leave")
-    _, with_changes = initial_cases(EVERY_FEATURE)
-    assert (
-        prove_case(with_changes, CORE).open_goals[0].name
-        == "auto_leave and members_on_apply need changes"
-    )
+def test_each_configuration_is_that_of_some_case():
+    with patch.dict(NEEDS):  # which, unlike monkeypatch, restores the order of the keys
+        del NEEDS["auto_leave"]
+        _, with_changes = initial_cases(EVERY_FEATURE)
+        first, *_ = prove_case(with_changes, CORE).open_goals
+    assert first.name == "auto_leave and members_on_apply need changes"
 
 
 # --- features ------------------------------------------------------------------------------------

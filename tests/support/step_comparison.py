@@ -19,6 +19,7 @@ from model_check.proof.core.goals import CaseGoals, CoreGoal
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.path_questions import call_of
 from model_check.proof.core.queries import FIRST_EFFORT, FURTHER_EFFORTS, GoalQueries
+from model_check.proof.core.random_steps import ALL_FEATURES, random_steps
 from model_check.proof.core.scope import cases_of, cases_with_changes, without_changes
 from model_check.proof.core.side_cases import SideCase, contract_case, disk_cases
 from model_check.proof.core.stages import HEAD, STAGES
@@ -28,7 +29,6 @@ from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.interpreter.terms import ZERO
 from raft_ref import ApplyTurn, MalformedEvent, Receive, Restart, Send, Transition, disk
 from tests.support.compiled_terms import CompiledTerms
-from tests.support.core_steps import ALL_FEATURES, random_steps
 
 CORE = Path(raft_ref.__file__).parent
 FIXED = without_changes(ALL_FEATURES)

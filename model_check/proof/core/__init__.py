@@ -7,7 +7,9 @@ that nothing but `MalformedEvent` is raised.
 
 - `subject` says which code is proved, and `scope` for which features.
 - `declarations`, `module_state` and `fresh_import` refuse a core that has more than the proof
-  models. `effects` shows that each feature does something.
+  models. `module_state` reads a module through `module_names`, by the lists of `allowed_names`,
+  and `watched_import` looks at what its import computes. `effects` shows that each feature does
+  something.
 - `shapes` makes arbitrary inputs from the core's types, and checks results against them.
 - `cases` interprets the step. `views` reads its states, without the core's methods.
 - `translation` gives the formulas of `spec.proof` their meaning in such a step, and `evidence`
@@ -22,6 +24,8 @@ that nothing but `MalformedEvent` is raised.
   `spec.proof.leases`.
 - `disks` reduces the asynchronous disk of `raft_ref.disk` to a synchronous one. `side_cases` lists
   all cases that are no steps.
+- `cross_check` compares the formulas of each case with Python, through `calls`, on the
+  `real_steps` that are chosen from `random_steps`.
 - `queries` asks a solver, `case_proofs` settles one case, and `prove` goes through all.
 
 None of the rest is trusted for a proof:
@@ -31,6 +35,6 @@ None of the rest is trusted for a proof:
   under the real monitor, with `monitor_methods`. Where that fails, `random_runs` tries small
   clusters, and `backlogs` a disk that stalls.
 - `paths` lists every path of the cases in `path_questions`, `witnesses` finds inputs that take it,
-  and `vectors` writes these as test vectors. `calls` compares an interpreted call with Python.
+  and `vectors` writes these as test vectors.
 - `report` and `text` give the results as JSON, and for a terminal.
 """

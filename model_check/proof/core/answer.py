@@ -19,6 +19,7 @@ from model_check.proof.core.text import (
     goal_rows,
     open_goals,
     open_row,
+    refusal_rows,
     script_text,
     unknown_advice,
 )
@@ -50,7 +51,7 @@ def core_answer(proof: CoreProof) -> ShortAnswer:
         )
     unproved = [("not proved", each.name) for each in proof.received if each.verdict != "proved"]
     found = open_goals(proof)
-    rows = [*goal_rows(*found[0])] if found else []
+    rows = [*goal_rows(*found[0])] if found else [*refusal_rows(proof)]
     caveats = [(*open_row(case, it), f"a goal of the kind {it.kind}") for case, it in found[1:]]
     advice = unknown_advice(proof) or "the details show each open goal with its source line"
     if not any(goal.kind == "subset" for _, goal in found):  # else time would not help

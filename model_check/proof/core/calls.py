@@ -1,13 +1,12 @@
-"""Compares the interpreter's result for a call with Python's own, to test the interpreter.
-
-No proof depends on this module.
-"""
+"""Compares the interpreter's result for a call with Python's own."""
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from random import Random
 from typing import Any, TypeAlias
 
 from model_check.proof.core.shapes import BEFORE_ENTRIES
@@ -15,20 +14,27 @@ from model_check.proof.interpreter.binders import subterms
 from model_check.proof.interpreter.concrete import ConcreteValues
 from model_check.proof.interpreter.evaluation import Valuation
 from model_check.proof.interpreter.machine import SymbolicMachine
+from model_check.proof.interpreter.objects import ORDER
 from model_check.proof.interpreter.sequences import as_dict
 from model_check.proof.interpreter.terms import SERVERS, TRUE, Sym, SymFunction, conjuncts
 from model_check.proof.interpreter.values import (
     TEXT_LENGTH,
+    SequencePart,
     Stretch,
     SymObject,
     SymSequence,
     SymSet,
     SymText,
     SymValue,
+    children,
     number_of,
     options_of,
     text_of,
 )
+from raft_ref import MalformedEvent
+
+_REFUSED = object()
+_ORDERS, _SMALL = 12, 24
 
 _Put: TypeAlias = Callable[[Sym, tuple[int, ...], object], None]
 
@@ -48,19 +54,72 @@ class InterpretedCall:
     """The same code, on concrete arguments in place of ``inputs``."""
     returns: Sym = TRUE
 
+    def takes(self, arguments: Sequence[object]) -> bool:
+        """Whether the ``inputs`` can stand for these ``arguments``."""
+        try:
+            values = ConcreteValues(valuation_of(self.inputs, arguments))
+            return [*map(values.of, self.inputs)] == [*arguments]
+        except (AttributeError, StopIteration, TypeError, ValueError):  # they have other types
+            return False
+
     def agrees(self, arguments: Sequence[object]) -> bool:
-        """Whether the interpreter's result for these ``arguments`` equals Python's result."""
-        valuation = valuation_of(self.inputs, arguments)
-        return bool(valuation.value(self.returns)) and (
-            ConcreteValues(valuation).of(self.result) == self.real(*arguments)
-        )
+        """Whether the formulas allow what Python does with these ``arguments``."""
+        if (expected := self._outcome(valuation_of(self.inputs, arguments))) is _REFUSED:
+            return True
+        try:
+            real = self.real(*arguments)
+        except MalformedEvent:
+            real = MalformedEvent.__name__
+        except Exception as error:
+            real = type(error).__name__
+        if expected == real:
+            return True
+        # A set may have other numbers than those of servers, and formulas leave its order open.
+        numbers = self._near_numbers(arguments)
+        outcomes = [
+            self._outcome(valuation_of(self.inputs, arguments, numbers, order))
+            for order in range(_ORDERS)
+        ]
+        return real in outcomes or any(each != outcomes[0] for each in outcomes)
+
+    def _outcome(self, valuation: Valuation) -> object:
+        """The result, the name of an exception, or `_REFUSED`."""
+        for each in self.machine.mishaps:
+            if valuation.value(each.when):
+                return _REFUSED if each.is_refusal else each.what
+        if not valuation.value(self.returns):
+            return MalformedEvent.__name__
+        try:
+            return ConcreteValues(valuation).of(self.result)
+        except ValueError as error:  # a constructor refuses what the formulas have made
+            return str(error)
+
+    def _near_numbers(self, arguments: Sequence[object]) -> set[int]:
+        conditions = [each.condition for each in self.machine.branches]
+        terms = subterms([*conditions, *_terms_in(self.result)], lambda _: True)
+        constants = [each.data for each in terms if each.op == "number"]
+        constants += (each.data[0] for each in terms if each.op == "sum")
+        known = {*map(abs, constants), *map(int, re.findall(r"-?\d+", repr(arguments)))}
+        return {*range(_SMALL), *(each + step for each in known for step in (-1, 0, 1))}
 
 
-def valuation_of(inputs: Sequence[SymValue], arguments: Sequence[object]) -> Valuation:
+def _terms_in(value: SymValue | SequencePart) -> Iterator[Sym]:
+    if isinstance(value, Sym):
+        yield value
+    for each in children(value):
+        yield from _terms_in(each)
+
+
+def valuation_of(
+    inputs: Sequence[SymValue],
+    arguments: Sequence[object],
+    members: Iterable[int] = (),
+    order: int = 0,
+) -> Valuation:
     """Return the value of each unknown of ``inputs`` in concrete ``arguments``; other unknowns are
-    0."""
+    0. Sets may have further ``members``. Their elements ascend, unless ``order`` seeds another."""
     tables: dict[SymFunction, dict[tuple[int, ...], int]] = defaultdict(dict)
-    servers = set()
+    servers = set(members)
 
     def put(unknown: Sym, keys: tuple[int, ...], value: Any) -> None:
         tables[unknown.data][keys] = number_of(value) if isinstance(value, str) else value
@@ -70,6 +129,8 @@ def valuation_of(inputs: Sequence[SymValue], arguments: Sequence[object]) -> Val
     def read(function: SymFunction, keys: tuple[int, ...]) -> int:
         if function is TEXT_LENGTH:
             return len(text_of(keys[0]) or "")
+        if order and function.name.endswith(f" {ORDER}"):
+            return Random(f"{order} {function.name} {keys}").getrandbits(32)  # noqa: S311
         return tables[function].get(keys, 0)
 
     for value, thing in zip(inputs, arguments, strict=True):

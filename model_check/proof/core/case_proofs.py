@@ -12,19 +12,22 @@ from itertools import chain, islice
 from time import monotonic
 from typing import NamedTuple, TypeAlias
 
-from model_check.proof.core.cases import interpreted
+from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.cross_check import CrossCheck, cross_checked
 from model_check.proof.core.goals import CaseGoals, CoreGoal, GoalKind
 from model_check.proof.core.models import StepInputs
+from model_check.proof.core.path_questions import call_of
 from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_trivial
 from model_check.proof.core.random_runs import breach_in_cluster
+from model_check.proof.core.real_steps import covering_steps
 from model_check.proof.core.refutation import refute, tested
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import FURTHER_READS, ProofCase, has_changes
 from model_check.proof.core.side_cases import SideCase, contract_case
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
 from model_check.proof.interpreter.machine import SourceLine
-from model_check.proof.interpreter.terms import ZERO
+from model_check.proof.interpreter.terms import ZERO, Sym
 from model_check.proof.solvers import SolverName, missing
 
 MOST_REFUTATIONS = 6
@@ -60,6 +63,8 @@ class CaseResult:
     """The functions that were interpreted."""
     is_with_changes: bool = False
     """Whether the case is needed only if the members can change."""
+    compared: int = 0
+    """The number of calls in which the formulas have agreed with real Python."""
 
 
 class Figure2Case(NamedTuple):
@@ -106,6 +111,8 @@ def prove_case(
             queries = GoalQueries(solver, seed, step.config.id, persists=_is_large(case))
             open_goals, breach = _settled(subject, goals, queries, every)
             count += queries.count
+    check = CrossCheck(0) if open_goals else _cross_check(subject, step, seed)
+    open_goals += _differences(check, solvers[0], is_step=True)
     asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)
     functions = names_of(step.machine.called)
     return CaseResult(
@@ -118,7 +125,24 @@ def prove_case(
         breach,
         functions,
         bool(case.stage),
+        check.compared,
     )
+
+
+def _cross_check(subject: ProofSubject, step: InterpretedCase, seed: int) -> CrossCheck:
+    def assumed() -> Sym:
+        return CaseGoals(step, is_exact=True).of_types.assumed
+
+    steps = covering_steps(subject, step.case.features, seed).get(step.case, ())
+    with subject.in_force() as function:
+        return cross_checked(call_of(step, function), assumed, steps)
+
+
+def _differences(check: CrossCheck, solver: SolverName, *, is_step: bool) -> list[OpenGoal]:
+    if check.difference is None:
+        return []
+    example = StepInputs(*check.difference[:3]) if is_step else None
+    return [OpenGoal("comparison", "the formulas give Python's result", None, solver, example)]
 
 
 def _is_large(case: ProofCase) -> bool:
@@ -193,7 +217,7 @@ def _prove_side_case(
     *,
     only_if_mutated: bool = False,
 ) -> CaseResult | None:
-    start, (goals, called, _) = monotonic(), case.goals(subject, case.features)
+    start, (goals, called, call) = monotonic(), case.goals(subject, case.features)
     if only_if_mutated and called.isdisjoint(subject.replacements):
         return None
     queries = [GoalQueries(each, seed, ZERO, persists=True) for each in solvers]
@@ -203,6 +227,11 @@ def _prove_side_case(
         for it in own.open_goals(own.open_batches(goals))
     )
     first, asked = tuple(islice(found, 1)), sum(not is_trivial(each) for each in goals)
+    check = CrossCheck(0)
+    if call is not None and not first:
+        with subject.in_force():
+            check = cross_checked(call, lambda: goals[-1].assumed, (), is_small=True)
+        first = tuple(_differences(check, solvers[0], is_step=False))
     count, seconds = sum(it.count for it in queries), round(monotonic() - start, 3)
     return CaseResult(
         case.name,
@@ -214,6 +243,7 @@ def _prove_side_case(
         None,
         names_of(called),
         case.is_with_changes,
+        check.compared,
     )
 
 

@@ -18,7 +18,8 @@ from model_check.proof.core.scope import (
     has_default,
     without_changes,
 )
-from model_check.proof.interpreter.classes import has_plain_fields, is_generated, overrides
+from model_check.proof.interpreter.classes import class_refusal, overrides
+from model_check.proof.interpreter.generated import is_generated
 from raft_ref import config, disk, events, messages, schema, types, wellformed
 from raft_ref.schema import Shape, fields_of, members_of
 from spec.proof.vocabulary import KINDS
@@ -120,8 +121,8 @@ def _of_classes(declared: list[type]) -> Iterator[str]:
         is_usual = is_generated(kind, "__eq__") and not overrides(kind, "__ne__")
         if not (is_usual and all(each.compare for each in fields(kind))):
             yield f"the proof compares values field by field, and == of {name} does not"
-        if not has_plain_fields(kind):
-            yield f"the proof reads fields as they are stored, and {name} computes them"
+        if refusal := class_refusal(kind):
+            yield f"the prover cannot read {refusal}"
         for base in (each for each in kind.__mro__[1:] if each in declared):
             yield f"the proof tells {name} from {base.__name__}, and isinstance does not"
         for field in sorted(own ^ {*_CLOSED[kind].split()}) if kind in _CLOSED else ():

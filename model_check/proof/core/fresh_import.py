@@ -1,21 +1,54 @@
 """The check that a new program gets the same core as this process has.
 
 `raft_ref` imports its exports when they are first used. So the code might depend on what else is
-imported, or in which order. This file also runs as that new program, and therefore imports nothing
-of the project at its top.
+imported, or in which order. A user's constants might also depend on the hashes of texts, on
+addresses, or on ``python -O``. This file also runs as that new program, and therefore imports
+nothing of the project at its top.
 """
 
 from __future__ import annotations
 
 import json
+import os
+import runpy
 import subprocess
 import sys
-from collections.abc import Iterable
-from dataclasses import is_dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from functools import partial
 from importlib import import_module
 from pathlib import Path
-from types import FunctionType
+from types import FunctionType, ModuleType
 from typing import Any
+
+_HASH_SEEDS = range(1, 5)
+
+
+def other_than_loaded(own: Sequence[tuple[str, Mapping[str, Any]]]) -> str | None:
+    """A global that has another value in a new program, among those of the user's ``own`` modules
+    or files; None if there is none."""
+    ours = [_globals(namespace) for _, namespace in own]
+    for seed in _HASH_SEEDS if own else ():
+        request = json.dumps([sys.path, [place for place, _ in own]])
+        command = [sys.executable, "-P", *["-OO"] * (seed == 1), __file__, "--own", request]
+        environment = {**os.environ, "PYTHONHASHSEED": str(seed)}
+        ended = subprocess.run(  # noqa: S603
+            command, capture_output=True, text=True, check=False, env=environment
+        )
+        if ended.returncode:
+            return f"a new program cannot load it: {ended.stderr.strip().splitlines()[-1:]}"
+        theirs = json.loads(ended.stdout.splitlines()[-1])
+        for (place, _), one, other in zip(own, ours, theirs, strict=True):
+            if name := next((it for it in one | other if one.get(it) != other.get(it)), None):
+                return f"in a new program, {name} of {place} has another value: write it out"
+    return None
+
+
+def _globals(namespace: Mapping[str, Any]) -> dict[str, Any]:
+    """Submodules are left out, since a package has those that anybody has imported."""
+    own = ((name, it) for name, it in namespace.items() if not isinstance(it, ModuleType))
+    return {name: _described(it) for name, it in own if not name.startswith("__")}
 
 
 def other_than_imported() -> str | None:
@@ -80,19 +113,43 @@ def _described(value: Any, outer: tuple[int, ...] = ()) -> Any:
     if isinstance(value, property | classmethod | staticmethod):
         return inner(value.fget if isinstance(value, property) else value.__func__)
     if isinstance(value, type):
-        members = vars(value).items() if value.__module__.startswith("raft_ref") else ()
+        is_standard = value.__module__.partition(".")[0] in sys.stdlib_module_names
+        members = () if is_standard else vars(value).items()
         own = {name: it for name, it in members if callable(it) or not name.startswith("__")}
         return [value.__qualname__, *inner(own)]
-    if isinstance(value, dict):
-        return sorted(inner(*value.items()), key=repr)
-    if isinstance(value, list | tuple):
-        return inner(*value)
     if isinstance(value, set | frozenset):
-        return sorted(map(repr, value))
-    is_plain = value is None or isinstance(value, int | str) or is_dataclass(value)
+        return sorted(inner(*value), key=repr)
+    if (parts := _parts(value)) is not None:
+        return inner(*parts)
+    if type(value) is int:
+        return hex(value)  # which, unlike `repr`, takes any number of digits
+    is_plain = value is None or isinstance(value, int | str)
     return repr(value) if is_plain else getattr(value, "__name__", type(value).__name__)
 
 
-if __name__ == "__main__":
+def _parts(value: Any) -> Iterable[object] | None:
+    """The values within a value; None if it has none."""
+    if isinstance(value, partial):
+        return value.func, value.args, value.keywords
+    if isinstance(value, Enum):
+        return value.name, value.value
+    if is_dataclass(value):
+        return type(value).__qualname__, *(getattr(value, it.name, None) for it in fields(value))
+    if isinstance(value, dict):
+        return value.items()
+    return value if isinstance(value, list | tuple) else None
+
+
+def _own_program(path: list[str], places: list[str]) -> list[dict[str, Any]]:
+    sys.path[:] = path
+    loaded = (
+        runpy.run_path(it) if it.endswith(".py") else vars(import_module(it)) for it in places
+    )
+    return [*map(_globals, [*loaded])]
+
+
+if __name__ == "__main__" and sys.argv[1] == "--own":
+    sys.stdout.write("\n" + json.dumps(_own_program(*json.loads(sys.argv[2]))))
+elif __name__ == "__main__":
     sys.path.insert(0, sys.argv[1])
     sys.stdout.write(json.dumps(_new_program()))

@@ -88,7 +88,7 @@ from spec.proof.state import PRE
 from spec.proof.step import ANY_STEP
 from spec.proof.vocabulary import ASSUMPTIONS
 
-GoalKind: TypeAlias = Literal["rule", "invariant", "contract", "exception", "subset"]
+GoalKind: TypeAlias = Literal["rule", "invariant", "contract", "exception", "subset", "comparison"]
 
 _DEFINITIONS = ("discarded-are-kept", "definitions", "first-unwritten")
 """The hypotheses of a step that only define ghost variables, and constants like `first_removed`."""

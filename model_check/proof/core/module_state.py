@@ -1,97 +1,364 @@
-"""The check that the core's globals are the same in every process, and at every step.
+"""The check that the globals of the code under proof are the same in every process and every step.
 
 The interpreter reads a global as it is now. That says nothing of a setting that a module takes from
-its environment when it is imported, or that a function changes later.
+its environment, or that is changed later. So the whole source of each module is checked, and of all
+that it imports. It may only define things, from the `allowed_names`. It may neither assign to an
+attribute nor pass a module on, and it may only read its lists, sets and dicts. A user's modules
+must also pass `watched_import`.
 """
 
 from __future__ import annotations
 
 import ast
-import inspect
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import field
+from functools import cache
 from importlib import import_module
-from importlib.util import find_spec, resolve_name
+from itertools import chain
 from types import ModuleType
+from typing import Any, NamedTuple, TypeAlias
+
+from model_check.proof.core import allowed_names as allowed
+from model_check.proof.core.module_names import (
+    Definition,
+    LoadedModule,
+    Meaning,
+    ModuleNames,
+    UnknownModule,
+    is_of_python,
+    is_only_a_folder,
+    names_of,
+    origin_of,
+)
+from model_check.proof.core.watched_import import refused_value
+from model_check.proof.interpreter.classes import SPECIAL_METHODS
+from model_check.proof.interpreter.machine import SourceLine
+from model_check.proof.interpreter.source import bound_by
 
 _ROOTS = ("raft_ref", "raft_ref.node", "raft_ref.figure_2", "raft_ref.disk")
-_PURE = frozenset(
-    {"__future__", "abc", "bisect", "collections", "contextlib", "copy", "dataclasses", "enum"}
-    | {"functools", "heapq", "itertools", "math", "operator", "statistics", "types", "typing"}
+_DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Assign, ast.AnnAssign, ast.Pass)
+_AT_THE_TOP = (*_DEFINITIONS, ast.ClassDef, ast.Import, ast.ImportFrom, ast.If, ast.Assert)
+_IN_A_FUNCTION = (
+    *(*_DEFINITIONS, ast.AugAssign, ast.Expr, ast.Return, ast.Raise, ast.Assert, ast.Delete),
+    *(ast.If, ast.Match, ast.For, ast.While, ast.Break, ast.Continue, ast.Try, ast.With),
 )
-"""The libraries whose results depend on their arguments alone."""
-_FOR_IMPORTS = frozenset({"importlib", "inspect", "opcode", "sys", "warnings"})
-"""With these, `raft_ref` imports the core, and `_MACHINERY` does its work."""
-_MACHINERY = frozenset(
-    f"raft_ref.compat.{name}" for name in ("changes", "deprecation", "imports", "moves")
-)
-"""The modules that find old import paths, build decorators, and warn."""
-_IMPURE = frozenset({"__debug__", "__import__", "eval", "exec", "input", "open"})
-_READING = frozenset({"copy", "count", "get", "index", "items", "keys", "values"})
-"""The methods that leave a list or a dict as it is."""
+_DISPLAYS = (ast.List, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
+_MUTABLE = (list, set, dict)
+_ELSEWHERE = "move it to a module that the step does not import"
+
+_Doubt: TypeAlias = tuple[ast.AST, str]
 
 
-def varying_global() -> str | None:
-    """A place in the modules of the core that may make a global vary; None if there is none."""
-    names = [*_ROOTS]
-    for name in names:
-        module = import_module(name)
-        tree = ast.parse(inspect.getsource(module))
-        imported = [*_imports(module, tree)]
-        names += [it for it in dict.fromkeys(it for _, it in imported) if _is_new(it, names)]
-        for node, what in _doubts(module, tree, imported):
-            place = f"{name.replace('.', '/')}{'/__init__' * hasattr(module, '__path__')}.py"
-            return f"the proof takes globals for constants, and {place}:{node.lineno} {what}"
-    return None
+class ModuleRefusal(NamedTuple):
+    """A line that may make a global vary."""
+
+    line: SourceLine
+    what: str
+    """The construct, and what to write instead."""
+
+    @property
+    def reason(self) -> str:
+        """The refusal in one line."""
+        return f"the prover cannot read {self.line.file}:{self.line.number}: {self.what}"
 
 
-def _is_new(name: str, known: list[str]) -> bool:
-    return name.startswith("raft_ref.") and name not in known
+def varying_global(own: Sequence[LoadedModule] = ()) -> ModuleRefusal | None:
+    """The first line that is not allowed, in the user's ``own`` modules, in those of the core, or
+    in any that these import; None if there is none."""
+    try:
+        refusal = next((each.refusal for each in _checks(own) if each.refusal), None)
+    except UnknownModule as error:
+        return ModuleRefusal(SourceLine(error.args[0], 1), _unknown(*error.args))
+    if refusal or not (modules := users_modules(own)):
+        return refusal
+    found = refused_value([each.place for each in modules], [each.file for each in modules])
+    return found and ModuleRefusal(SourceLine(found.file, found.line), found.what)
 
 
-def _imports(module: ModuleType, tree: ast.Module) -> Iterator[tuple[ast.stmt, str]]:
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from ((node, each.name) for each in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            home = resolve_name("." * node.level + (node.module or ""), module.__package__)
-            yield node, home
-            if home.partition(".")[0] == "raft_ref" and hasattr(import_module(home), "__path__"):
-                inner = (f"{home}.{each.name}" for each in node.names)
-                yield from ((node, each) for each in inner if find_spec(each))
+def users_modules(own: Sequence[LoadedModule]) -> list[LoadedModule]:
+    """The ``own`` modules and all that they import, apart from the core's and Python's."""
+    return [each.module for each in _checks(own) if not each.is_ours]
 
 
-def _doubts(
-    module: ModuleType, tree: ast.Module, imported: list[tuple[ast.stmt, str]]
-) -> Iterator[tuple[ast.stmt | ast.expr, str]]:
-    is_machinery = module.__name__ in _MACHINERY
-    allowed = _PURE | _FOR_IMPORTS if is_machinery or module.__name__ == "raft_ref" else _PURE
-    for statement, name in imported:
-        if name.partition(".")[0] not in (*allowed, "raft_ref"):
-            yield statement, f"imports {name}"
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Name) and node.id in _IMPURE:
-            yield node, f"uses {node.id}"
-        # The machinery's functions run at import, and the interpreter reads their results.
-        elif isinstance(node, ast.FunctionDef | ast.Lambda) and not is_machinery:
-            yield from ((it, "may change one") for it in _changes(vars(module), node))
+def _checks(own: Sequence[LoadedModule]) -> Iterator[_ModuleCheck]:
+    checks = [_ModuleCheck(ModuleNames(each)) for each in own]
+    checks += (_check_of(import_module(each)) for each in _ROOTS)
+    for check in checks:
+        yield check
+        checks += (it for it in map(_check_of, check.imported) if it not in checks)
 
 
-def _changes(
-    names: dict[str, object], function: ast.FunctionDef | ast.Lambda
-) -> Iterator[ast.stmt | ast.expr]:
-    nodes = list(ast.walk(function))
-    own = {it.id for it in nodes if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store)}
-    own |= {it.arg for it in nodes if isinstance(it, ast.arg)}
-    for node in nodes:
-        match node:
-            case ast.Global() | ast.Name("setattr" | "delattr"):
-                yield node
-            case ast.Attribute(owner, ctx=ast.Store() | ast.Del()) if ast.unparse(owner) != "self":
-                yield node
-            case ast.Subscript(owner, ctx=ast.Store() | ast.Del()) if ast.unparse(owner) not in own:
-                yield node
-            case ast.Attribute(ast.Name(name), method) if name not in own:
-                if isinstance(names.get(name), list | dict | set) and method not in _READING:
-                    yield node
+@cache
+def _check_of(module: ModuleType) -> _ModuleCheck:
+    return _ModuleCheck(names_of(module))
+
+
+def _unknown(name: str) -> str:
+    return f"the module {name}, which is not plain Python source: copy what the step needs"
+
+
+class _ModuleCheck:
+    """The check of one module."""
+
+    def __init__(self, names: ModuleNames) -> None:
+        self._names, self.module, self._parents = names, names.module, names.parents
+        parameters = (each.arg for each in self._parents if isinstance(each, ast.arg))
+        self._bound = {*map(bound_by, self._parents), *parameters}
+        self.is_ours = names.name.partition(".")[0] == "raft_ref"
+        self._is_machinery = names.name in allowed.MACHINERY
+        self.imported: list[ModuleType] = []
+        """The modules that it names, apart from Python's own."""
+        found = min(self._doubts(), key=lambda it: self._line(it[0]), default=None)
+        self.refusal = found and ModuleRefusal(self._line(found[0]), found[1])
+
+    def _line(self, node: ast.AST) -> SourceLine:
+        return SourceLine(self._names.file, getattr(node, "lineno", 1))
+
+    def _doubts(self) -> Iterator[_Doubt]:
+        names = self._names
+        if not names.is_as_compiled:
+            yield names.tree, "a module whose .pyc file has other code: delete its __pycache__"
+        for statement, found in names.imports.items():
+            if isinstance(found, str):
+                yield statement, _unknown(found)
+            else:
+                yield from (it for each in found for it in self._of_module(statement, each.value))
+        for statement, name in names.imported_as:
+            if name.startswith("__"):
+                yield statement, f"an import as the special name {name}: use an ordinary name"
+        read = set()
+        for node, local in chain.from_iterable(map(names.evaluated, names.statements)):
+            if isinstance(node, ast.Name) and node.id not in local:
+                read.add(node.id)
+                yield from self._of_global(node)
+            if not self._is_machinery:
+                yield from self._of_syntax(node, local)
+        for script in names.scripts:
+            yield from self._of_script(script, read)
+
+    def _scope_of(self, node: ast.AST) -> ast.AST | None:
+        """The function or class in whose definition a node is."""
+        while (node := self._parents[node]) is not self._names.tree:
+            if isinstance(node, Definition | ast.ClassDef):
+                return node
+        return None
+
+    def _of_script(self, script: ast.stmt, read: set[str]) -> Iterator[_Doubt]:
+        """A script may use any library, but the step must be the same as after an import."""
+        for node, local in self._names.evaluated(script):
+            name = (node.asname or node.name) if isinstance(node, ast.alias) else bound_by(node)
+            is_global = self._scope_of(node) is None and name not in local
+            is_stored = isinstance(getattr(node, "ctx", None), ast.Store | ast.Del)
+            if (is_global and name in read) or (is_stored and not isinstance(node, ast.Name)):
+                yield node, f"a script that changes {name or ast.unparse(node)}: {_ELSEWHERE}"
+            elif isinstance(node, ast.Name) and node.id in read - local:
+                for meaning in self._names.meanings(node.id):
+                    yield from self._of_collection(*[*self._names.followed(node, meaning)][-1])
+
+    # --- statements and attributes ---------------------------------------------------------------
+
+    def _of_syntax(self, node: ast.AST, local: frozenset[str]) -> Iterator[_Doubt]:
+        if isinstance(node, ast.stmt):
+            yield from self._of_statement(node)
+            yield from self._of_class(node) if isinstance(node, ast.ClassDef) else ()
+        elif isinstance(node, ast.Attribute):
+            if not isinstance(node.ctx, ast.Load) and not self._initializes(node):
+                yield node, f"a change of {ast.unparse(node)}: define it once, or use --mutant"
+            elif not self._calls_base(node):
+                yield from _of_attribute(node, node.attr)
+        elif isinstance(node, ast.MatchClass):
+            yield from (it for name in node.kwd_attrs for it in _of_attribute(node, name))
+        elif isinstance(node, ast.NamedExpr) and node.target.id not in local:
+            yield node, ":= outside a function: use an assignment"
+
+    def _of_statement(self, node: ast.stmt) -> Iterator[_Doubt]:
+        scope = self._scope_of(node)
+        name = bound_by(node) or ""
+        kinds = _DEFINITIONS if isinstance(scope, ast.ClassDef) else _IN_A_FUNCTION
+        is_text = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+        if not (is_text or isinstance(node, kinds if scope else _AT_THE_TOP)):
+            advice = "import and define each name once, at the top of the module"
+            yield node, f"the statement {ast.unparse(node).splitlines()[0]} here: {advice}"
+        elif scope is None and name.startswith("__"):
+            yield node, f"the special name {name}: {_ELSEWHERE}"
+        elif scope is None and type(self._names.namespace.get(name)) in _MUTABLE:
+            yield node, f"{name}, which a decorator makes a collection: write it out in brackets"
+
+    def _initializes(self, node: ast.Attribute) -> bool:
+        """Whether a constructor assigns to its new instance."""
+        method = self._scope_of(node)
+        if not isinstance(method, ast.FunctionDef) or method.decorator_list:
+            return False
+        own = [each.arg for each in (*method.args.posonlyargs, *method.args.args)][:1]
+        is_kept = all(bound_by(each) not in own for each in ast.walk(method))
+        is_constructor = method.name == "__init__" and is_kept
+        is_method = isinstance(self._parents[method], ast.ClassDef)
+        return is_constructor and is_method and [ast.unparse(node.value)] == own
+
+    def _of_class(self, node: ast.ClassDef) -> Iterator[_Doubt]:
+        """Even a class that no step uses must run no code of its own when others are defined."""
+        for option in (it for it in node.keywords if it.arg != "total"):  # of a TypedDict
+            yield node, f"a class with {ast.unparse(option)}: use a frozen dataclass without it"
+        for each in node.body:
+            if (name := bound_by(each) or "").startswith("__") and name not in SPECIAL_METHODS:
+                yield each, f"the special method {name}: use a method with an ordinary name"
+
+    def _calls_base(self, node: ast.Attribute) -> bool:
+        """Whether a constructor calls that of its base class."""
+        match self._parents[node]:
+            case ast.Call(ast.Attribute(ast.Call(function, [], []), "__init__") as own):
+                is_super = own is node and self._is_one_of(function, {super})
+                return is_super and getattr(self._scope_of(node), "name", None) == "__init__"
             case _:
+                return False
+
+    # --- names -----------------------------------------------------------------------------------
+
+    def _of_module(self, node: ast.AST, module: object) -> Iterator[_Doubt]:
+        """Note a module, so that it is checked in turn."""
+        if not isinstance(module, ModuleType) or is_of_python(module):
+            return
+        if module.__name__.partition(".")[0] in ("model_check", "spec"):
+            yield node, f"{module.__name__}, which is part of the checker: copy what the step needs"
+        elif LoadedModule.of(module).file.endswith(".py"):
+            self.imported += [] if module in self.imported else [module]
+        elif not is_only_a_folder(module):
+            yield node, _unknown(module.__name__)
+
+    def _of_global(self, node: ast.Name) -> Iterator[_Doubt]:
+        if node.id.startswith("__"):
+            is_in_class = isinstance(self._scope_of(node), ast.ClassDef)
+            known = allowed.SPECIAL_CLASS_VARIABLES if is_in_class else allowed.SPECIAL_VARIABLES
+            is_known = node.id in known or (self._is_machinery and node.id == "__name__")
+            if not is_known:
+                yield node, f"the special name {node.id}: use a def, or an ordinary name"
+        elif not isinstance(node.ctx, ast.Load):
+            yield from self._of_assignment(node)
+        else:
+            for meaning in self._names.meanings(node.id):
+                for own, each in (path := [*self._names.followed(node, meaning)]):
+                    yield from self._of_module(own, each.value)
+                yield from self._of_use(*path[-1])
+
+    def _of_use(self, node: ast.expr, meaning: Meaning) -> Iterator[_Doubt]:
+        value, origin = meaning.value, origin_of(meaning)
+        if isinstance(value, ModuleType):
+            if not self._is_machinery:
+                text = ast.unparse(node)
+                yield node, f"the module {text} as a value: name its members, as in {text}.name"
+        elif origin is not None:
+            if not self._is_allowed(node, origin):
+                name = origin.removeprefix("builtins.")
+                advice = "write its value as a constant, or " + _ELSEWHERE
+                yield node, f"{name}, which may read or change the program's state: {advice}"
+        elif not self._is_machinery:
+            is_tool = callable(value) and _is_of_machinery(value)
+            is_trusted = self._names.name.startswith("raft_ref.compat.")
+            if is_tool and not (is_trusted or self._decorates(node)):
+                yield node, f"{meaning.name}, which inspects or changes classes: {_ELSEWHERE}"
+            yield from self._of_collection(node, meaning)
+
+    def _is_allowed(self, node: ast.expr, name: str) -> bool:
+        if name in allowed.PURE or (self._is_machinery and name in allowed.OF_MACHINERY):
+            return True
+        if name in allowed.BY_CONSTANT:
+            match self._parents[node]:
+                case ast.Call(function, [owner, ast.Constant(str(attribute)), *_]):
+                    is_plain = function is node and not isinstance(owner, ast.Starred)
+                    return is_plain and not any(_of_attribute(node, attribute))
+                case ast.Call():
+                    return self.is_ours  # by the names of its features
+                case _:
+                    return False
+        if name in allowed.OF_HASHES:
+            return getattr(self._scope_of(node), "name", None) == "__hash__"
+        if name == "functools.wraps":  # its options name attributes to change
+            match self._parents[node]:
+                case ast.Call(_, [wrapped], []) if not isinstance(wrapped, ast.Starred):
+                    pass
+                case _:
+                    return False
+        return name in allowed.DECORATORS and self._decorates(node)
+
+    def _decorates(self, node: ast.AST) -> bool:
+        """Whether a function is applied only to the definition that follows it. A user's decorator
+        between the two could hand it any other object."""
+        parent = self._parents[node]
+        if isinstance(parent, ast.Call) and parent.func is node:
+            return self._decorates(parent)
+        decorators = getattr(parent, "decorator_list", [])
+        if node not in decorators:
+            return False
+        inner = decorators[decorators.index(node) + 1 :]
+        return self.is_ours or all(map(self._is_known_decorator, inner))
+
+    def _is_known_decorator(self, node: ast.expr) -> bool:
+        function = first = node.func if isinstance(node, ast.Call) else node
+        while isinstance(first, ast.Attribute):
+            first = first.value
+        if not isinstance(first, ast.Name) or first.id in self._bound:
+            return False
+        ends = [[*self._names.followed(first, it)][-1] for it in self._names.meanings(first.id)]
+        return all(own is function and origin_of(it) in allowed.DECORATORS for own, it in ends)
+
+    # --- lists, sets and dicts -------------------------------------------------------------------
+
+    def _of_assignment(self, node: ast.Name) -> Iterator[_Doubt]:
+        """A global collection must be new, so that nothing else refers to it."""
+        is_mutable = type(self._names.namespace.get(node.id)) in _MUTABLE
+        if not is_mutable or self._scope_of(node) is not None:
+            return
+        match self._parents[node]:
+            case ast.Assign([_], value) | ast.AnnAssign(value=value) if self._is_new(value):
                 pass
+            case _:
+                advice = "write it out in brackets, or use a tuple or a frozenset"
+                yield node, f"{node.id}, which other code may refer to and change: {advice}"
+
+    def _is_new(self, node: ast.expr | None) -> bool:
+        if isinstance(node, ast.Call):
+            return self._is_one_of(node.func, {*_MUTABLE, sorted})
+        return isinstance(node, _DISPLAYS)
+
+    def _is_one_of(self, node: ast.expr, functions: set[Any] | frozenset[Any]) -> bool:
+        """Whether a node is a global name that can only stand for one of these functions."""
+        if not isinstance(node, ast.Name):
+            return False
+        meanings = self._names.meanings(node.id)
+        is_known = all(any(it.value is each for each in functions) for it in meanings)
+        return bool(meanings) and is_known and node.id not in self._bound
+
+    def _of_collection(self, node: ast.expr, meaning: Meaning) -> Iterator[_Doubt]:
+        if type(meaning.value) in _MUTABLE and not self._reads(node):
+            advice = "only index, search or iterate over it, or make it a tuple or a frozenset"
+            yield node, f"a use of {ast.unparse(node)} that may change it: {advice}"
+
+    def _reads(self, node: ast.expr) -> bool:
+        match parent := self._parents[node]:
+            case ast.Subscript(value, ctx=ast.Load()):
+                return value is node
+            case ast.Attribute(attr=name):
+                return name in allowed.READING_METHODS
+            case ast.Compare(_, [ast.In() | ast.NotIn()], [container]):
+                return container is node
+            case ast.Call(function, [_], []):
+                return self._is_one_of(function, allowed.READING_FUNCTIONS)
+            case ast.keyword("metadata"):
+                call = self._parents[parent]
+                return isinstance(call, ast.Call) and self._is_one_of(call.func, {field})
+            case ast.Dict(keys, values):
+                return (None, node) in zip(keys, values, strict=True)
+            case _:
+                return isinstance(parent, ast.For | ast.comprehension | ast.Starred)
+
+
+def _of_attribute(node: ast.AST, name: str) -> Iterator[_Doubt]:
+    is_special = name.startswith("__") or (name.startswith("_") and name.endswith("_"))
+    if (is_special and name != "__name__") or name in allowed.INTERNALS:
+        yield node, f"the attribute {name}, which is Python's own: use a field or a method"
+
+
+def _is_of_machinery(value: object) -> bool:
+    home = getattr(value, "__module__", None)
+    is_description = home == "raft_ref.schema" and isinstance(value, type)
+    return home in allowed.MACHINERY and not is_description

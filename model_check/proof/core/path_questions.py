@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack
 from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
@@ -11,6 +10,7 @@ import raft_ref
 from model_check.proof.core.calls import InterpretedCall
 from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.contracts import CONTRACTS
+from model_check.proof.core.real_steps import head_of
 from model_check.proof.core.scope import (
     CHANGE_FEATURES,
     PATH_FEATURES,
@@ -21,7 +21,8 @@ from model_check.proof.core.scope import (
     without_changes,
 )
 from model_check.proof.core.side_cases import SideCase, contract_case, disk_cases
-from model_check.proof.core.stages import HEAD, STAGES, StepStage
+from model_check.proof.core.stages import HEAD, STAGES
+from model_check.raft.system import StepFunction
 from raft_ref import (
     Candidate,
     Config,
@@ -107,11 +108,13 @@ def staged_questions(features: frozenset[str]) -> Iterator[PathQuestion]:
         yield PathQuestion(ProofCase(event, role, features & _WITH_STAGES), "outcomes")
 
 
-def call_of(step: InterpretedCase) -> InterpretedCall:
-    """A case beside the real code. A stage may have further inputs: the earlier state and event."""
-    name = step.case.stage
+def call_of(step: InterpretedCase, function: StepFunction | None = None) -> InterpretedCall:
+    """A case beside the real step ``function``, by default the core's. A stage may have further
+    inputs: the earlier state and event."""
+    name, whole = step.case.stage, function or raft_ref.step
+    head = partial(head_of, whole, step.case.features)
     inputs = (*step.inputs, *filter(None, [step.earlier, step.first_event]))
-    real = partial(_stage, name) if name in STAGES else _head if name else raft_ref.step
+    real = partial(_stage, name) if name in STAGES else head if name else whole
     return InterpretedCall(
         inputs, step.lengths, step.ids, step.machine, step.result, real, step.returns
     )
@@ -121,17 +124,3 @@ def _stage(name: str, config: Config, state: NodeState, _: Event, *further: obje
     given: dict[str, object] = {"config": config, "state": state, "transition": Transition(state)}
     given.update(zip(("earlier", "event"), further, strict=False))
     return getattr(STAGES[name].module, name)(*(given[each] for each in STAGES[name].parameters))
-
-
-def _head(config: Config, state: NodeState, event: Event) -> Transition:
-    """The real step, with stages that do nothing."""
-    with ExitStack() as stack:
-        for name, stage in STAGES.items():
-            stack.callback(setattr, stage.module, name, getattr(stage.module, name))
-            setattr(stage.module, name, partial(_idle, stage))
-        return raft_ref.step(config, state, event)
-
-
-def _idle(stage: StepStage, *arguments: NodeState) -> object:
-    given = dict(zip(stage.parameters, arguments, strict=True))
-    return given["transition"] if "transition" in given else Transition(given["state"])

@@ -16,6 +16,7 @@ from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.proof.core import intersection
 from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import (
+    FEW_RUNS,
     AnyCase,
     CaseResult,
     Figure2Case,
@@ -25,9 +26,9 @@ from model_check.proof.core.case_proofs import (
 )
 from model_check.proof.core.declarations import unmodelled
 from model_check.proof.core.effects import without_effect
-from model_check.proof.core.fresh_import import other_than_imported
-from model_check.proof.core.module_state import varying_global
-from model_check.proof.core.random_runs import breach_in_cluster
+from model_check.proof.core.fresh_import import other_than_imported, other_than_loaded
+from model_check.proof.core.module_state import ModuleRefusal, users_modules, varying_global
+from model_check.proof.core.random_runs import RUNS, breach_in_cluster
 from model_check.proof.core.replay import RuleBreach
 from model_check.proof.core.scope import (
     ProofCase,
@@ -78,6 +79,8 @@ class CoreProof:
     quorums: str | None = None
     """The result on the subject's quorums, if they are no majorities."""
     needing_majorities: frozenset[str] = frozenset()
+    refusal: ModuleRefusal | None = None
+    """The line of a module that is the `obstacle`."""
 
     @property
     def breach(self) -> RuleBreach | None:
@@ -150,9 +153,15 @@ def prove_core(
     """
     start, deadline = monotonic(), deadline or Deadline()
     obstacle = subject.obstacle(features, is_asynchronous=is_asynchronous)
-    obstacle = unmodelled(features) or varying_global() or obstacle
+    refusal = varying_global(subject.modules)
+    obstacle = refusal.reason if refusal else unmodelled(features) or obstacle
     proof = CoreProof(
-        subject, features, solvers, obstacle=obstacle, is_asynchronous=is_asynchronous
+        subject,
+        features,
+        solvers,
+        obstacle=obstacle,
+        is_asynchronous=is_asynchronous,
+        refusal=refusal,
     )
     run = _ProofRun(proof, jobs, deadline, seed, on_progress)
     try:
@@ -224,7 +233,9 @@ class _ProofRun:
         """Settle all cases, unless one decides the verdict."""
         proof, subject = self.proof, self.proof.subject
         if proof.obstacle:
-            if proof.obstacle == subject.unreadable:
+            if proof.refusal and subject.modules:
+                self._test(is_asynchronous=subject.is_of_disk, runs=FEW_RUNS)
+            elif proof.obstacle == subject.unreadable:
                 self._test(is_asynchronous=subject.is_of_disk)
             return
         with enforced(self._deadline):
@@ -291,11 +302,11 @@ class _ProofRun:
         is_refused = any(each.kind == "subset" for each in result.open_goals)
         return is_refused and self.proof.subject == ProofSubject()
 
-    def _test(self, *, is_asynchronous: bool, on_apply: bool = False) -> None:
+    def _test(self, *, is_asynchronous: bool, on_apply: bool = False, runs: int = RUNS) -> None:
         subject, features = self.proof.subject, self.proof.features
         with enforced(self._deadline):
             found = breach_in_cluster(
-                subject, features, is_asynchronous=is_asynchronous, on_apply=on_apply
+                subject, features, is_asynchronous=is_asynchronous, on_apply=on_apply, runs=runs
             )
             found = found or (breach_in_backlog(subject) if is_asynchronous else None)
         self.proof = replace(self.proof, random_breach=found)
@@ -320,4 +331,6 @@ class _ProofRun:
         cases = (*filter(None, initial), *self._contracts.values())
         with enforced(self._deadline):
             obstacle = without_effect(proof.subject, proof.features) or other_than_imported()
+            own = [(each.place, each.namespace) for each in users_modules(proof.subject.modules)]
+            obstacle = obstacle or other_than_loaded(own)
         self.proof = replace(proof, cases=cases, received=received, obstacle=obstacle)

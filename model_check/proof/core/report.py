@@ -32,7 +32,8 @@ class OpenGoalPart(ReportPart, frozen=True, kw_only=True):
     kind: GoalKind
     """`rule`: a step obeys a rule. `invariant`: it keeps a part of the local invariant.
     `contract`: a function does what the rest of the proof relies on. `exception`: it does not raise
-    this one. `subset`: it does not reach a construct that the interpreter refuses."""
+    this one. `subset`: it does not reach a construct that the interpreter refuses.
+    `comparison`: real Python gives the result of the formulas."""
     name: str
     place: str | None
     """The file and line of the exception or the construct."""
@@ -51,6 +52,8 @@ class ProofCasePart(ReportPart, frozen=True, kw_only=True):
     queries: Count
     seconds: Duration
     open: Sequence[OpenGoalPart]
+    compared: Count = 0
+    """The calls of the real code in which Python gave the result of the formulas."""
 
 
 class CoreBreachPart(ReportPart, frozen=True, kw_only=True):
@@ -152,7 +155,9 @@ def _case_part(case: CaseResult) -> ProofCasePart:
         for each in case.open_goals
     ]
     counts = {"goals": case.goals, "asked": case.asked, "queries": case.queries}
-    return ProofCasePart(name=case.name, seconds=case.seconds, open=found, **counts)
+    return ProofCasePart(
+        name=case.name, seconds=case.seconds, open=found, compared=case.compared, **counts
+    )
 
 
 def _breach_part(breach: RuleBreach) -> CoreBreachPart:

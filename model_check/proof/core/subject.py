@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -9,10 +10,11 @@ from functools import cache
 from inspect import isfunction, unwrap
 
 import raft_ref
+from model_check.proof.core.module_names import LoadedModule, is_only_a_folder
 from model_check.proof.core.scope import has_changes
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.raft.own_core import core_named, mutant_named
+from model_check.raft.own_core import core_named, globals_for, mutant_named
 from model_check.raft.system import StepFunction
 from raft_ref import NodeState, disk, node, reconfiguration
 from raft_ref.extensions import follower_reads, leases, membership
@@ -49,6 +51,15 @@ class ProofSubject:
     def record(self) -> Mutant | None:
         """The mutant, if there is one."""
         return _mutant(self.mutant) if self.mutant else None
+
+    @property
+    def modules(self) -> list[LoadedModule]:
+        """The user's files or modules that it names, with the packages of these."""
+        names = [self.core] if self.core else []
+        if self.mutant and self.mutant not in ALL_MUTANTS:
+            place, _, wanted = self.mutant.rpartition(":")
+            names += (f"{place}:{each.rpartition('.')[2]}" for each in wanted.split(","))
+        return [each for name in names for each in _loaded(name)]
 
     @property
     def needed_features(self) -> frozenset[str]:
@@ -113,6 +124,17 @@ class ProofSubject:
 
 FIGURE_2 = ProofSubject(core="raft_ref.figure_2:step")
 """The core's second step function. It is proved with the first, for servers without features."""
+
+
+def _loaded(name: str) -> Iterator[LoadedModule]:
+    namespace, place = globals_for(name), name.rpartition(":")[0]
+    if place.endswith(".py"):
+        yield LoadedModule("", place, namespace)
+        return
+    while place:
+        if not is_only_a_folder(module := sys.modules[place]):
+            yield LoadedModule.of(module)._replace(name=place)
+        place = place.rpartition(".")[0]
 
 
 @cache

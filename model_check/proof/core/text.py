@@ -42,6 +42,7 @@ _OF_CLIENTS = (
     "Appended names the entry of its request, and of no other; a refused request is in no log; "
     "entries are applied in order"
 )
+_SUBSET = "model_check/proof/interpreter/README.md"
 _CORE = Path(raft_ref.__file__).parent
 _OF_VALUES = ("basic_types", "config", "events", "members", "messages", "types", "wellformed")
 """The modules of the core whose lines are shown by number only: nearly every step runs them."""
@@ -115,6 +116,10 @@ def work_lines(proof: CoreProof) -> Iterator[str]:
         f"{goals:,} in {count(len(cases), 'case')}{left_out}, from {functions}; "
         f"{asked:,} needed {solvers}, in {queries:,} queries; {proof.seconds:.1f} s",
     )
+    compared = sum(each.compared for each in cases)
+    yield from _row(
+        "compared", f"the formulas agree with Python in {compared:,} calls" * (compared > 0)
+    )
 
 
 def core_lines(proof: CoreProof) -> Iterator[str]:
@@ -169,7 +174,12 @@ def _unknown_lines(proof: CoreProof) -> Iterator[str]:
     reason = proof.obstacle or "no run was found that breaks a rule"
     if shown and (first := shown[0][1]).kind == "subset" and first.line:
         reason = f"the prover cannot read {_place(first.line)}"
+    if any(goal.kind == "comparison" for _, goal in shown):
+        reason = "the prover's formulas differ from what Python does"
+    if proof.refusal:
+        reason = f"the prover cannot read {_place(proof.refusal.line)}"
     yield f"unknown: {proof.subject.title} is neither proved nor refuted: {reason}"
+    yield from (line for row in refusal_rows(proof) for line in _row(*row))
     for name, goal in shown[:MOST_OPEN_GOALS]:
         yield from _open_lines(name, goal)
     for each in proof.received:
@@ -180,6 +190,13 @@ def _unknown_lines(proof: CoreProof) -> Iterator[str]:
     yield from _row("next", unknown_advice(proof))
 
 
+def refusal_rows(proof: CoreProof) -> Iterator[tuple[str, str]]:
+    """The line of a module that is refused, if there is one."""
+    if proof.refusal:
+        yield "refused", f"{_place(proof.refusal.line)}: {proof.refusal.what}"
+        yield "", _source(proof.refusal.line)
+
+
 def feature_advice(proof: CoreProof, breach: RuleBreach) -> str:
     """Advice for a user's core, which may lack a feature of its counterexample; or empty."""
     if proof.subject.core is None or not features_of(breach.config):
@@ -188,16 +205,20 @@ def feature_advice(proof: CoreProof, breach: RuleBreach) -> str:
 
 
 def unknown_advice(proof: CoreProof) -> str:
-    """A weaker claim that may be provable; empty if there is none."""
+    """A remedy, or a weaker claim that may be provable; empty if there is none."""
+    goals = open_goals(proof)
+    if proof.refusal or any(goal.kind == "subset" for _, goal in goals):
+        return f"rewrite that line in the subset of Python that {_SUBSET} lists"
+    if any(goal.kind == "comparison" for _, goal in goals):
+        return "this is a bug of the prover: please report it, and write that code more plainly"
     if proof.features & proof.needing_majorities:
         code = {"--mutant": proof.subject.mutant, "--core": proof.subject.core}
         options = " ".join(f"{option} {quote(name)}" for option, name in code.items() if name)
         return f"raft-ref prove {options} proves the rest"
-    goals = open_goals(proof)
     with_changes = {case.name for case in proof.cases if case.is_with_changes}
     if any(name in with_changes for name, _ in goals):
         return "raft-ref prove core --fixed-members proves it without changes"
-    if proof.features and any(goal.kind != "subset" for _, goal in goals):
+    if proof.features and goals:
         return "--figure-2 or --feature proves it with fewer features"
     return ""
 
@@ -210,6 +231,7 @@ def open_row(case: str, goal: OpenGoal) -> tuple[str, str]:
         "exception": f"that {goal.name} is never raised",
         "invariant": f"that the local invariant is kept: {goal.name}",
         "contract": f"that {goal.name}",
+        "comparison": "that the prover has read the code right: Python gives another result",
         "rule": f"that {goal.name} is obeyed",
     }
     label = "refused" if goal.kind == "subset" else "not proved"
@@ -223,10 +245,17 @@ def goal_rows(case: str, goal: OpenGoal) -> Iterator[tuple[str, str]]:
     yield "rule", statement_of(goal.name) if goal.name in RULES_BY_ID else ""
     if goal.example and goal.kind != "subset":
         config, state, event = goal.example
-        yield "perhaps if", f"S{config.id}: {state_text(state)}"
+        yield (
+            "if" if goal.kind == "comparison" else "perhaps if",
+            f"S{config.id}: {state_text(state)}",
+        )
         yield "", f"{as_python(state.role, MOST_ELEMENTS)}, with {as_python(config)}"
         yield "and then", describe_event(config.id, event)
-        yield "reachable", "not known: the code is wrong, or the local invariant allows too much"
+        if goal.kind != "comparison":
+            yield (
+                "reachable",
+                "not known: the code is wrong, or the local invariant allows too much",
+            )
 
 
 def _open_lines(case: str, goal: OpenGoal) -> Iterator[str]:

@@ -16,8 +16,9 @@ Terms, and what solvers are told about them:
 Values, and pure operations on them:
 
 - `values` has the values of Python, and `merging` joins two of them. `sequences` has the operations
-  on tuples, `comparison` equality and order, and `classes` the classes that need not be read.
-  `concrete` turns a value back into Python's.
+  on tuples, `comparison` equality and order, and `hashes` the values that may be keys. `classes`
+  lists what a class may have, and `generated` knows the methods that need not be read. `concrete`
+  turns a value back into Python's.
 
 The interpreter, from the bottom up:
 

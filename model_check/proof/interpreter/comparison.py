@@ -9,11 +9,11 @@ from typing import Any
 from model_check.proof.interpreter.binders import for_all, precedes
 from model_check.proof.interpreter.classes import (
     ORDER_METHODS,
-    is_generated,
     is_named_tuple,
     is_unique,
     overrides,
 )
+from model_check.proof.interpreter.generated import is_generated
 from model_check.proof.interpreter.sequences import (
     as_number,
     at,
@@ -171,6 +171,8 @@ def is_below(one: SymValue, other: SymValue, *, or_equal: bool) -> Sym:
         is_subset = for_all(SERVERS, lambda key: one.has(key).implies(other.has(key)))
         return is_subset if or_equal else is_subset & ~equal(one, other)
     if not (isinstance(one, SymSequence) and isinstance(other, SymSequence)):
+        for each in (it for it in (one, other) if it is not None):
+            as_number(each)  # before None raises, since a class may define its order with None
         low, high = as_number(one), as_number(other)
         return low <= high if or_equal else low < high
     first, second = fixed(one.parts), fixed(other.parts)

@@ -10,8 +10,8 @@ from types import FunctionType
 from typing import Any
 
 from model_check.proof.interpreter import operators, sequences
-from model_check.proof.interpreter.classes import is_generated
 from model_check.proof.interpreter.comparison import equal, identical, is_below
+from model_check.proof.interpreter.generated import is_generated
 from model_check.proof.interpreter.library import formatted
 from model_check.proof.interpreter.loops import flat_map
 from model_check.proof.interpreter.objects import (

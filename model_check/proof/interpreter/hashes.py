@@ -6,17 +6,48 @@ Hashes are never computed. It is enough that they exist, and are the same for eq
 from __future__ import annotations
 
 import ast
+from dataclasses import fields
 from types import FunctionType
 
-from model_check.proof.interpreter.classes import is_generated
+from model_check.proof.interpreter.classes import is_named_tuple, is_unique
+from model_check.proof.interpreter.generated import is_generated
 from model_check.proof.interpreter.source import definition_of
-from model_check.proof.interpreter.values import SymObject, SymSequence
+from model_check.proof.interpreter.terms import Sym
+from model_check.proof.interpreter.values import (
+    OutsideSubset,
+    SequencePart,
+    SymChoice,
+    SymConstant,
+    SymObject,
+    SymSequence,
+    SymSet,
+    SymText,
+    SymValue,
+    children,
+)
+
+
+def require_hashable(value: SymValue | SequencePart) -> None:
+    """Refuse a value unless it has a hash, which is that of all equal values."""
+    match value:
+        case SymObject():
+            is_known = is_named_tuple(value.kind) or has_plain_hash(value)
+        case SymSequence() | SymSet():
+            is_known = value.kind in (tuple, range, frozenset)
+        case SymConstant():
+            is_known = is_unique(value.thing)
+        case _:
+            is_known = value is None or isinstance(value, Sym | SymText | SymChoice | SequencePart)
+    if not is_known:
+        raise OutsideSubset("the hash of a mutable value, or of a class that defines its own")
+    for each in children(value):
+        require_hashable(each)
 
 
 def has_plain_hash(value: SymObject) -> bool:
     """Whether a dataclass hashes nothing but fields, and the lengths and ends of its tuples."""
     if is_generated(value.kind, "__hash__"):
-        return True
+        return all(each.compare or not each.hash for each in fields(value.kind))
     method = vars(value.kind).get("__hash__")
     if not isinstance(method, FunctionType) or not _has_plain_names(method):
         return False

@@ -17,11 +17,11 @@ from functools import cache, partial
 from inspect import Signature, signature
 from types import BuiltinFunctionType, FunctionType
 
-from model_check.proof.interpreter.classes import has_plain_metaclass, is_unique
+from model_check.proof.interpreter.classes import is_standard, is_unique
 from model_check.proof.interpreter.expressions import YIELDED, called
 from model_check.proof.interpreter.library import LIBRARY, with_arguments
 from model_check.proof.interpreter.machine import SymbolicMachine
-from model_check.proof.interpreter.objects import construct
+from model_check.proof.interpreter.objects import construct, require_readable
 from model_check.proof.interpreter.scopes import NameScope, bind
 from model_check.proof.interpreter.sequences import fixed
 from model_check.proof.interpreter.source import definition_of, facts_of
@@ -52,19 +52,16 @@ def _call_constant(machine: SymbolicMachine, thing: object, arguments: SymArgume
         return _call_library(machine, thing, arguments)
     if isinstance(thing, type) and issubclass(thing, BaseException):
         return _exception(thing, arguments)
-    if isinstance(thing, type) and not _is_standard(thing):
+    if isinstance(thing, type) and not is_standard(thing):
         return construct(machine, thing, arguments)
     if type(thing) is partial:
         named = {name: lifted(each) for name, each in thing.keywords.items()}
         function = with_arguments(machine, lifted(thing.func), *map(lifted, thing.args), **named)
         return machine.apply(function, arguments)
-    if not isinstance(thing, FunctionType) or _is_standard(thing):
-        raise OutsideSubset(f"a call of {getattr(thing, '__qualname__', type(thing).__name__)}")
+    if not isinstance(thing, FunctionType) or is_standard(thing):
+        name = getattr(thing, "__qualname__", type(thing).__name__)
+        raise OutsideSubset(f"a call of {name}: write it out with loops and comparisons")
     return _call_function(machine, thing, arguments)
-
-
-def _is_standard(thing: object) -> bool:
-    return str(getattr(thing, "__module__", "")).partition(".")[0] in sys.stdlib_module_names
 
 
 def _call_function(
@@ -112,9 +109,10 @@ def _call_library(machine: SymbolicMachine, thing: object, arguments: SymArgumen
 
 def _exception(kind: type[BaseException], arguments: SymArguments) -> SymValue:
     """The constructor of an exception is not interpreted: only its class matters."""
+    require_readable(kind)
     if not _only_stores_arguments(kind):
         raise OutsideSubset(
-            f"{kind.__name__}, whose constructor does more than store its arguments"
+            f"{kind.__name__}, whose constructor does more than store its arguments: remove it"
         )
     given, init = fixed(arguments.positional), kind.__init__
     if given is None or not (
@@ -129,15 +127,14 @@ def _exception(kind: type[BaseException], arguments: SymArguments) -> SymValue:
 def _only_stores_arguments(kind: type) -> bool:
     own = [vars(each) for each in kind.__mro__ if each.__module__ != "builtins"]
     inits = [each["__init__"] for each in own if "__init__" in each]
-    is_special = issubclass(kind, OSError | SyntaxError | UnicodeError | BaseExceptionGroup)
-    is_special |= any(it in each for each in own for it in ("__new__", "__setattr__", "__del__"))
-    if is_special or len(inits) > 1 or not has_plain_metaclass(kind):
-        return False
-    return all(isinstance(it, FunctionType) and _is_plain_init(kind, it) for it in inits)
+    return len(inits) <= 1 and all(_is_plain_init(kind, each) for each in inits)
 
 
 def _is_plain_init(kind: type, init: FunctionType) -> bool:
-    node, own = definition_of(init.__code__), init.__code__.co_varnames[0]
+    node, code = definition_of(init.__code__), init.__code__
+    if not code.co_argcount or "super" in (*init.__globals__, *code.co_varnames, *code.co_freevars):
+        return False
+    own = code.co_varnames[0]
 
     def is_given(value: ast.expr) -> bool:
         return isinstance(value, ast.Constant) or getattr(value, "id", "") in facts_of(node).names

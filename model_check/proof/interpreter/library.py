@@ -16,14 +16,11 @@ from functools import partial
 from typing import Any, TypeVar
 
 from model_check.proof.interpreter import mixins, reductions, sequences
-from model_check.proof.interpreter.classes import (
-    is_frozen_dataclass,
-    is_generated,
-    is_unique,
-    overrides,
-)
+from model_check.proof.interpreter.binders import subterms
+from model_check.proof.interpreter.classes import is_frozen_dataclass, is_unique, overrides
 from model_check.proof.interpreter.comparison import without_repetitions
-from model_check.proof.interpreter.hashes import has_plain_hash
+from model_check.proof.interpreter.generated import is_generated
+from model_check.proof.interpreter.hashes import require_hashable
 from model_check.proof.interpreter.loops import flat_map
 from model_check.proof.interpreter.machine import SymbolicMachine
 from model_check.proof.interpreter.objects import (
@@ -49,13 +46,13 @@ from model_check.proof.interpreter.values import (
     Stretch,
     SymArguments,
     SymCallable,
+    SymChoice,
     SymConstant,
     SymDict,
     SymIterator,
-    SymKeywords,
     SymObject,
-    SymReference,
     SymSequence,
+    SymSet,
     SymText,
     SymValue,
     children,
@@ -68,6 +65,9 @@ from model_check.proof.interpreter.values import (
 )
 
 _F = TypeVar("_F", bound=Callable[..., SymValue])
+
+_WITH_PLAIN_TEXT = (Sym, SymText, SymSequence, SymSet, SymDict, SymChoice, Single, Stretch)
+_MOST_BITS = 1_000
 
 LIBRARY: dict[object, Callable[..., SymValue]] = {}
 """Maps each supported Python function or class to its symbolic implementation."""
@@ -105,22 +105,30 @@ def formatted(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
     inspected."""
 
     def check(each: Any) -> None:
-        if isinstance(each, SymObject) and (
-            overrides(each.kind, "__str__")
-            or overrides(each.kind, "__format__")
-            or not is_generated(
-                each.kind, "__repr__", getattr(each.kind.__repr__, "__wrapped__", 0)
-            )
-        ):
-            raise OutsideSubset(f"the text of {described(each)}")
-        is_foreign = isinstance(each, SymConstant) and not is_unique(each.thing)
-        if is_foreign or isinstance(each, SymReference | SymKeywords):
-            raise OutsideSubset(f"the text of {described(each)}")
-        for inner in children(each):
+        match each:
+            case SymObject(kind):
+                is_known = is_generated(kind, "__repr__") and not overrides(kind, "__str__")
+            case SymConstant(thing):
+                is_known = is_unique(thing)
+            case _:
+                is_known = each is None or each is TEXT or isinstance(each, _WITH_PLAIN_TEXT)
+        if not is_known:
+            raise OutsideSubset(f"the text of {described(each)}: format numbers and dataclasses")
+        if isinstance(each, Sym) and not each.is_bool:
+            machine.limits.append(ValueError)  # Python prints only so many digits
+            if _has_huge_number(each):
+                raise OutsideSubset("the text of a number with hundreds of digits")
+        for inner in () if isinstance(each, SymText) else children(each):
             check(inner)
 
     machine.contents([value], check)
     return TEXT
+
+
+def _has_huge_number(term: Sym) -> bool:
+    constants = (it.data for it in subterms([term], lambda _: True) if it.op in ("number", "sum"))
+    numbers = (it for each in constants for it in (each if isinstance(each, tuple) else [each]))
+    return any(each.bit_length() > _MOST_BITS for each in numbers)
 
 
 @_stands_for(getattr)
@@ -174,19 +182,11 @@ LIBRARY[dict] = lambda machine, items=NO_KEYS, /: machine.allocate(table_of(mach
 def _fromkeys(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
     """``dict.fromkeys(items)``, as used to drop duplicates. The result can only be iterated
     over."""
-
-    def check(each: Any) -> None:
-        is_own = isinstance(each, SymObject) and not has_plain_hash(each)
-        if is_own or isinstance(each, SymDict) or getattr(each, "kind", None) in (list, set):
-            raise OutsideSubset(f"the hash of {described(each)}")
-        for inner in children(each):
-            check(inner)
-
     elements = elements_of(machine, items)
     values = (it for each in elements.parts for _, it in options_of(each.value))
     if not is_plain(elements) or not all(isinstance(it, Sym | SymObject) for it in values):
         raise OutsideSubset("dict.fromkeys of anything but numbers and dataclasses")
-    check(elements)
+    require_hashable(elements)
     distinct = without_repetitions(elements)
     return SymIterator(lambda: distinct, None)
 
@@ -208,7 +208,7 @@ def _range(
 @_stands_for(sorted)
 def _sorted(machine: SymbolicMachine, items: SymValue, /, *, reverse: SymValue = FALSE) -> SymValue:
     parts, is_reversed = elements_of(machine, items).parts, truth(machine, reverse)
-    if is_reversed.op != "truth":
+    if is_reversed.op != "truth" or not isinstance(reverse, Sym):
         raise OutsideSubset("sorted in a direction that is computed")
     if len(parts) > 1:
         raise OutsideSubset("sorted of elements from several places")
@@ -268,6 +268,8 @@ def _pairwise(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
 @_stands_for(itertools.chain)
 def _chain(machine: SymbolicMachine, *several: SymValue) -> SymValue:
     def elements() -> SymSequence:
+        for each in several:  # Python starts each only when those before it are exhausted
+            machine.check_optional_call(partial(started, machine, each), "a chain")
         return sequence(part for each in several for part in elements_of(machine, each).parts)
 
     return lazily(machine, elements)

@@ -136,6 +136,9 @@ class SymbolicMachine:
         """The variables of the enclosing loops."""
         self.handlers = 0
         """The number of enclosing ``try``."""
+        self.limits: list[type] = []
+        """For each operation so far that may fail at a limit of Python: the exception. No formula
+        says when, so a ``try`` must not catch it."""
         self.reads: list[StoreCell] = []
         self.stack: list[object] = []
         self.called: set[FunctionType] = set()
@@ -286,14 +289,17 @@ class SymbolicMachine:
         refusal."""
         entry, store, mark = self.condition, self.store, len(self.exits)
         end = self.attempt(run)
-        self.condition, self.store, line = entry, store, self.line
-        for each in self.taken(mark, lambda _: True):
-            self.line = each.line
-            self.refuse_if(each.when, f"an exception that is caught in {what}")
-        self.line = line
+        self.condition, self.store = entry, store
+        self.refuse_exits(mark, what)
         if end is not None and any(end.store[cell] is not value for cell, value in store.items()):
             raise OutsideSubset(f"{what} that changes something")
         return end
+
+    def refuse_exits(self, mark: int, what: str) -> None:
+        """Refuse the exceptions in ``exits[mark:]``, which were raised in ``what``."""
+        for each in self.taken(mark, lambda _: True):
+            reason = f"an exception that is caught in {what}"
+            self.mishaps.append(Mishap(each.when, each.line, reason, is_refusal=True))
 
     def check_optional_call(self, run: Thunk, what: str) -> None:
         """Require that a call which Python may or may not make is `harmless`. It is no part of any
@@ -338,7 +344,8 @@ class SymbolicMachine:
             return self.initializers[id(function.thing)](arguments)
         if isinstance(function, SymConstant):
             return self._call_constant(self, function.thing, arguments)
-        raise OutsideSubset("a call of something that is no function or class")
+        what = function.what if isinstance(function, SymOpaque) else "something that is no function"
+        raise OutsideSubset(f"a call of {what}")
 
     def call(self, function: SymValue, *values: SymValue) -> SymValue:
         """Call a value with these positional arguments."""

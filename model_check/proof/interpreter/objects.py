@@ -8,22 +8,23 @@ from dataclasses import MISSING, fields
 from enum import EnumType
 from functools import cache, partial
 from inspect import Signature, getattr_static, isabstract, signature, unwrap
-from types import FunctionType, MemberDescriptorType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
 from model_check.proof.interpreter import mixins
 from model_check.proof.interpreter.binders import exists
 from model_check.proof.interpreter.classes import (
+    class_refusal,
     field_names,
     has_plain_metaclass,
     is_frozen_dataclass,
-    is_generated,
     is_named_tuple,
     is_plain_enum,
-    overrides,
+    is_standard,
 )
 from model_check.proof.interpreter.comparison import as_tuple
-from model_check.proof.interpreter.machine import SymbolicMachine
+from model_check.proof.interpreter.generated import is_generated
+from model_check.proof.interpreter.machine import PathEnded, SymbolicMachine
 from model_check.proof.interpreter.sequences import (
     as_dict,
     as_number,
@@ -33,6 +34,7 @@ from model_check.proof.interpreter.sequences import (
 )
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, domain_of, term_of
 from model_check.proof.interpreter.values import (
+    UNIONS,
     UNSET,
     OutsideSubset,
     PythonRaises,
@@ -53,11 +55,15 @@ from model_check.proof.interpreter.values import (
     SymText,
     SymValue,
     lifted,
+    lifted_global,
     options_of,
     sequence,
     text_length,
     tuple_of,
 )
+
+ORDER = "order"
+"""The end of the name of each unknown that orders a set or a dict."""
 
 _INHERITED: dict[object, Callable[..., object]] = {
     vars(Mapping)["get"]: mixins.get,
@@ -91,7 +97,17 @@ def class_of(value: SymValue) -> type:
 
 def is_instance(value: SymValue, classes: SymValue) -> Sym:
     """``isinstance(value, classes)``."""
-    return term_of(issubclass(class_of(value), _classes(classes)))
+    own, kinds = class_of(value), _classes(classes)
+    for kind in (each for each in kinds if not is_standard(each)):
+        if issubclass(own, kind) and kind not in own.__mro__:
+            raise OutsideSubset(f"a virtual subclass of {kind.__name__}: inherit from it instead")
+    return term_of(issubclass(own, kinds))
+
+
+def require_readable(kind: type) -> None:
+    """Refuse a class that has a part which the interpreter does not know."""
+    if refusal := class_refusal(kind):
+        raise OutsideSubset(refusal)
 
 
 def _classes(value: SymValue) -> tuple[type, ...]:
@@ -99,9 +115,12 @@ def _classes(value: SymValue) -> tuple[type, ...]:
     if several is not None:
         return tuple(kind for each in several for kind in _classes(each))
     thing = value.thing if isinstance(value, SymConstant) else None
-    kinds: Any = getattr(thing, "__args__", ()) if "Union" in type(thing).__name__ else (thing,)
-    if not all(has_plain_metaclass(each) or type(each) is EnumType for each in kinds):
-        raise OutsideSubset("isinstance with anything but plain classes")
+    is_union = any(type(thing) is each for each in UNIONS)
+    kinds: Any = getattr(thing, "__args__") if is_union else (thing,)  # noqa: B009
+    for kind in kinds:
+        if not issubclass(type(kind), type):
+            raise OutsideSubset("isinstance with anything but classes")
+        require_readable(kind)
     return tuple(kinds)
 
 
@@ -121,13 +140,9 @@ def bound_to(machine: SymbolicMachine, function: object, first: SymValue) -> Sym
 
 def member_of(machine: SymbolicMachine, owner: SymObject, name: str) -> SymValue:
     """An attribute of an instance."""
-    member = _declared(owner.kind, name)
-    if name in owner.fields and (
-        isinstance(member, MemberDescriptorType)
-        or not hasattr(type(member), "__set__")
-        or is_named_tuple(owner.kind)
-    ):
+    if name in owner.fields:
         return owner.fields[name]
+    member = _declared(owner.kind, name)
     if member is MISSING:
         raise PythonRaises(AttributeError)
     if type(member) is property:
@@ -155,9 +170,6 @@ def _without_arguments(arguments: SymArguments, result: SymValue) -> SymValue:
 
 def _declared(kind: type, name: str) -> Any:
     """A member of a class, as it is now: a mutant may have replaced it."""
-    is_computed = overrides(kind, "__getattribute__") or hasattr(kind, "__getattr__")
-    if is_computed and not is_named_tuple(kind):
-        raise OutsideSubset(f"an attribute of {kind.__name__}, which computes its attributes")
     return next((vars(each)[name] for each in kind.__mro__ if name in vars(each)), MISSING)
 
 
@@ -168,16 +180,22 @@ def _of_class(machine: SymbolicMachine, kind: type, name: str) -> SymValue:
     if type(member) in (staticmethod, FunctionType):
         return lifted(member if isinstance(member, FunctionType) else member.__func__)
     if member is MISSING or hasattr(type(member), "__get__"):
-        raise OutsideSubset(f"the attribute {kind.__name__}.{name}")
+        advice = "use a constant, a method or a property of an instance"
+        raise OutsideSubset(f"the attribute {kind.__name__}.{name}: {advice}")
     return lifted(member)
 
 
 def constant_member(machine: SymbolicMachine, thing: object, name: str) -> SymValue:
     """An attribute of a module, a class, a member of an enumeration, or a ``dict``."""
     if isinstance(thing, ModuleType) and hasattr(thing, name):
-        return lifted(getattr(thing, name))
+        # A package has only those submodules that the program happens to have imported.
+        if machine.handlers and isinstance(getattr(thing, name), ModuleType):
+            raise OutsideSubset(f"the submodule {name} within a try: import it by its own name")
+        return lifted_global(getattr(thing, name))
     if thing is dict and name == "fromkeys":
         return SymConstant(dict.fromkeys)
+    if isinstance(thing, type):
+        require_readable(thing)
     if isinstance(thing, type) and has_plain_metaclass(thing):
         return lifted(thing.__name__) if name == "__name__" else _of_class(machine, thing, name)
     is_member = type(thing) is EnumType and name in thing.__members__
@@ -228,12 +246,12 @@ def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
 def _constructor(kind: type, init: Callable[..., None]) -> Signature:
     if is_named_tuple(kind):
         return signature(kind.__new__)
-    is_usual = has_plain_metaclass(kind) and not overrides(kind, "__new__") and not isabstract(kind)
-    if not (is_usual and is_frozen_dataclass(kind) and is_generated(kind, "__init__", init)):
-        raise OutsideSubset(f"an instance of {kind.__name__}, which is no plain frozen dataclass")
+    if isabstract(kind) or not (is_frozen_dataclass(kind) and is_generated(kind, "__init__", init)):
+        raise OutsideSubset(
+            f"an instance of {kind.__name__}, which is no plain frozen dataclass: declare it with "
+            "@dataclass(frozen=True), and without an __init__ or an InitVar"
+        )
     declared = signature(init)
-    if hasattr(kind, "__post_init__") != ("__post_init__" in init.__code__.co_names):
-        raise OutsideSubset(f"an instance of {kind.__name__}, whose __post_init__ came or went")
     if set(field_names(kind)) != set(list(declared.parameters)[1:]):
         raise OutsideSubset(f"an instance of {kind.__name__}, whose fields are not its arguments")
     return declared
@@ -241,6 +259,7 @@ def _constructor(kind: type, init: Callable[..., None]) -> Signature:
 
 def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> SymValue:
     """An instance of a dataclass or a named tuple. A wrapper of its ``__init__`` is interpreted."""
+    require_readable(kind)
     wrapper = getattr_static(kind, "__init__")
     init = unwrap(wrapper)
     declared = _constructor(kind, init)
@@ -388,7 +407,7 @@ def in_any_order(machine: SymbolicMachine, key: Sym, member: Sym, value: SymValu
     """The elements of a set or a dict, in an order of which nothing is known."""
     machine.loops += 1
     given = (key, *machine.keys)
-    rank = machine.function(machine.loops, "order", [*map(domain_of, given)], is_bool=False)
+    rank = machine.function(machine.loops, ORDER, [*map(domain_of, given)], is_bool=False)
     return sequence([Stretch(key, member, value, rank=rank(*given))])
 
 
@@ -402,6 +421,7 @@ def elements_of(machine: SymbolicMachine, value: SymValue) -> SymSequence:
 def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
     match value := as_tuple(value):
         case SymSequence():
+            machine.limits += [MemoryError, OverflowError] if value.kind is range else []
             return value if value.kind is tuple else SymSequence(value.parts)
         case SymSet() | SymDict():
             return in_any_order(machine, value.key, value.member, value.key)
@@ -409,7 +429,13 @@ def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
             if value.is_used is not None:
                 machine.refuse_if(formula(machine.get(value.is_used)), "an iterator used twice")
                 machine.put(value.is_used, TRUE)
-            return value.elements()
+            mark, elements = len(machine.exits), machine.attempt(value.elements)
+            # Python may need only the elements before the one that raises.
+            machine.refuse_exits(mark, "an iterator")
+            if elements is None:
+                raise PathEnded
+            assert isinstance(elements.value, SymSequence)
+            return elements.value
         case _:
             return elements_of(machine, _own_iterator(machine, value))
 
@@ -418,8 +444,11 @@ def table_of(machine: SymbolicMachine, value: SymValue, *, takes_pairs: bool = T
     """``dict(value)``; unless it ``takes_pairs``, ``{**value}``."""
 
     def converted(each: SymValue) -> SymDict:
-        if isinstance(each, SymObject) and _declared(each.kind, "keys") is not MISSING:
-            if _declared(each.kind, "keys") not in _VIEWS:
+        keys: object = MISSING
+        if isinstance(each, SymObject):
+            keys = each.fields.get("keys", _declared(each.kind, "keys"))
+        if keys is not MISSING:
+            if keys is not vars(Mapping)["keys"]:
                 raise OutsideSubset(f"the keys of {described(each)}")
             each = machine.call(SymConstant(mixins.items), each)
         elif not (takes_pairs or isinstance(each, SymDict)):

@@ -9,6 +9,7 @@ from types import UnionType
 
 from model_check.proof.interpreter.binders import exists
 from model_check.proof.interpreter.comparison import as_tuple, equal, is_below
+from model_check.proof.interpreter.hashes import require_hashable
 from model_check.proof.interpreter.machine import SymbolicMachine
 from model_check.proof.interpreter.objects import (
     constant_member,
@@ -154,11 +155,14 @@ def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -
         case SymKeywords() if isinstance(element, SymText):
             container = lifted(tuple(container.values))
         case SymConstant(thing) if type(thing) is dict:
+            require_hashable(element)
             container = _keys_of(container)
         case SymObject():
             return truth(machine, special(machine, container, "__contains__", element))
         case SymIterator(methods={"__contains__": own}):
             return machine.call(own, element)
+        case SymIterator(is_used=None):
+            require_hashable(element)
         case _:
             pass
     return for_some(elements_of(machine, container), lambda each: equal(each, element))
@@ -170,6 +174,7 @@ def item(machine: SymbolicMachine, owner: SymValue, index: SymValue) -> SymValue
         machine.throw_if(~owner.has(as_key(index)), KeyError)
         return owner.at(as_key(index))
     if isinstance(owner, SymConstant) and type(owner.thing) is dict:
+        require_hashable(index)
         found = [(equal(lifted(key), index), value) for key, value in owner.thing.items()]
         machine.throw_if(~for_some(_keys_of(owner), partial(equal, index)), KeyError)
         return machine.fork((when, partial(lifted, value)) for when, value in found)
@@ -192,7 +197,8 @@ def item(machine: SymbolicMachine, owner: SymValue, index: SymValue) -> SymValue
 
 def _keys_of(table: SymConstant) -> SymSequence:
     """The keys of a ``dict`` of the program."""
-    return tuple_of(map(lifted, table.thing))
+    require_hashable(keys := tuple_of(map(lifted, table.thing)))
+    return keys
 
 
 def part_of_sequence(
@@ -224,8 +230,9 @@ def attribute(machine: SymbolicMachine, value: SymValue, name: str) -> SymValue:
     """``value.name``."""
 
     def run(owner: SymValue) -> SymValue:
-        if name.startswith("__") and not isinstance(owner, SymConstant):
-            raise OutsideSubset(f"the attribute {name}")
+        is_class = isinstance(owner, SymConstant) and isinstance(owner.thing, type)
+        if name.startswith("__") and not (is_class and name == "__name__"):
+            raise OutsideSubset(f"the attribute {name}: begin names with at most one underscore")
         if isinstance(owner, SymObject):
             return member_of(machine, owner, name)
         if isinstance(owner, SymConstant):

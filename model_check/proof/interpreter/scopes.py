@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import builtins
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from types import FunctionType
@@ -20,6 +19,7 @@ from model_check.proof.interpreter.values import (
     SymSequence,
     SymValue,
     lifted,
+    lifted_global,
 )
 
 
@@ -76,10 +76,13 @@ class NameScope:
         function = self.function
         if name in function.__code__.co_freevars and function.__closure__:
             cell = function.__closure__[function.__code__.co_freevars.index(name)]
-            return lifted(cell.cell_contents)
-        for names in (function.__globals__, vars(builtins)):
-            if name in names and not name.startswith("__"):
-                return lifted(names[name])
+            try:
+                return lifted(cell.cell_contents)
+            except ValueError:
+                raise OutsideSubset(f"the name {name}, which is unset") from None
+        for names in (function.__globals__, function.__builtins__):
+            if name in names:
+                return lifted_global(names[name])
         raise OutsideSubset(f"the name {name}, which is not defined")
 
 

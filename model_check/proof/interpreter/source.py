@@ -11,13 +11,19 @@ import tokenize
 from collections.abc import Iterator
 from functools import cache
 from types import CodeType
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, NoReturn, TypeAlias
 
 from model_check.proof.interpreter.values import OutsideSubset
 
 FunctionNode: TypeAlias = ast.FunctionDef | ast.Lambda
 
-_COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+_STATEMENTS = (
+    *(ast.Expr, ast.Assign, ast.AnnAssign, ast.AugAssign, ast.Return, ast.Assert, ast.Raise),
+    *(ast.Pass, ast.Break, ast.Continue, ast.FunctionDef, ast.If, ast.Match, ast.For, ast.While),
+    *(ast.Try, ast.With, ast.Delete),
+)
+"""The statements whose names are known. Some of them are still refused where they are reached."""
 
 
 class BodyFacts(NamedTuple):
@@ -34,13 +40,18 @@ def definition_of(code: CodeType) -> FunctionNode:
     Raises:
         OutsideSubset: if its file cannot be read, or has changed.
     """
-    nodes, codes = _compiled(code.co_filename)
+    nodes, _ = _compiled(code.co_filename)
     found = nodes.get((code.co_name, code.co_firstlineno), [])
     # pytest compiles the modules of its plugins itself, with longer messages for their asserts.
     is_of_pytest = any("@pytest_ar" in each.co_names for each in _codes_in(code))
-    if len(found) != 1 or not (_without_lines(code) in codes or is_of_pytest):
+    if len(found) != 1 or not (is_compiled_from_source(code) or is_of_pytest):
         raise OutsideSubset(f"{code.co_qualname}, whose source is not in {code.co_filename}")
     return found[0]
+
+
+def is_compiled_from_source(code: CodeType) -> bool:
+    """Whether the file of a module or a function, as it is now, compiles to this ``code``."""
+    return _without_lines(code) in _compiled(code.co_filename)[1]
 
 
 @cache
@@ -79,41 +90,73 @@ def facts_of(function: FunctionNode) -> BodyFacts:
     """The local variables of a function, and whether it is a generator.
 
     Raises:
-        OutsideSubset: if a statement anywhere in it changes what its names mean.
+        OutsideSubset: if anything in it, even in a branch that is never taken, may change what its
+            names mean.
     """
-    names = {each.arg for each in ast.walk(function.args) if isinstance(each, ast.arg)}
-    waiting: list[ast.AST] = (
-        [*function.body] if isinstance(function.body, list) else [function.body]
-    )
-    yields = False
-    while waiting:
-        node = waiting.pop()
+    for node in ast.walk(function):
         _check(node)
-        yields |= isinstance(node, ast.Yield | ast.YieldFrom)
-        if name := _bound_by(node):
-            names.add(name)
-        if not isinstance(node, (ast.FunctionDef, ast.Lambda, *_COMPREHENSIONS)):
-            waiting += ast.iter_child_nodes(node)
+    own = list(own_nodes(function))
+    yields = any(isinstance(each, ast.Yield | ast.YieldFrom) for each in own)
     if yields and isinstance(function, ast.Lambda):
         raise OutsideSubset("a lambda with a yield")
-    return BodyFacts(frozenset(names), yields)
+    return BodyFacts(local_names(function), yields)
 
 
-def _bound_by(node: ast.AST) -> str | None:
+def local_names(function: FunctionNode | ast.AsyncFunctionDef) -> frozenset[str]:
+    """The parameters of a function, and the names that its own statements bind."""
+    declared = (it.arg for it in ast.iter_child_nodes(function.args) if isinstance(it, ast.arg))
+    return frozenset((*declared, *filter(None, map(bound_by, own_nodes(function)))))
+
+
+def own_nodes(
+    scope: FunctionNode | ast.AsyncFunctionDef | ast.Module,
+) -> Iterator[ast.AST]:
+    """The nodes of a body that are evaluated in its scope, and not in one within it."""
+    waiting: list[ast.AST] = [*scope.body] if isinstance(scope.body, list) else [scope.body]
+    while waiting:
+        yield (node := waiting.pop())
+        waiting += outer_parts(node)
+
+
+def outer_parts(node: ast.AST) -> list[ast.AST]:
+    """The children of a node that are evaluated in the same scope as it is."""
+    if isinstance(node, COMPREHENSIONS):
+        return [node.generators[0].iter]
+    has_scope = isinstance(node, FunctionNode | ast.AsyncFunctionDef | ast.ClassDef)
+    body = getattr(node, "body", []) if has_scope else []
+    inner = body if isinstance(body, list) else [body]
+    return [each for each in ast.iter_child_nodes(node) if each not in inner]
+
+
+def bound_by(node: ast.AST) -> str | None:
+    """The name that a node binds, unless it is an import."""
     if isinstance(node, ast.Name):
         return None if isinstance(node.ctx, ast.Load) else node.id
-    if isinstance(node, ast.FunctionDef | ast.ExceptHandler | ast.MatchAs | ast.MatchStar):
+    if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+        return node.name
+    if isinstance(node, ast.ExceptHandler | ast.MatchAs | ast.MatchStar):
         return node.name
     return node.rest if isinstance(node, ast.MatchMapping) else None
 
 
 def _check(node: ast.AST) -> None:
-    if isinstance(node, ast.Global | ast.Nonlocal | ast.Import | ast.ImportFrom | ast.ClassDef):
-        name = type(node).__name__.lower().removesuffix("from").removesuffix("def")
-        raise OutsideSubset(f"a function with a {name} statement (in its line {node.lineno})")
-    inner = ast.walk(node) if isinstance(node, _COMPREHENSIONS) else ()
-    for each in inner:
-        if isinstance(each, ast.NamedExpr):
-            raise OutsideSubset(
-                f"a function with := in a comprehension (in its line {each.lineno})"
-            )
+    def refuse(what: str, advice: str) -> NoReturn:
+        line = getattr(node, "lineno", 0)
+        raise OutsideSubset(f"a function with {what} (in its line {line}): {advice}")
+
+    if isinstance(node, ast.stmt) and not isinstance(node, _STATEMENTS):
+        advice = "pass values as arguments, and import and define at the top of the module"
+        refuse(f"the statement {ast.unparse(node).splitlines()[0]}", advice)
+    if getattr(node, "type_params", None):
+        refuse("type parameters", "use a TypeVar")
+    # Within a class, Python renames some of these names.
+    name = bound_by(node) or getattr(node, "id", None) or getattr(node, "arg", None) or ""
+    if name.startswith("__") and not (isinstance(node, ast.FunctionDef) and name.endswith("__")):
+        refuse(f"the name {name}", "begin names with at most one underscore")
+    inner = ast.walk(node) if isinstance(node, (*COMPREHENSIONS, ast.ExceptHandler)) else ()
+    for each in (it for it in inner if it is not node):
+        if not isinstance(node, ast.ExceptHandler):
+            if isinstance(each, ast.NamedExpr):
+                refuse(":= in a comprehension", "use a for loop")
+        elif node.name and bound_by(each) == node.name:  # Python unsets it after the handler
+            refuse(f"an assignment to the exception {node.name}", "use another name")

@@ -86,6 +86,8 @@ def _expression(scope: NameScope, node: ast.Expr) -> None:
 
 
 def _assign(scope: NameScope, node: ast.Assign | ast.AnnAssign) -> None:
+    if isinstance(node, ast.AnnAssign) and not isinstance(node.target, ast.Name):
+        raise OutsideSubset(f"an annotation of {ast.unparse(node.target)}: leave it out")
     if node.value is not None:
         value = evaluate(scope, node.value)
         for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
@@ -117,13 +119,16 @@ def _assert(scope: NameScope, node: ast.Assert) -> None:
 def _raise(scope: NameScope, node: ast.Raise) -> None:
     if node.exc is None:
         raise OutsideSubset("raise without an exception")
-    error = evaluate(scope, node.exc)
+    mark, error = len(scope.machine.limits), evaluate(scope, node.exc)
     if isinstance(error, SymConstant) and isinstance(error.thing, type):
         error = scope.machine.call(error)
     if node.cause is not None and evaluate(scope, node.cause) is not None:
         raise OutsideSubset("raise from anything but None")
     if not isinstance(error, SymOpaque) or error.error is None:
         raise OutsideSubset("raise of anything but an exception")
+    # If its message fails, the same handler runs.
+    later = scope.machine.limits[mark:]
+    scope.machine.limits[mark:] = [each for each in later if not issubclass(error.error, each)]
     scope.at(node)
     raise PythonRaises(error.error)
 
@@ -210,10 +215,12 @@ def _try(scope: NameScope, node: ast.Try) -> None:
     machine = scope.machine
     if node.finalbody:
         raise OutsideSubset("a try with a finally")
-    entry, mark = machine.condition, len(machine.exits)
+    entry, mark, first = machine.condition, len(machine.exits), len(machine.limits)
     machine.handlers += 1
     end = machine.attempt(partial(_block, scope, node.body))
     machine.handlers -= 1
+    if limits := set(machine.limits[first:]):
+        _refuse_handlers(scope, node, entry, limits)
     raised = machine.taken(mark, lambda each: each.kind == "raise")
     starts = [(each.when, each.store, partial(_handle, scope, node, each)) for each in raised]
     if end is not None:
@@ -224,6 +231,21 @@ def _try(scope: NameScope, node: ast.Try) -> None:
         if (arrival := machine.attempt(run)) is not None:
             arrivals.append(BranchEnd(when, None, arrival.store))
     machine.join(entry, mark, arrivals)
+
+
+def _refuse_handlers(scope: NameScope, node: ast.Try, entry: Sym, limits: set[type]) -> None:
+    """Refuse each handler that would catch one of the ``limits``."""
+
+    def check(handler: ast.ExceptHandler) -> None:
+        caught = (BaseException,) if handler.type is None else tuple(_caught(scope, handler.type))
+        if names := sorted(each.__name__ for each in limits if issubclass(each, caught)):
+            raise OutsideSubset(
+                f"a handler for the {names[0]} of a huge number or range: catch a class of your own"
+            )
+
+    for handler in node.handlers:
+        scope.machine.condition = entry
+        scope.machine.attempt(partial(check, handler))
 
 
 def _handle(scope: NameScope, node: ast.Try, raised: PendingExit) -> None:

@@ -130,8 +130,11 @@ class Unrolling:
             return rebuilt(term, args)
         if term.data.recurrence is not None:
             return self._carried(term.data, *args)
-        # Any other function is the order of a set, for which ascending keys will do.
-        return self._input(term.data, args, ()) if term.data in self._tuples else ZERO
+        if term.data in self._tuples:
+            return self._input(term.data, args, ())
+        # Any other function is the order of a set, for which ascending keys will do, or a part of
+        # a state that the code is not given.
+        return FALSE if term.is_bool else ZERO
 
     def _input(self, function: SymFunction, args: Sequence[Sym], chosen: tuple[int, ...]) -> Sym:
         if len(chosen) == len(args):

@@ -8,10 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeAlias
+from functools import partial
+from types import BuiltinFunctionType, FunctionType, ModuleType, UnionType
+from typing import Any, NamedTuple, Optional, TypeAlias
 
 from model_check.proof.interpreter.binders import substitute
-from model_check.proof.interpreter.classes import field_names, is_record
+from model_check.proof.interpreter.classes import (
+    class_refusal,
+    field_names,
+    is_plain_enum,
+    is_record,
+    is_standard,
+)
 from model_check.proof.interpreter.terms import (
     FALSE,
     SERVERS,
@@ -228,6 +236,9 @@ SymValue: TypeAlias = (
     | None
 )
 
+UNIONS = (UnionType, type(Optional[int]))  # noqa: UP045 - the class of this form differs
+_OF_THE_PROGRAM = (FunctionType, BuiltinFunctionType, partial, *UNIONS)
+
 EMPTY = SymSequence()
 UNSET = SymOpaque("a variable that may be unset here, or that was only set in a loop", True)
 TEXT = SymOpaque("a text that is formatted")
@@ -271,20 +282,39 @@ def set_of(member: Callable[[Sym], Sym], kind: type = frozenset) -> SymSet:
 
 
 def lifted(thing: object) -> SymValue:
-    """The symbolic form of a Python value. A list or a set becomes read-only."""
+    """The symbolic form of an immutable Python value. Anything else is opaque, and says why."""
     kind: Any = type(thing)
     found: Any = thing
-    if thing is None or kind in (int, bool):
+    if thing is None or kind is int or kind is bool:
         return None if thing is None else term_of(found)
     if kind is str:
         return SymText(term_of(number_of(found)))
-    if kind in (tuple, list):
-        return tuple_of(map(lifted, found), kind)
-    if kind in (frozenset, set) and all(type(each) is int for each in found):
-        return set_of(lambda key: disjunction(map(key.equals, found)), kind)
+    if kind is tuple:
+        return tuple_of(map(lifted, found))
+    if kind is frozenset and all(type(each) is int for each in found):
+        return set_of(lambda key: disjunction(map(key.equals, found)))
+    if any(kind is each for each in _OF_THE_PROGRAM) or issubclass(kind, type | ModuleType):
+        return SymConstant(thing)
+    if is_standard(kind):
+        advice = "use an int, a tuple, a frozenset of ints or a frozen dataclass"
+        return SymOpaque(f"a {kind.__name__} that outlives the call ({advice})")
+    if refusal := class_refusal(kind):
+        return SymOpaque(refusal)
     if is_record(thing):
         return SymObject(kind, {it: lifted(getattr(thing, it)) for it in field_names(kind)})
-    return SymConstant(thing)
+    if is_plain_enum(kind):
+        return SymConstant(thing)
+    return SymOpaque(f"a {kind.__name__} (use a frozen dataclass that has only its fields)")
+
+
+def lifted_global(thing: object) -> SymValue:
+    """As `lifted`, for a global of a module. That may also be a list, a set or a dict, which is
+    then read-only. The caller must know that no other code changes it."""
+    if type(thing) is list:
+        return tuple_of(map(lifted, thing), list)
+    if type(thing) is set and isinstance(members := lifted(frozenset(thing)), SymSet):
+        return SymSet(members.key, members.member, set)
+    return SymConstant(thing) if type(thing) is dict else lifted(thing)
 
 
 # --- substitution --------------------------------------------------------------------------------

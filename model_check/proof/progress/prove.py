@@ -14,6 +14,7 @@ from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.proof.core.cases import InterpretedCase, interpreted
 from model_check.proof.core.goals import CaseGoals, CoreGoal, mishap_goals
 from model_check.proof.core.models import ModelSearch, StepInputs, universe_of
+from model_check.proof.core.module_state import varying_global
 from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.queries import FURTHER_EFFORTS, GoalQueries, is_trivial
 from model_check.proof.core.scope import ProofCase, cases_of
@@ -113,7 +114,8 @@ def prove_progress(
 
 def _with_lemmas(proof: ProgressProof, deadline: Deadline, seed: int) -> ProgressProof:
     subject, solvers = proof.subject, proof.solvers
-    if obstacle := subject.obstacle(proof.features):
+    refusal = varying_global(subject.modules)
+    if obstacle := refusal.reason if refusal else subject.obstacle(proof.features):
         return replace(proof, obstacle=obstacle)
     subjects = {subject: proof.features}
     if subject == ProofSubject():

@@ -35,6 +35,7 @@ def test_the_core_is_proved_for_figure_2(capsys):
         0,
     )
     assert len(core["cases"]) == 1 + 2 * (1 + len(list(cases_of(frozenset()))))
+    assert [it["name"] for it in core["cases"] if not it["compared"]] == ["the initial state"]
 
 
 @pytest.mark.parametrize("name", ["InstallSnapshot at a Follower", "ReadRequest at a Leader"])

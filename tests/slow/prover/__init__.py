@@ -9,5 +9,6 @@
   `test_changes`). None of the 51 unsafe edits is `proved`. Three of the 22 harmless edits are
   refused.
 
-The known corners of Python are in ``tests/interpreter/samples.py``.
+The known corners of Python are in ``tests/interpreter/samples.py`` and
+``tests/spec/own_modules.toml``.
 """

@@ -1,20 +1,23 @@
-"""Random steps of the core, for `tests.support.step_comparison`."""
+"""Random steps of small clusters, on which the interpreter is compared with Python."""
 
 from __future__ import annotations
 
 import random
-from collections.abc import Generator
+from collections.abc import Generator, Iterable, Iterator
 from dataclasses import fields, replace
 from itertools import combinations
+from typing import Any, TypeAlias
 
 import raft_ref
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.scope import PROVED_FEATURES
 from raft_ref import (
     Config,
+    Event,
     InstallSnapshot,
     Leader,
     Members,
+    Message,
     NodeState,
     Receive,
     Send,
@@ -27,28 +30,41 @@ from raft_ref.members import members
 
 ALL_FEATURES = frozenset(PROVED_FEATURES)
 OF_MEMBERS = ALL_FEATURES.intersection(features_on("membership"))
-CHANGES = [
-    own
-    for size in range(1, len(OF_MEMBERS) + 1)
-    for own in map(frozenset, combinations(sorted(OF_MEMBERS), size))
-    if supported(own) == own
-]
 STEPS_OF_A_RUN = 400
 
+RandomSteps: TypeAlias = Generator[StepInputs, Transition | None, None]
 
-def _config(chance: random.Random, server: int, servers: frozenset[int], changes) -> Config:
-    switches = {name: chance.random() < 0.6 for name in PROVED_FEATURES if name not in OF_MEMBERS}
+
+def _kinds_of_changes(features: frozenset[str]) -> list[frozenset[str]]:
+    names = sorted(OF_MEMBERS & features)
+    every = (it for size in range(len(names)) for it in combinations(names, size + 1))
+    return [each for each in map(frozenset, every) if supported(each) == each]
+
+
+def _config(
+    chance: random.Random,
+    server: int,
+    servers: frozenset[int],
+    changes: frozenset[str],
+    features: frozenset[str],
+) -> Config:
+    switches: dict[str, Any] = {
+        name: chance.random() < 0.6 and name in features
+        for name in PROVED_FEATURES
+        if name not in OF_MEMBERS
+    }
     switches |= {name: name in changes for name in OF_MEMBERS}
     switches["lease_reads"] &= not switches["read_index"]
     switches["follower_reads"] &= switches["read_index"] or switches["lease_reads"]
     window = Window(chance.randint(1, 4), chance.choice([None, 1, 3, 6]))
     switches["pipelining"] = window if switches["pipelining"] else None
-    switches["max_size_per_append"] = chance.choice([None, 1, 4])
+    size = chance.choice([None, 1, 4])
+    switches["max_size_per_append"] = size if "max_size_per_append" in features else None
     most = chance.choice([1, 2, 64])
     return Config(id=server, servers=servers, max_entries_per_append=most, **switches)
 
 
-def _change(chance: random.Random, config: Config, state: NodeState):
+def _change(chance: random.Random, config: Config, state: NodeState) -> Members:
     """Mostly one that may follow the present members."""
     old, servers = members(config, state), sorted(config.servers)
     one = frozenset({chance.choice(servers)})
@@ -60,30 +76,36 @@ def _change(chance: random.Random, config: Config, state: NodeState):
     return chance.choice([single, Members(old.voters, learners=learners), joint, left, promoted])
 
 
-def _local_event(chance: random.Random, config: Config, state: NodeState, servers: list[int]):
+def _local_event(
+    chance: random.Random, config: Config, state: NodeState, servers: list[int]
+) -> Event:
     if config.changes_members and isinstance(state.role, Leader) and chance.random() < 0.3:
         return events.ChangeRequest(_change(chance, config, state))
     if isinstance(state.role, Leader) and chance.random() < 0.8:
         command = events.ClientRequest(chance.choice(["", "a", "bc", "défg"]))
         read = events.ReadRequest(chance.randrange(10**9))
-        return chance.choice([command, command, read, events.HeartbeatTimeout()])
-    return chance.choice(
-        [
-            *[events.ElectionTimeout()] * 2,
-            *[events.Compact(state.commit_index - chance.randint(-1, 1))] * 3,
-            events.TransferRequest(chance.choice([*servers, 99])),
-            events.ChangeRequest(Members(frozenset(servers))),
-            events.ClientRequest("x"),
-            *[events.ReadRequest(chance.randrange(10**9))] * (1 + 3 * config.follower_reads),
-            events.LeaseExpired(1),
-            *(each() for each in (events.Restart, events.ContactLost, events.QuorumCheck)),
-            *(each() for each in (events.TransferTimeout, events.HeartbeatTimeout)),
-            *(each() for each in (events.ApplyTurn, events.RequestTimeout)),
-        ]
-    )
+        usual: list[Event] = [command, command, read, events.HeartbeatTimeout()]
+        return chance.choice(usual)
+    options: list[Event] = [
+        *[events.ElectionTimeout()] * 2,
+        *[events.Compact(state.commit_index - chance.randint(-1, 1))] * 3,
+        events.TransferRequest(chance.choice([*servers, 99])),
+        events.ChangeRequest(Members(frozenset(servers))),
+        events.ClientRequest("x"),
+        *[events.ReadRequest(chance.randrange(10**9))] * (1 + 3 * config.follower_reads),
+        events.LeaseExpired(1),
+        events.Restart(),
+        events.ContactLost(),
+        events.QuorumCheck(),
+        events.TransferTimeout(),
+        events.HeartbeatTimeout(),
+        events.ApplyTurn(),
+        events.RequestTimeout(),
+    ]
+    return chance.choice(options)
 
 
-def _garbled(chance: random.Random, message):
+def _garbled(chance: random.Random, message: Message, large: int) -> Message:
     """A message that no server has sent, and that may be malformed."""
     unproved = "round" if isinstance(message, InstallSnapshot) else None  # the core sends none
     name = chance.choice(
@@ -94,13 +116,17 @@ def _garbled(chance: random.Random, message):
         ]
     )
     old = getattr(message, name)
-    new = (
-        not old if isinstance(old, bool) else chance.choice([old - 1, old + 1, 0, -1, old + 2**40])
+    new: Any = (
+        not old
+        if isinstance(old, bool)
+        else chance.choice([old - 1, old + 1, 0, -1, old + min(large, 2**40)])
     )
     return replace(message, **{name: new})
 
 
-def _returned(config: Config, states, sent):
+def _returned(
+    config: Config, states: Iterable[NodeState], sent: Iterable[Message]
+) -> Iterator[StepInputs]:
     """Some messages hardly reach a candidate or a leader. Their sender has been both."""
     rare = raft_ref.TimeoutNow, raft_ref.InstallSnapshot, raft_ref.ReadIndexReply
     for message in (each for each in sent if isinstance(each, rare)):
@@ -109,18 +135,25 @@ def _returned(config: Config, states, sent):
             yield StepInputs(config, state, Receive(back))
 
 
-def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transition | None, None]:
-    """The steps of endless runs of one to five servers, each with features of its own. It is sent
-    the result of each; None for `MalformedEvent`. In a share of the runs, members may change."""
+def random_steps(
+    seed: int, with_changes: float, features: frozenset[str] = ALL_FEATURES, large: int = 2**62
+) -> RandomSteps:
+    """The steps of endless runs of one to five servers, each with some of the ``features``. It is
+    sent the result of each; None if it has raised. In a share of the runs, members may change.
+    Terms start at up to ``large``."""
+    kinds = _kinds_of_changes(features)
     chance = random.Random(seed)  # noqa: S311
     while True:
         servers = sorted(chance.sample(range(12), chance.choice([1, 2, 3, 3, 3, 4, 5])))
-        changes = chance.choice(CHANGES) if chance.random() < with_changes else ()
-        configs = {each: _config(chance, each, frozenset(servers), changes) for each in servers}
-        first = raft_ref.PersistentState(chance.choice([0, 0, 65_535, 2**62]))
-        states, network = dict.fromkeys(servers, NodeState(first)), []
-        by_role = {each: {} for each in servers}
+        changes = chance.choice(kinds) if chance.random() < with_changes else frozenset()
+        configs = {
+            each: _config(chance, each, frozenset(servers), changes, features) for each in servers
+        }
+        first = raft_ref.PersistentState(chance.choice([0, 0, min(large, 65_535), large]))
+        states, network = dict.fromkeys(servers, NodeState(first)), list[Message]()
+        by_role: dict[int, dict[type, NodeState]] = {each: {} for each in servers}
         for _ in range(STEPS_OF_A_RUN if len(servers) > 1 else 20):
+            event: Event
             if network and chance.random() < 0.8:
                 place = chance.randrange(len(network))
                 message = network[place] if chance.random() < 0.1 else network.pop(place)
@@ -129,7 +162,7 @@ def random_steps(seed: int, with_changes: float) -> Generator[StepInputs, Transi
                     yield StepInputs(configs[server], NodeState(states[server].persistent), event)
                 if chance.random() < 0.15:
                     yield StepInputs(
-                        configs[server], states[server], Receive(_garbled(chance, message))
+                        configs[server], states[server], Receive(_garbled(chance, message, large))
                     )
             else:
                 server = chance.choice(servers)
