@@ -24,17 +24,20 @@ def without_accepted_losses(
     run: HarnessRun, baseline: Baseline, harness: Harness, directory: Path
 ) -> HarnessRun:
     """Return the run without the losses that ``baseline`` accepts, if it then has a new finding,
-    and otherwise ``run`` itself."""
+    and otherwise ``run`` itself. Either is inconclusive only if it is so without these losses."""
     entries = [entry for entry in baseline if LOST_WRITE in entry.needs]
     found = [finding.signature for finding in run.findings]
     is_accepted = any(accepts(one, it, run.unusual) for one in entries for it in found)
-    if not (is_accepted and run.world and run.world.schedule):
+    if not (entries and run.world and run.world.schedule):
         return run
     files = frozenset[str]().union(*(entry.files for entry in entries))
+    has_lost = any(loss.form in files for loss in run.world.losses)
+    if not (is_accepted or (has_lost and run.inconclusive_reason)):
+        return run
     other = played(run, harness, directory, RunManner(sparing(run, files)))
     findings = [replace(it, signature=replace(it.signature, spared=files)) for it in other.findings]
     if all(any(accepts(one, it.signature, run.unusual) for one in baseline) for it in findings):
         other.discard()
-        return run
+        return replace(run, inconclusive_reason=other.inconclusive_reason)
     run.discard()
     return replace(other, findings=findings)
