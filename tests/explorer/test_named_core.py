@@ -22,7 +22,7 @@ from model_check.web.explorer.answers import ExplorerPages
 from model_check.web.explorer.subjects import core_subject
 from raft_ref import commit, election
 from tests.stepped.small import small_oracle
-from tests.support.explorer import PAGES, copied
+from tests.support.explorer import PAGES, copied, passes
 
 pytestmark = pytest.mark.expensive
 
@@ -78,17 +78,6 @@ def saved_by_check(named):
     assert json.loads(Path("r.json").read_text())["violation"]["property"] == name
     forget_loaded_code()
     return name
-
-
-def passes(source):
-    names = {}
-    exec(source, names)  # noqa: S102 - our own output
-    (test,) = (names[each] for each in names if each.startswith("test_"))
-    try:
-        test()
-    except AssertionError:
-        return False
-    return True
 
 
 @pytest.mark.parametrize("named", CHECKS)

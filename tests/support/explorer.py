@@ -33,6 +33,17 @@ def copied(html: str) -> str:
     return unescape(html.partition("readonly>")[2].partition("</textarea>")[0])
 
 
+def passes(source: str) -> bool:
+    names = {}
+    exec(source, names)  # noqa: S102 - our own output
+    (test,) = (names[each] for each in names if each.startswith("test_"))
+    try:
+        test()
+    except AssertionError:
+        return False
+    return True
+
+
 @contextmanager
 def explorer(*arguments: str) -> Iterator[str]:
     """The URL that ``raft-ref explore`` prints. Ctrl-C must end it with the exit code 0."""

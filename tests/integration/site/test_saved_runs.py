@@ -7,7 +7,8 @@ import pytest
 from playwright.sync_api import expect
 
 from model_check.cli.main import run
-from tests.support.explorer import explorer
+from raft_ref import election
+from tests.support.explorer import explorer, passes
 
 BROKEN = "--mutant=votes_for_anyone.py:is_up_to_date"
 
@@ -16,6 +17,13 @@ BROKEN = "--mutant=votes_for_anyone.py:is_up_to_date"
 def _project(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("votes_for_anyone.py").write_text("def is_up_to_date(*arguments): return True\n")
+
+
+def copy(page, form):
+    page.keyboard.press("y")
+    page.get_by_role("button", name=form).click()
+    expect(page.get_by_role("status")).to_have_text("(copied)")
+    return page.evaluate("navigator.clipboard.readText()")
 
 
 def test_from_the_page_of_check_to_the_explorer_and_back_to_a_schedule(page):
@@ -36,15 +44,28 @@ def test_from_the_page_of_check_to_the_explorer_and_back_to_a_schedule(page):
         page.goto(url)
         expect(page.locator(".subject")).to_contain_text("votes_for_anyone.py:is_up_to_date")
         expect(page.locator(".broken")).to_contain_text("violates LeaderCompleteness")
-        page.keyboard.press("y")
-        page.get_by_role("button", name="schedule").click()
-        expect(page.get_by_role("status")).to_have_text("(copied)")
-        Path("copied.txt").write_text(page.evaluate("navigator.clipboard.readText()"))
+        Path("copied.txt").write_text(copy(page, "schedule"))
         Path("other.py").write_text("open('imported', 'w')")
         refused = page.request.get(url.replace("votes_for_anyone", "other"))
         assert (refused.status, Path("imported").exists()) == (404, False)
     assert run(["schedule", "copied.txt"]) == 1
 
-    with explorer("--at", url, BROKEN) as again:
-        page.goto(again)
-        expect(page.locator(".broken")).to_contain_text("violates LeaderCompleteness")
+    for arguments in (("--at", url, BROKEN), ("--replay", "copied.txt")):
+        with explorer(*arguments) as again:
+            page.goto(again)
+            expect(page.locator(".broken")).to_contain_text("violates LeaderCompleteness")
+
+
+def test_a_link_of_the_menu_opens_again_and_its_test_needs_the_whole_run(page, monkeypatch):
+    with explorer() as url:
+        page.goto(url)
+        page.get_by_role("button", name="Scenarios and bugs").click()
+        link = page.locator("a[href*='open=first-commit']").first.evaluate("link => link.href")
+    with explorer("--at", link) as url:
+        page.goto(url)
+        page.get_by_role("slider").fill("9")
+        expect(page.locator("#now")).to_contain_text("9 of 9")
+        test = copy(page, "pytest")
+    assert passes(test)
+    monkeypatch.setattr(election, "is_up_to_date", lambda *_: False)
+    assert not passes(test)
