@@ -51,10 +51,13 @@ def present():
 
 
 def for_any_command(line):
-    """Releases had a table of exit codes for each command. Now one table holds for all."""
+    """Releases had a table of exit codes for each command. Now one table holds for all. Likewise,
+    ``explore --mutant`` had choices, and now takes any mutant, as other commands do."""
     match line.split():
         case ["exit", _command, verdict, code]:
             return f"exit {verdict.replace('-', '')} {code}"
+        case ["choice", "raft-ref", "explore", "--mutant", mutant]:
+            return f"id mutant {mutant}"
         case _:
             return line
 
