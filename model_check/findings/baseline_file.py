@@ -44,7 +44,7 @@ _HEADER = f"""\
 # --update-baseline appends entries and keeps your comments. Delete an entry when you fix its bug.
 version = {VERSION}
 """
-_REMEDY = "correct the file, or delete it and run with --update-baseline"
+_REMEDY = "correct the file, or name a new one and run with --update-baseline"
 _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS, *PROMISE_STATEMENTS)
 _NEEDS = (
     *OF_RUNS,
