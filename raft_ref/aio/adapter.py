@@ -35,6 +35,7 @@ from raft_ref.aio.declarations import (
 )
 from raft_ref.aio.leases import Lease
 from raft_ref.aio.loop import Preempted
+from raft_ref.aio.losses import PowerLoss
 from raft_ref.aio.machine import Machine, Setup, complete_write, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
@@ -61,6 +62,8 @@ class AsyncioAdapter(Declarations):
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)
         self._is_repeating = False
+        self._before_kill: Snapshot | None = None
+        """The state before the write that a kill has interrupted, if any."""
         self._begin()
 
     def _begin(self) -> None:
@@ -114,9 +117,17 @@ class AsyncioAdapter(Declarations):
             self._was_reset = election_timer.is_reset(*given)
         return messages
 
-    def restart(self, *, kept: int | None = None, damaged: Damage | None = None) -> list[Json]:
-        notes = self._machine.restart(kept=kept, damage=damaged)
-        self._record("restart", kept == 0, *filter(None, (kept, damaged)))
+    def restart(
+        self,
+        *,
+        kept: int | None = None,
+        power: PowerLoss = PowerLoss.WRITES,
+        damaged: Damage | None = None,
+    ) -> list[Json]:
+        is_in_write = self._process.loop.jobs or self._process.has_stopped
+        self._before_kill = self._stored if is_in_write and kept is None else None
+        notes = self._machine.restart(kept=kept, power=power, damage=damaged)
+        self._record("restart", kept == 0, *filter(None, (kept, power, damaged)))
         self._history = None
         self._begin()
         if self._process.has_stopped:  # all of its failed start is one step
@@ -179,7 +190,7 @@ class AsyncioAdapter(Declarations):
     def _disk_event(self, name: str, number: int) -> list[Json]:
         self._history, state = None, self._process.state
         if name == POWER_LOSS["name"]:
-            return self.restart(kept=0)
+            return self.restart(kept=0, power=PowerLoss(min(number, max(PowerLoss))))
         if (faults := self._machine.faults) and faults.takes(name, number):
             self._record(name, number)
             return self._show(is_next=False)
@@ -286,6 +297,8 @@ class AsyncioAdapter(Declarations):
         stored, messages = self._stored, [each for each in step.messages if not each.is_lost]
         if stored and any(_promises(each, stored, step.after) for each in messages):
             self._promised = step.after
+        if (old := self._before_kill) and any(_promises(it, old, step.after) for it in messages):
+            self._machine.files.unsynced.relies_on_inherited = True
         if self._is_repeating:
             return []
         return [_reported(each) for each in sorted(messages, key=lambda each: each.peer)]

@@ -271,10 +271,20 @@ def _crash_after_a_command(leader: Machine) -> None:
         with suppress(Exception):  # it need not be able to start again
             leader.restart()
             traits.means_to_recover |= leader.process.first_state.current_term > 0
+    elif not traits.stores and server.restarts:
+        leader.restart()
+        if leader.process.first_state.current_term > 0:
+            traits.storage.unseen = "the Raft keeps its term outside its files and self.disk"
 
 
 def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:
     for machine in cluster.values():
         traits.stores |= machine.files.has_stored or bool(machine.process.server.disk)
-        traits.writes_files |= machine.files.unsynced.needs_syncs()
+        unsynced = machine.files.unsynced
+        traits.writes_files |= unsynced.has_plain_files()
+        traits.storage.needs_syncs |= unsynced.needs_syncs()
+        if Files.sync_in_c:
+            traits.storage.unseen = f"the Raft calls {Files.sync_in_c}() in C"
+        elif name := unsynced.written_unseen():
+            traits.storage.unseen = f"code in C writes {name}"
         traits.storage.appends |= bool(machine.faults and machine.faults.records)

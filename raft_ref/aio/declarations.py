@@ -9,6 +9,7 @@ from raft_ref.aio import choices, election_timer
 from raft_ref.aio.client_reports import left_out_of_clients
 from raft_ref.aio.clients import compares, shows_clients
 from raft_ref.aio.disk_faults import left_out_of_disk
+from raft_ref.aio.losses import PowerLoss
 from raft_ref.aio.machine import Machine, Setup
 from raft_ref.aio.messages import OTHER
 from raft_ref.aio.server import Server, defines
@@ -61,6 +62,8 @@ POWER_LOSS = {
     "name": "PowerLoss",
     "description": "it restarts, and its files lose what had no fsync",
     "like": "restart",
+    "argument": "number",
+    "max": int(max(PowerLoss)),
 }
 SHORT_WAIT = {
     "name": "ShortWait",
@@ -138,8 +141,8 @@ class Declarations(AdapterServer):
 
     def _loses_power(self) -> bool:
         is_wanted = self._setup.server_type.power_loss and self.provides("restart")
-        traits = self._setup.traits
-        return is_wanted and (traits.writes_files or traits.storage.syncs_keys)
+        storage = self._setup.traits.storage
+        return is_wanted and (storage.needs_syncs or storage.syncs_keys) and not storage.unseen
 
     def features(self) -> list[str]:
         has_feature = {

@@ -19,10 +19,10 @@ from raft_ref.adapter import FailingDisk, Json, Unsupported
 from raft_ref.aio import damage
 from raft_ref.aio.errors import calling_place
 from raft_ref.aio.files import Files, using
+from raft_ref.aio.losses import CHOICE_BITS, Loss, next_change
 from raft_ref.aio.server import Damage, Server, defines
 from raft_ref.aio.snapshot import Snapshot
 from raft_ref.aio.traits import StorageTraits, Traits
-from raft_ref.aio.unsynced import CHOICE_BITS, Loss, next_change
 
 _Result = TypeVar("_Result")
 

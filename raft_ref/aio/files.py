@@ -58,6 +58,8 @@ class Files:
     """Real files that stay writable: those of raft-ref's probes."""
     read: ClassVar[dict[str, None] | None] = None
     """While they are recorded: the real paths that servers have looked at."""
+    sync_in_c: ClassVar[str] = ""
+    """The function of the C library by which the Raft syncs, unseen by the kit, if any."""
 
     def __init__(self) -> None:
         self.root = f"{temporary_directory()}/{next(_numbers)}"
@@ -67,6 +69,8 @@ class Files:
         self.descriptors: set[int] = set()
         self.databases: dict[Any, float] = {}
         """For each connection of SQLite, the seconds that it waits for a lock."""
+        self.database_paths: dict[Any, str] = {}
+        """For each open connection of SQLite to a file, its private path."""
         self.unsynced = UnsyncedFiles(self.root)
         self.faults: Any = None
         """The server's `DiskFaults`, if it has any."""
@@ -139,6 +143,8 @@ class Files:
             with suppress(OSError):
                 fcntl.flock(descriptor := self.descriptors.pop(), fcntl.LOCK_UN)
                 os.close(descriptor)
+        self.unsynced.databases.note_crash()
+        self.database_paths.clear()
         while self.databases:
             self.databases.popitem()[0].close()
         self.cwd = self.initial.cwd if self.initial else ""

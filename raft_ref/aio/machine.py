@@ -15,6 +15,7 @@ from raft_ref.aio.disk_faults import DiskFaults
 from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
 from raft_ref.aio.loop import WallClock
+from raft_ref.aio.losses import PowerLoss, lose
 from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.randomness import reseed
@@ -22,7 +23,6 @@ from raft_ref.aio.server import Damage, Server
 from raft_ref.aio.snapshot import INITIAL, Snapshot
 from raft_ref.aio.stopping import copy_of_disk
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.unsynced import lose
 
 _Result = TypeVar("_Result")
 DEFAULT_THRESHOLD = 2
@@ -111,18 +111,25 @@ class Machine:
             return True
         return traits.answers_late and event is not Process.start
 
-    def restart(self, *, kept: int | None = None, damage: Damage | None = None) -> list[str]:
+    def restart(
+        self,
+        *,
+        kept: int | None = None,
+        power: PowerLoss = PowerLoss.WRITES,
+        damage: Damage | None = None,
+    ) -> list[str]:
         """Crash and start again. Return notes on the writes that are lost.
 
-        ``kept`` is 0 for a power loss, and otherwise as for `lose`. What survives is durable from
-        now on, since the checker takes a server's first state to be so.
+        ``kept`` is None for a kill. Otherwise `lose` applies it to the losses of ``power``.
         """
         process = self.process
         disk = process.stopping.disk if process.stopping else None
         disk = copy_of_disk(process.server) if disk is None else disk
         notes = [f"{job.caller}: {_UNFINISHED}" for job in process.loop.jobs]
         process.crash()
-        writers, losses = self.files.unsynced.crash()
+        writers, losses = self.files.unsynced.crash(None if kept is None else power)
+        if damage:  # which must stay, whatever a later power loss takes
+            self.files.unsynced.sync_all()
         if self.faults:
             self.faults.crash(disk, writers, losses)
         notes += (f"{writer}: a failed sync has dropped this write" for writer in writers)

@@ -80,7 +80,7 @@ class Server(ABC):
     restarts: ClassVar[bool | None] = None
     """Whether servers crash and restart. A Raft that stores nothing must set it."""
     power_loss: ClassVar[bool] = True
-    """Whether some crashes lose what was written to files without ``fsync``."""
+    """Whether some crashes lose the changes of files and databases that were not synced."""
     disk_faults: ClassVar[Collection[str]] = ()
     """The faults of its storage: some of ``write_errors``, ``sync_errors``, ``read_errors``,
     ``reordered_writes``, ``reordered_completions``, ``torn_records`` and ``bad_records``. The last

@@ -45,11 +45,15 @@ class ClientTraits:
 
 @dataclass
 class StorageTraits:
-    """How a Raft with `Server.disk_faults` has used its storage in the trial."""
+    """How a Raft has used its storage in the trial."""
 
     most_calls: Counter[str] = field(default_factory=Counter)
     """For ``write``, ``sync`` and ``read``: the most calls in one event."""
     appends: bool = False
+    needs_syncs: bool = False
+    """Whether a power loss could take any of its files, databases or mappings."""
+    unseen: str = ""
+    """If it may sync where the kit cannot see that: a clause that says why."""
     syncs_keys: bool = False
     """Whether it calls `Server.try_sync`, so that its writes to `Server.disk` need that."""
     unmodelled: set[str] = field(default_factory=set)

@@ -22,6 +22,11 @@ def unconfirmed(server: type[Server], traits: Traits) -> Iterator[str]:
             "the Raft stored nothing, so no server was restarted: set restarts = True to see what "
             "a crash does, or restarts = False if it is meant to live in memory"
         )
+    if traits.storage.unseen and server.power_loss and server.restarts is not False:
+        yield (
+            f"{traits.storage.unseen}, so the kit cannot tell what a power loss takes: store with "
+            "open() and os.fsync(), or set power_loss = False to check without power losses"
+        )
     if traits.means_to_recover:
         yield (
             "the Raft stores its state, but restarts = False hides what a crash loses: "

@@ -1,29 +1,28 @@
 """Tracks the changes of a server's files that a power loss may undo.
 
 The model is that of all kits: see ``docs/reference/power-loss.md``. Files are known by their
-inodes, so that neither a rename nor a link makes content durable. Changes that share a name are
-lost together. All paths are private ones.
+inodes, so that neither a rename nor a link makes content durable. All paths are private ones.
 
-A failed ``fsync`` drops the changed bytes, as Linux does: they stay readable until the restart, and
-only a rewrite makes them durable.
+The `Journal` has the changes of names in the order of ext4 and XFS. For crashes that keep later
+changes but not earlier ones, they are also grouped by name, and each group is lost as a whole.
 """
 
 from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
 from functools import partial
-from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-CHOICE_BITS = 3
-"""The number of bits by which a crash chooses the changes that survive."""
-_PAGE = 4096
-_changes = count()
+from raft_ref.aio.database_files import Database, DatabaseFiles, content_of
+from raft_ref.aio.file_data import File
+from raft_ref.aio.journal import Journal
+from raft_ref.aio.losses import Loss, PowerLoss, next_change, overwrite
+
+_AFTER_KILL = "a restart does not make it durable, so sync the file at each start"
 
 
 def regular_files(root: str) -> Iterator[tuple[str, int]]:
@@ -32,93 +31,6 @@ def regular_files(root: str) -> Iterator[tuple[str, int]]:
         for path in (os.path.join(folder, name) for name in sorted(names)):
             if stat.S_ISREG((status := os.lstat(path)).st_mode):
                 yield path, status.st_ino
-
-
-class Loss(NamedTuple):
-    """An unsynced change, which a crash may lose whatever happens to the others."""
-
-    number: int
-    """It grows with the time of the change."""
-    note: str
-    undo: Callable[[], None]
-
-
-def lose(losses: Iterable[Loss], kept: int | None) -> Iterator[str]:
-    """Undo changes, and yield a note on each. The bits of ``kept`` choose those that survive, from
-    the newest on; None keeps all."""
-    for position, loss in enumerate(sorted(losses, key=lambda each: -each.number)):
-        if kept is not None and not kept >> position % CHOICE_BITS & 1:
-            loss.undo()
-            yield loss.note
-
-
-def next_change() -> int:
-    """Return a `Loss.number`."""
-    return next(_changes)
-
-
-@dataclass(eq=False)
-class File:
-    """A regular file, whatever its name."""
-
-    synced: bytes | None = None
-    """The content at its last sync; None while all of its content is durable."""
-    shortest: int = 0
-    """The least size since then."""
-    dropped: set[int] = field(default_factory=set)
-    """The offsets of the bytes that a failed sync has dropped."""
-    is_new: bool = False
-    """Whether it has never been synced."""
-    is_mapped: bool = False
-    """Whether a mapping can change it. Its flush cannot be seen, so all of it counts as durable."""
-    writer: str = ""
-    changed: int = 0
-
-    def note_change(self, writer: str, size: int, written: range = range(0)) -> None:
-        """Note that ``writer`` has left ``size`` bytes, of which it has ``written`` some."""
-        self.writer, self.changed = writer, next_change()
-        self.shortest = min(self.shortest, size)
-        if self.dropped:
-            self.dropped = {each for each in self.dropped if each < size and each not in written}
-
-    def on_disk(self, content: bytes) -> bytes:
-        """Return ``content`` without the `dropped` bytes. These leave old bytes, or a hole."""
-        if not self.dropped or self.synced is None:
-            return content
-        old, data = self.synced[: self.shortest], bytearray(content)
-        while len(data) > len(old) and len(data) - 1 in self.dropped:
-            data.pop()
-        for offset in (each for each in self.dropped if each < len(data)):
-            data[offset] = old[offset] if offset < len(old) else 0
-        return bytes(data)
-
-    def sync(self, content: bytes, written: range | None = None) -> None:
-        """Make ``content`` durable, or only the pages with the offsets ``written``. Appended bytes
-        before those are kept too, since an append leaves no holes."""
-        self.is_new = False
-        if self.synced is not None:
-            old, self.synced = self.synced[: self.shortest], self.on_disk(content)
-            if written:
-                start = min(written.start // _PAGE * _PAGE, len(old))
-                end = written.stop + -written.stop % _PAGE
-                self.synced = old[:start] + self.synced[start:end] + old[end:]
-            self.shortest = len(self.synced)
-
-    def drop(self, content: bytes, *, keeps_some: bool) -> None:
-        """Drop the changes in ``content``, except perhaps the first appended line."""
-        if self.synced is not None:
-            old = self.synced[: self.shortest]
-            first = len(old) + len(first_line(content[len(old) :])) * keeps_some
-            changed = (at for at, byte in enumerate(old[: len(content)]) if byte != content[at])
-            self.dropped.update(changed, range(first, len(content)))
-
-
-def first_line(data: bytes) -> bytes:
-    """Return the first of several lines of text that seem to be a record each, or else nothing."""
-    line, _, rest = data.partition(b"\n")
-    is_text = rest.endswith(b"\n") and line.decode("latin-1").isprintable()
-    is_alike = line[:1] == rest[:1] or (line[:1] + rest[:1]).isalnum()
-    return line + b"\n" if is_text and is_alike else b""
 
 
 class _Names(NamedTuple):
@@ -137,18 +49,46 @@ class UnsyncedFiles:
     def __init__(self, root: str) -> None:
         self._root = root
         self.loses_names = False
-        """Whether a rename or removal needs a sync, as with the fault ``reordered_writes``."""
+        """Whether names are lost in any order, as with the fault ``reordered_writes``."""
         self.is_bare_posix = False
         """Whether only a sync of the directory makes a name durable."""
         self.stores: set[str] = set()
         """The paths of the files that the server has written."""
+        self.journal, self.databases = Journal(self._durable), DatabaseFiles()
+        self.relies_on_inherited = False
+        """Whether the server has told a peer that it has what a killed process left unsynced.
+        Until then a power loss spares that, since the checker takes a first state as durable."""
         self._files: dict[int, File] = {}
         """By inode."""
         self._names: list[_Names] = []
+        self._started = next_change()
+        self._has_synced = False
+
+    def has_plain_files(self) -> bool:
+        """Return whether the server itself writes a file that is durable only by a sync."""
+        return any(file.synced is not None and not file.mapped_at for file in self._files.values())
 
     def needs_syncs(self) -> bool:
-        """Return whether the server has written a file that is durable only by a sync."""
-        return any(file.synced is not None for file in self._files.values())
+        """Return whether the server has made a change that is durable only by a sync."""
+        is_written = any(file.synced is not None for file in self._files.values())
+        return is_written or bool(self.databases.all or self.journal.losses())
+
+    def written_unseen(self) -> str | None:
+        """Return a file that only code in C has written, if no sync at all was seen."""
+        for path, inode in () if self._has_synced else regular_files(self._root):
+            file = self._files.get(inode)
+            if file and not (file.is_written or file.mapped_at or self.databases.at(path)):
+                content = Path(path).read_bytes()
+                if file.synced is not None and content.strip(b"\0") and content != file.synced:
+                    return os.path.basename(path)
+        return None
+
+    def _durable(self, path: str) -> bytes:
+        """Return the content of a file without its unsynced changes."""
+        if database := self.databases.at(path):
+            return database.synced[path] or b""
+        file = self._files.get(os.lstat(path).st_ino)
+        return Path(path).read_bytes() if file is None or file.synced is None else file.synced
 
     def known(self, descriptor: int) -> File | None:
         """Return the file behind a descriptor, if the server has opened it for storage."""
@@ -166,7 +106,7 @@ class UnsyncedFiles:
 
     def before_change(self, path: str) -> None:
         """Remember the durable content of a file that is about to change."""
-        if (file := self.at(path)) and file.synced is None and not file.is_mapped:
+        if (file := self.at(path)) and file.synced is None:
             file.synced = Path(path).read_bytes()
             file.shortest = len(file.synced)
 
@@ -174,6 +114,43 @@ class UnsyncedFiles:
         """Note a new file."""
         self._files[os.lstat(path).st_ino] = File(b"", is_new=True)
         self._note_names({path: None}, writer)
+        self.journal.created(path, writer)
+
+    def open_database(self, *paths: str) -> Database:
+        """Note that a library opens a database with these files."""
+        database = self.databases.at(paths[0])
+        if database is None:
+            synced = {it: self._durable(it) if os.path.isfile(it) else None for it in paths}
+            for other in self.databases.all:  # whose main file was renamed or removed
+                other.synced = {it: old for it, old in other.synced.items() if it not in paths}
+            note = f"{os.path.basename(paths[0])} had no fsync, and its last changes are lost"
+            database = Database(synced, note, {it: content_of(it) for it in paths})
+            self.databases.all.append(database)
+        for path in (it for it in paths if it not in database.synced):
+            database.synced[path] = content_of(path)
+        return database
+
+    def sync_database(self, database: Database) -> None:
+        """Note that its library has synced a database."""
+        database.synced, self._has_synced = database.contents(), True
+        self.journal.commit()
+
+    def mapped(self, file: File, path: str, offset: int, writer: str) -> None:
+        """Note a mapping that can change a file."""
+        self.before_change(path)
+        file.mapped_at.add(offset)
+        file.is_new = False
+        file.note_change(writer, os.path.getsize(path))
+        self.sync_names(path)
+
+    def flush(self, start: int, data: bytes) -> None:
+        """Sync the ``data`` from ``start`` on in a mapping. A mapping does not tell its file, so
+        that is known by the data."""
+        for path, inode in regular_files(self._root):
+            for offset in file.mapped_at if (file := self._files.get(inode)) else ():
+                with open(path, "rb") as source:
+                    if os.pread(source.fileno(), len(data), offset + start) == data:
+                        self.sync(path, range(offset + start, offset + start + len(data)))
 
     def keep_from_now(self, file: File, path: str) -> None:
         """Take a file and its further writes to be durable, until `before_change` is called."""
@@ -186,9 +163,13 @@ class UnsyncedFiles:
         lost, moved = target or source, before[source]
         self.before_change(lost)
         status = os.lstat(lost) if before[lost] else None
-        call()
+        if target:
+            self.journal.rename(source, target, call, writer)
+        else:
+            self.journal.remove(source, call, writer)
         if os.path.lexists(source):  # both are names of one file
             return
+        self.databases.move(source, target)
         if status:
             self.forget(status)
         if moved is None:
@@ -199,8 +180,19 @@ class UnsyncedFiles:
                 return
             if not (target and moved.is_new):
                 self.sync_names(source)
-            elif replaced := before[target]:  # a power loss leaves the old content or the new
-                moved.synced = replaced.synced or moved.synced
+            elif replaced := before[target]:
+                moved.replaced = replaced.replaced or replaced.synced
+
+    def remove_directory(self, path: str, call: Callable[[], None], writer: str) -> None:
+        """Let ``call`` remove a directory, perhaps with the files in it."""
+        below = {name: os.lstat(name) for name, _ in regular_files(path)}
+        try:
+            self.journal.remove(path, call, writer)
+        finally:
+            for name in (name for name in below if not os.path.lexists(name)):
+                self.forget(below[name])
+                self.databases.move(name, None)
+            self.sync_names()
 
     def forget(self, status: os.stat_result) -> None:
         """Note that a name is gone. After its last name, a file's inode may be used again."""
@@ -216,8 +208,14 @@ class UnsyncedFiles:
 
     def sync(self, path: str, written: range | None = None) -> None:
         """Make a file and its name durable, or the names in a directory. See `File.sync`."""
+        self._has_synced = True
+        self.journal.sync(path)
+        self.databases.sync(path)
         if file := self.at(path):
-            file.sync(b"" if file.synced is None else Path(path).read_bytes(), written)
+            content = b"" if file.synced is None else Path(path).read_bytes()
+            if file.has_other_size(content):
+                self.journal.commit(file.changed)
+            file.sync(content, written)
         if file and self.is_bare_posix:
             self._names = [
                 it._replace(is_file_synced=True) if path in it.before else it for it in self._names
@@ -225,58 +223,110 @@ class UnsyncedFiles:
         else:
             self.sync_names(path)
 
+    def sync_all(self) -> None:
+        """Make everything durable."""
+        for path, _ in regular_files(self._root):
+            self.sync(path)
+        for database in self.databases.all:
+            self.sync_database(database)
+        self.sync_names()
+        self.journal.commit()
+
     def sync_names(self, path: str | None = None) -> None:
-        """Make a name durable, or those in a directory; by default, all."""
+        """Drop the group of a name, or those in a directory; by default, all."""
         self._names = [
             names
             for names in self._names
             if path and not any(path in (each, os.path.dirname(each)) for each in names.before)
         ]
 
-    def crash(self) -> tuple[list[str], list[Loss]]:
+    def crash(self, power: PowerLoss | None) -> tuple[list[str], list[Loss]]:
         """Lose the dropped bytes. Return their writers, and what else the crash may lose. Whatever
-        is not undone at once is durable."""
+        a ``power`` loss does not undo at once is durable, while a kill leaves it unsynced."""
         paths = {path: self._files.get(inode) for path, inode in regular_files(self._root)}
         contents, writers = dict[File, bytes](), []
         for path, file in paths.items():
-            if file and file not in contents:
+            if file and file not in contents and not self.databases.at(path):
                 contents[file] = file.on_disk(read := Path(path).read_bytes())
                 if contents[file] != read:
-                    _overwrite(path, contents[file])
+                    overwrite(path, contents[file])
                     writers.append(file.writer)
-        losses = [*self._losses(paths, contents)]
-        self._files, self._names = {}, []
+        if not self.relies_on_inherited:
+            self.journal.commit(self._started)
+            for file in contents:
+                file.inherited = None
+        if power is None:
+            losses, files = [], dict(self._inheritance(contents))
+        else:
+            found = (
+                self._ordered(paths, contents, power) if power else self._grouped(paths, contents)
+            )
+            losses, files = [*found], {}
+            self.journal.commit()
+        self._files, self._names, self.databases = files, [], DatabaseFiles()
+        self._started, self.relies_on_inherited = next_change(), False
         return writers, losses
 
-    def _losses(self, paths: dict[str, File | None], contents: dict[File, bytes]) -> Iterator[Loss]:
+    def _inheritance(self, contents: dict[File, bytes]) -> Iterator[tuple[int, File]]:
+        """Yield each file that the next process finds unsynced, with its inode."""
+        for inode, file in self._files.items():
+            durable = file.synced if file.inherited is None else file.inherited
+            if file in contents and durable not in (None, content := contents[file]):
+                writer, changed = file.writer, file.changed
+                yield (
+                    inode,
+                    File(content, len(content), inherited=durable, writer=writer, changed=changed),
+                )
+
+    def _ordered(
+        self, paths: dict[str, File | None], contents: dict[File, bytes], power: PowerLoss
+    ) -> Iterator[Loss]:
+        """Yield the losses of all data, and of the names that ``power`` takes. The data gets the
+        latest numbers, so that it is undone under its present names."""
+        for path, file in paths.items():
+            if file not in contents or file.synced is None:
+                continue
+            durable, note = file.synced, _lost_write(file)
+            if file.inherited is not None:
+                durable, note = file.inherited, f"{note}: {_AFTER_KILL}"
+            if durable != contents[file]:
+                yield Loss(next_change(), note, partial(overwrite, path, durable))
+        yield from self.databases.losses()
+        if power >= PowerLoss.LAST_NAME:
+            names = self.journal.losses()
+            yield from names if power == PowerLoss.ALL else names[-1:]
+
+    def _grouped(
+        self, paths: dict[str, File | None], contents: dict[File, bytes]
+    ) -> Iterator[Loss]:
+        """Yield the losses of plain writes, and of groups of names. They may come in any order."""
+
         def undo_content(file: File, content: bytes) -> None:
             contents[file] = content
             for path in (each for each in paths if paths[each] is file):
-                _overwrite(path, content)
+                overwrite(path, content)
 
         def undo_names(before: dict[str, File | None]) -> None:
             for path, file in before.items():
                 paths[path] = file
                 Path(path).unlink(missing_ok=True)
                 if file:
-                    Path(path).write_bytes(contents.get(file, file.synced or b""))
+                    Path(path).write_bytes(contents.get(file, file.replaced or file.synced or b""))
 
-        advice = "" if self.loses_names else "; power_loss = False accepts that"
         for file, content in contents.items():
-            if file.synced not in (None, content):
-                note = f"{file.writer}: this write had no fsync, and is lost{advice}"
-                yield Loss(file.changed, note, partial(undo_content, file, file.synced or b""))
+            durable = file.replaced or file.synced
+            if durable is not None and durable != content and not file.mapped_at:
+                yield Loss(file.changed, _lost_write(file), partial(undo_content, file, durable))
         for before, writer, number, is_file_synced in self._names:
             change = "change of a directory" if self.loses_names else "write"
-            note = f"{writer}: this {change} had no fsync, and is lost{advice}"
+            note = f"{writer}: this {change} had no fsync, and is lost"
             note += (
                 " under bare POSIX; ext4 and XFS keep the name of a synced file" * is_file_synced
             )
             yield Loss(number, note, partial(undo_names, before))
 
 
-def _overwrite(path: str, content: bytes) -> None:
-    mode = os.stat(path).st_mode
-    os.chmod(path, 0o600)
-    Path(path).write_bytes(content)
-    os.chmod(path, mode)
+def _lost_write(file: File) -> str:
+    if file.mapped_at:
+        return f"{file.writer}: the last stores into this mapping had no flush(), and are lost"
+    return f"{file.writer}: this write had no fsync, and is lost"

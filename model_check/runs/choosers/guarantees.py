@@ -102,7 +102,7 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         self.is_reached, self.down = self._state(old).commit_index > before, frozenset({old})
         loss = run.servers.custom_events.get(_POWER_LOSS)
         for node in order:
-            yield from run.moves_for(node, loss.event(None, Restart()) if loss else Restart())
+            yield from run.moves_for(node, loss.event(loss.max or None) if loss else Restart())
         yield from self._replace_by(new := self._most_recent(order[1:]))
         yield from self._do(Do.READ, new)
         yield from self._commit(new, Do.SYNC)

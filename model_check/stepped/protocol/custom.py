@@ -130,7 +130,8 @@ class CustomDeclarations:
     def _kind(self, name: str, argument: int | None) -> EventDeclaration:
         if (kind := self.events.get(name)) is None:
             raise _undeclared("event", name, self.events)
-        if (argument is None) != (kind.argument is None):
+        is_zero = argument is None and kind.argument == "number"  # see `_event`
+        if (argument is None) != (kind.argument is None) and not is_zero:
             wanted = f"a {kind.argument} as its" if kind.argument else "no"
             raise AdapterProtocolError(f"the event {name} takes {wanted} argument")
         if kind.argument == "server" and not 1 <= (argument or 0) <= self._servers:
@@ -151,7 +152,8 @@ class CustomDeclarations:
             raise AdapterProtocolError(
                 f"{start}, which has a field: it cannot be due, and a line needs 'as {word} ...'"
             )
-        return kind.event(argument, like)
+        # A number that is left out is 0, so a schedule still plays after its event has got one.
+        return kind.event((argument or 0) if kind.argument else None, like)
 
 
 custom_declarations = lru_cache(maxsize=1 << 8)(CustomDeclarations)

@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.files import Files, absolute, temporary_directory
+from raft_ref.aio.sandbox import sqlite_syncs
 from raft_ref.aio.sandbox.file_faults import note_unmodelled
 
 # The actions that SQLite asks an authorizer about; see sqlite3_set_authorizer().
@@ -21,17 +22,21 @@ _ADVICE = "The database is unchanged. Open each with sqlite3.connect(), in start
 
 def connect(files: Files, real: Any, database: Any, *args: Any, **named: Any) -> Any:
     """Open the private counterpart of a database."""
-    name = os.fsdecode(database)
+    name, private = os.fsdecode(database), ""
     if _is_file(name):
         scheme = "file:" if name.startswith("file:") else ""
         path, mark, query = name.removeprefix(scheme).removeprefix("//").partition("?")
-        name = scheme + files.locate(path, writes=True) + mark + query
+        private = files.locate(path, writes=True)
+        name = scheme + private + mark + query
+        private = unquote(private) if scheme else private + mark + query
         files.has_stored = True
         note_unmodelled(files, "SQLite")
     connection = real(name, *args, **named)
     files.databases[connection] = take_timeout(connection)
     connection.execute("pragma temp_store = memory")  # it may have chosen /var/tmp before the wall
     connection.set_authorizer(_refuse_other_files)
+    if private.startswith(files.root):
+        sqlite_syncs.track(files, connection, private)
     return connection
 
 

@@ -8,6 +8,7 @@ All paths are private ones.
 from __future__ import annotations
 
 import io
+import mmap
 import os
 import sys
 import weakref
@@ -18,19 +19,23 @@ from types import FrameType
 from typing import Any, TypeVar
 
 from raft_ref.aio.errors import Stopped, calling_place
+from raft_ref.aio.file_data import File, first_line
 from raft_ref.aio.files import Files, absolute, using
 from raft_ref.aio.loop import current
-from raft_ref.aio.sandbox.patching import in_server, wrap
-from raft_ref.aio.unsynced import File, first_line
+from raft_ref.aio.sandbox.patching import in_server, on_audit, replace_methods, wrap
 
 _Result = TypeVar("_Result")
 NOT_STORAGE = "logging", "loguru"
 OWN_DURABILITY = "dbm"
 _EXEMPT = frozenset([*NOT_STORAGE, OWN_DURABILITY])
+_WITHOUT_WRITES = mmap.ACCESS_READ, mmap.ACCESS_COPY
+_SYNCING_WRITE = 0x2 | 0x4  # RWF_DSYNC and RWF_SYNC, which not every Python has
 
 
 def install() -> None:
-    """Replace the functions that read and write descriptors."""
+    """Replace the functions that read and write descriptors, and watch mappings."""
+    on_audit(["mmap.__new__"], _on_mapping)
+    replace_methods(mmap.mmap, {"flush": _flush})
     for name, function in ("read", _read), ("write", _write_one), ("writev", _write_all):
         for each in name, f"p{name}":
             wrap(os, each, partial(_with_faults, function))
@@ -115,7 +120,8 @@ def open_path(
         unsynced.stores.add(path)
         if file := unsynced.at(path):
             file.note_change(writer, os.path.getsize(path))
-            if syncs and file.synced == Path(path).read_bytes():  # C code may write it unseen
+            is_durable = syncs and not file.mapped_at and file.synced == Path(path).read_bytes()
+            if is_durable and file.inherited is None:  # C code may write it unseen
                 unsynced.keep_from_now(file, path)
         return opened
 
@@ -135,6 +141,7 @@ def move(files: Files, source: str, target: str | None, call: Callable[[], None]
     _before_write(files)
     if target and source in files.unsynced.stores:
         files.unsynced.stores.add(target)
+    source, target = os.path.normpath(source), target and os.path.normpath(target)
     change = partial(files.unsynced.move, source, target, call, calling_place())
     _atomic(files, "rename" if target else "removal", change)
 
@@ -154,13 +161,42 @@ def sync(files: Files, path: str) -> None:
     _attempt(files, "sync", "fsync", partial(files.unsynced.sync, path), instead)
 
 
-def mapped(files: Files, descriptor: int) -> None:
-    """Note a mapping that can change a file, whose writes cannot be seen."""
-    note_unmodelled(files, "mapped files")
-    with using(None):
-        if file := files.unsynced.known(descriptor):
-            file.is_mapped = True
-            files.unsynced.keep_from_now(file, absolute(descriptor))
+def create(files: Files, path: str, call: Callable[[], object]) -> None:
+    """Let ``call`` make a directory, a link or a special file."""
+    call()
+    if _is_storage(files) and path.startswith(files.root):
+        files.unsynced.journal.created(os.path.normpath(path), calling_place())
+
+
+def remove_directory(files: Files, path: str, call: Callable[[], None]) -> None:
+    """Let ``call`` remove a directory, perhaps with the files in it."""
+    files.unsynced.remove_directory(os.path.normpath(path), call, calling_place())
+    if not _is_storage(files):
+        files.unsynced.journal.commit()
+
+
+# --- mappings ------------------------------------------------------------------------------------
+
+
+def _on_mapping(_: str, arguments: tuple[Any, ...]) -> None:
+    """Note a mapping that can change a file."""
+    descriptor, _, access, offset = arguments
+    if (files := Files.current) and descriptor >= 0 and access not in _WITHOUT_WRITES:
+        import fcntl
+
+        if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_RDWR:
+            note_unmodelled(files, "mapped files")
+            with using(None):
+                if file := files.unsynced.known(descriptor):
+                    files.unsynced.mapped(file, absolute(descriptor), offset, calling_place())
+
+
+def _flush(real: Any, mapping: mmap.mmap, start: int = 0, size: int = -1, /) -> None:
+    size = len(mapping) - start if size < 0 else size
+    real(mapping, start, size)
+    if (files := Files.current) and not files.is_down and size:
+        with using(None):
+            files.unsynced.flush(start, mapping[start : start + size])
 
 
 # --- descriptors ---------------------------------------------------------------------------------
@@ -208,7 +244,12 @@ def _write_all(files: Files, real: Any, descriptor: int, buffers: Any, /, *other
     if not _known(files, descriptor):
         return real(descriptor, buffers, *others)
     data = b"".join(buffers)
-    return _write(files, descriptor, data, lambda it: real(descriptor, [it], *others), *others[:1])
+    syncs = len(others) > 1 and bool(others[1] & _SYNCING_WRITE)
+
+    def put(part: bytes) -> Any:
+        return real(descriptor, [part], *others)
+
+    return _write(files, descriptor, data, put, others[0] if others else None, syncs=syncs)
 
 
 def _position(descriptor: int) -> int:
@@ -216,7 +257,13 @@ def _position(descriptor: int) -> int:
 
 
 def _write(
-    files: Files, descriptor: int, data: Any, put: Callable[[Any], int], offset: int | None = None
+    files: Files,
+    descriptor: int,
+    data: Any,
+    put: Callable[[Any], int],
+    offset: int | None = None,
+    *,
+    syncs: bool = False,
 ) -> int:
     """Let ``put`` write ``data``. If that fails, a part is torn only where damage is allowed."""
     import fcntl
@@ -225,7 +272,7 @@ def _write(
         return put(data)
     faults, size = files.faults, os.fstat(descriptor).st_size
     flags = fcntl.fcntl(descriptor, fcntl.F_GETFL)
-    has_append_flag, syncs = flags & os.O_APPEND, flags & (os.O_SYNC | os.O_DSYNC)
+    has_append_flag, syncs = flags & os.O_APPEND, syncs or bool(flags & (os.O_SYNC | os.O_DSYNC))
     if file.synced is None and not syncs:
         files.unsynced.before_change(absolute(descriptor))
     start = size if has_append_flag else _position(descriptor) if offset is None else offset
@@ -238,8 +285,8 @@ def _write(
     def put_part(part: bytes) -> int:
         count = put(part)
         file.note_change(calling_place(), max(size, start + count), range(start, start + count))
-        if syncs and file.synced is not None:
-            files.unsynced.sync(absolute(descriptor), range(start, start + count))
+        if syncs:
+            _sync_write(files, file, descriptor, range(start, start + count), size)
         return count
 
     def instead(outcome: int) -> None:
@@ -253,6 +300,13 @@ def _write(
             faults.notes.append(f"only {len(part)} of {len(data)} bytes are written")
 
     return _attempt(files, "write", "write", partial(put_part, data), instead)
+
+
+def _sync_write(files: Files, file: File, descriptor: int, written: range, old_size: int) -> None:
+    if file.synced is not None:
+        files.unsynced.sync(absolute(descriptor), written)
+    elif written.stop > old_size:  # the new size goes through the journal
+        files.unsynced.journal.commit()
 
 
 # --- file objects --------------------------------------------------------------------------------

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import builtins
 import io
-import mmap
 import os
 import shutil
 import stat
@@ -12,17 +11,16 @@ import sys
 import traceback
 from collections.abc import Callable, Mapping
 from functools import partial
-from importlib import import_module
 from types import FrameType
 from typing import Any
 
 from raft_ref.aio.errors import is_installed, is_ours
 from raft_ref.aio.files import WRITING, Files, absolute, using
-from raft_ref.aio.sandbox import databases, file_faults
+from raft_ref.aio.sandbox import databases, file_faults, shelves, sqlite_syncs
 from raft_ref.aio.sandbox.file_faults import NOT_STORAGE
 from raft_ref.aio.sandbox.file_status import note_change, with_virtual_times
 from raft_ref.aio.sandbox.listings import Listing, in_chosen_order
-from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
+from raft_ref.aio.sandbox.patching import when_imported, wrap
 from raft_ref.aio.unsynced import regular_files
 
 _importer: FrameType | None = None
@@ -42,14 +40,14 @@ def install() -> None:
         _redirect(os, name, partial(_on_path, writes=False, follows=True))
     for name in "chmod", "chown", "setxattr", "removexattr", "chflags":
         _redirect(os, name, partial(_on_path, writes=True, follows=True))
-    for name in "mkdir", "mkfifo", "mknod", "lchown":
-        _redirect(os, name, partial(_on_path, writes=True, follows=False))
+    _redirect(os, "lchown", partial(_on_path, writes=True, follows=False))
     for names, function in (
         (("stat",), partial(_status, follows=True)),
         (("lstat",), partial(_status, follows=False)),
         (("fstat",), lambda files, real, fd: with_virtual_times(files, real(fd))),
         (("utime",), _set_times),
         (("remove", "unlink"), _remove),
+        (("mkdir", "mkfifo", "mknod"), _make),
         (("rmdir",), _remove_directory),
         (("rename", "replace"), _rename),
         (("link",), _link),
@@ -72,8 +70,8 @@ def install() -> None:
     _redirect(builtins, "open", _open)
     io.open = builtins.open
     when_imported("sqlite3.dbapi2", lambda module: _redirect(module, "connect", databases.connect))
-    when_imported("dbm", _patch_dbm)
-    on_audit(["mmap.__new__"], _on_mapping)
+    when_imported("sqlite3.dbapi2", sqlite_syncs.patch)
+    when_imported("dbm", shelves.patch)
 
 
 def _redirect(module: object, name: str, function: Callable[..., Any]) -> None:
@@ -137,6 +135,11 @@ def _set_times(files: Files, real: Any, path: Any, times: Any = None, **named: A
         files.changed[status.st_ino] = status.st_mtime_ns
 
 
+def _make(files: Files, real: Any, path: Any, *args: Any, **named: Any) -> None:
+    private = _locate(files, path, named.get("dir_fd"), writes=True, follows=False)
+    file_faults.create(files, private, partial(real, private, *args, **named))
+
+
 def _remove(files: Files, real: Any, path: Any, *, dir_fd: int | None = None) -> None:
     was_visible = os.path.lexists(_locate(files, path, dir_fd, writes=False, follows=False))
     private = _locate(files, path, dir_fd, writes=True, follows=False)
@@ -146,13 +149,7 @@ def _remove(files: Files, real: Any, path: Any, *, dir_fd: int | None = None) ->
 
 def _remove_directory(files: Files, real: Any, path: Any, *args: Any, **named: Any) -> None:
     private = _locate(files, path, named.get("dir_fd"), writes=True, follows=False)
-    below = {name: os.lstat(name) for name, _ in regular_files(private)}
-    try:
-        real(private, *args, **named)
-    finally:
-        for status in (below[name] for name in below if not os.path.lexists(name)):
-            files.unsynced.forget(status)
-        files.unsynced.sync_names()
+    file_faults.remove_directory(files, private, partial(real, private, *args, **named))
     files.note_removal(private)
 
 
@@ -169,7 +166,8 @@ def _rename(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
 
 
 def _link(files: Files, real: Any, src: Any, dst: Any, **named: Any) -> None:
-    real(*_both_paths(files, src, dst, named), **named)
+    source, target = _both_paths(files, src, dst, named)
+    file_faults.create(files, target, partial(real, source, target, **named))
 
 
 def _symlink(files: Files, real: Any, src: Any, dst: Any, *args: Any, **named: Any) -> None:
@@ -178,7 +176,7 @@ def _symlink(files: Files, real: Any, src: Any, dst: Any, *args: Any, **named: A
     text = os.fsdecode(src)
     text = files.root + text if os.path.isabs(text) else text
     private = _locate(files, dst, named.get("dir_fd"), writes=True, follows=False)
-    real(text, private, *args, **named)
+    file_faults.create(files, private, partial(real, text, private, *args, **named))
     files.has_links = True
 
 
@@ -230,10 +228,8 @@ def _sync(files: Files, _: Any, fd: Any) -> None:
 
 
 def _sync_all(files: Files, _: Any) -> None:
-    for path, _ in () if files.is_down else regular_files(files.root):
-        files.unsynced.sync(path)
     if not files.is_down:
-        files.unsynced.sync_names()
+        files.unsynced.sync_all()
 
 
 def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **named: Any) -> Any:
@@ -301,18 +297,3 @@ def _close_descriptor(files: Files, real: Any, fd: int) -> None:
     if not files.is_down:  # the crash has closed it, and the number may be in use again
         files.descriptors.discard(fd)
         real(fd)
-
-
-def _patch_dbm(dbm: Any) -> None:
-    """Use the one implementation whose files Python opens."""
-    dbm.open = import_module("dbm.dumb").open
-
-
-def _on_mapping(_: str, arguments: tuple[Any, ...]) -> None:
-    """Take a file to be durable if a mapping can change it, since its flush cannot be seen."""
-    descriptor, _, access, _ = arguments
-    if Files.current and descriptor >= 0 and access not in (mmap.ACCESS_READ, mmap.ACCESS_COPY):
-        import fcntl
-
-        if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_RDWR:
-            file_faults.mapped(Files.current, descriptor)

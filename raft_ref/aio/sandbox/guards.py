@@ -17,6 +17,7 @@ from types import FrameType
 from typing import Any
 
 from raft_ref.aio.errors import Refused, call_for, calling_place, is_called_by_user, refuse_here
+from raft_ref.aio.files import Files
 from raft_ref.aio.loop import SOCKET_ADVICE, current
 from raft_ref.aio.sandbox.patching import (
     on_audit,
@@ -53,6 +54,7 @@ _C_FUNCTION = re.compile(
 )
 """Matches the functions of the C library that the user's code must not call by ctypes. They report
 a denial only by their result."""
+_C_SYNCS = "fsync", "fdatasync", "msync", "sync", "syncfs"
 _MOST_PROCESSOR_SECONDS, _MOST_IDLE_CHECKS, _CHECK_SECONDS = 1.0, 40, 0.1
 _SECONDS_OF_BUSY_LOOP = 0.03
 
@@ -108,6 +110,8 @@ def _check_bind(_: str, arguments: tuple[Any, ...]) -> None:
 
 
 def _check_symbol(_: str, arguments: tuple[Any, ...]) -> None:
+    if arguments[1] in _C_SYNCS and Files.current:
+        Files.sync_in_c = arguments[1]
     if _C_FUNCTION.fullmatch(str(arguments[1])) and is_called_by_user():
         refuse_here(f"calls {arguments[1]}() in C", "Use Python's function for that")
 

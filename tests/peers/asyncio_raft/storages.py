@@ -49,6 +49,9 @@ class File(Memory):
             file.flush()
             self.sync(file.fileno())
         os.replace("data/state.new", self.path)
+        directory = os.open("data", os.O_RDONLY)
+        self.sync(directory)
+        os.close(directory)
 
 
 class Unsynced(File):
@@ -64,6 +67,7 @@ class Shelf(Memory):
     def write(self, state):
         super().write(state)
         self.disk.sync()
+        os.sync()  # since dbm.dumb does not
 
 
 class Sqlite(Threaded):

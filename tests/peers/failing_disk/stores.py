@@ -31,6 +31,8 @@ class Files:
     def __init__(self, bug):
         self.bug, self.is_torn = bug, False
         os.makedirs("data", exist_ok=True)
+        if bug != "no-sync-at-start":
+            os.sync()  # the last process may have been killed between a write and its sync
 
     def read(self, name):
         with suppress(OSError if self.bug == "read-error-is-empty" else FileNotFoundError):

@@ -1,0 +1,75 @@
+"""Runs `dbm`, and so `shelve`, on `dbm.dumb`, the one implementation whose files Python opens.
+
+A database still syncs when the implementation that this Python would have chosen does.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from functools import partial, partialmethod
+from importlib import import_module
+from typing import Any
+
+from raft_ref.aio.errors import calling_place
+from raft_ref.aio.files import Files, using
+from raft_ref.aio.sandbox.patching import wrap
+
+_DUMB = "dbm.dumb"
+_SYNCS = {
+    "dbm.sqlite3": (("__setitem__", "__delitem__"), ""),
+    "dbm.gnu": (("sync", "close", "__del__"), "call its sync()"),
+    "dbm.ndbm": (("close", "__del__"), "close it"),
+    _DUMB: ((), "call its sync(), and then os.fsync on its files .dat and .dir"),
+}
+"""For each implementation: the methods that sync, and the advice for a write that is lost."""
+
+
+def patch(dbm: Any) -> None:
+    """Replace the functions that open a database."""
+    dumb, usual = import_module(_DUMB), _first_available(dbm._names)
+    methods = {
+        name: partialmethod(_sync_after, getattr(dumb._Database, name)) for name in _SYNCS[usual][0]
+    }
+    syncing, real = type("_Database", (dumb._Database,), methods), dumb.open
+
+    def open_usual(*args: Any, **named: Any) -> Any:
+        database = _open(usual, real, *args, **named)
+        database.__class__ = syncing
+        return database
+
+    dbm.open = open_usual
+    wrap(dumb, "open", partial(_open, _DUMB))
+
+
+def _first_available(names: list[str]) -> str:
+    for name in names:
+        with suppress(ImportError):
+            return import_module(name).__name__
+    return _DUMB
+
+
+def _open(implementation: str, real: Any, file: Any, flag: str = "c", mode: int = 0o666) -> Any:
+    tracked = None
+    if (files := Files.current) and flag != "r":
+        lost = f"{calling_place()}: the last writes to this database are lost"
+        with using(None):
+            paths = (files.locate(os.fsdecode(file) + it, writes=True) for it in (".dat", ".dir"))
+            tracked = files.unsynced.open_database(*paths)
+        tracked.note = (
+            f"{lost}, as {implementation} has not synced them: {_SYNCS[implementation][1]}"
+        )
+    database = real(file, flag, mode)
+    database._tracked = tracked
+    return database
+
+
+def _sync_after(database: Any, method: Any, *args: Any) -> None:
+    is_open = database._index is not None
+    method(database, *args)
+    # The destructor of a crashed server's database may run in any later server.
+    files = Files.current if is_open else None
+    if files and not files.is_down and database._tracked in files.unsynced.databases.all:
+        database._commit()
+        with using(None):
+            files.unsynced.sync_database(database._tracked)
