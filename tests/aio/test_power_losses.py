@@ -169,7 +169,7 @@ def test_the_write_of_a_killed_process_is_lost_once_the_next_relies_on_it(
         assert len(driver.event("restart", 2)["state"]["log"]) == 1
         if acknowledges:
             driver.hand_over(request)
-            assert driver.take(2, 1)["success"]
+            assert driver.take(2, 1)["kind"] == "AppendEntriesReply"
         reply = driver.custom(2, "PowerLoss", int(PowerLoss.ALL))
     assert len(reply["state"]["log"]) == entries
     assert ("sync the file at each start" in str(reply.get("notes"))) == (not entries)

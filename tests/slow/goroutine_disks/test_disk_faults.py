@@ -29,6 +29,8 @@ FAULTY = {
     "interface ignores-entry": " from a ",
     "posix no-dir-sync": "the creation of raft.log (its directory was not synced)",
     "one-file no-dir-sync": "its directory was not synced",
+    "no-faults one-file no-dir-sync": "the rename to snapshot (its directory was not synced)",
+    "no-faults one-file renames-unsynced": "unsynced bytes of snapshot",
     "one-file renames-unsynced": "unsynced bytes of snapshot",
     "keys overwrites-first": "restarts with",
     "stores-commit commit-first": "index out of range",
@@ -102,7 +104,9 @@ def test_a_correction_passes(run, case, first):
     assert errors > 10
 
 
-@pytest.mark.parametrize("case", ["ignores-writes", "no-dir-sync", "cuts-at-bad-record"])
+@pytest.mark.parametrize(
+    "case", ["ignores-writes", "no-dir-sync", "cuts-at-bad-record", "snapshots no-dir-sync", "keys"]
+)
 def test_an_adapter_gets_no_fault_that_it_has_not_asked_for(run, case):
     assert not any(run(f"no-faults {case}", seed).findings for seed in range(25))
 
