@@ -34,7 +34,13 @@ def submit(flags):
     call(208, context, 1, 1, ctypes.create_string_buffer(32), None)  # io_getevents
 """
 MAPPED = "(memory := mmap.mmap(file, 3)).write(b'new')"
+RENAMED = (
+    "os.write(other := os.open('/tmp/new', os.O_WRONLY | os.O_CREAT), b'new'); os.fsync(other); "
+    "os.rename('/tmp/new', '/tmp/file')"
+)
 WAYS = {
+    RENAMED: "old",
+    f"{RENAMED}; os.fsync(os.open('/tmp', os.O_RDONLY))": "new",
     "os.write(file, b'new')": "old",
     "os.write(file, b'new'); os.fdatasync(file)": "new",
     "os.write(file, b'new'); os.system('sync')": "new",
@@ -54,3 +60,35 @@ def test_a_power_loss_takes_what_is_not_synced(harness, tmp_path, way):
     manner = RunManner(POWER_LOSS, is_detailed=True)
     run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
     assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", WAYS[way]]
+
+
+SQLITE = """
+import sqlite3, sys, time
+database = sqlite3.connect("/tmp/db", isolation_level=None)
+database.execute("create table if not exists t(x)")
+if rows := database.execute("select x from t").fetchall():
+    sys.exit(print("kept", rows[-1][0]))
+database.execute("pragma journal_mode = {}")
+database.execute("insert into t values ('old')")
+database.execute("pragma synchronous = {}")
+database.execute("insert into t values ('new')")
+print("kept running", flush=True)
+time.sleep(10)
+"""
+
+
+@pytest.mark.parametrize(
+    ("journal_mode", "synchronous", "kept"),
+    [
+        ("delete", "full", "new"),
+        ("delete", "off", "old"),
+        ("truncate", "normal", "old"),
+        ("wal", "full", "new"),
+        ("wal", "normal", "old"),
+    ],
+)
+def test_sqlite_keeps_what_its_settings_promise(harness, tmp_path, journal_mode, synchronous, kept):
+    options = {"command": json.dumps(python(SQLITE.format(journal_mode, synchronous)))}
+    manner = RunManner(POWER_LOSS, is_detailed=True)
+    run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
+    assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", kept]
