@@ -9,7 +9,7 @@ import errno
 import os
 import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
 from itertools import count
@@ -148,6 +148,28 @@ class Files:
         while self.databases:
             self.databases.popitem()[0].close()
         self.cwd = self.initial.cwd if self.initial else ""
+
+    @contextmanager
+    def copied(self) -> Iterator[Callable[[], None]]:
+        """Copy all files, and provide a function that replaces the files by that copy."""
+
+        def copy_file(source: str, target: str) -> None:
+            if os.path.isfile(source):  # a pipe has no content
+                shutil.copy2(source, target)
+
+        def put_back() -> None:
+            shutil.rmtree(self.root)
+            os.rename(copy, self.root)
+
+        os.makedirs(self.root, exist_ok=True)
+        self._is_used = True
+        copy = shutil.copytree(
+            self.root, f"{self.root}-copy", symlinks=True, copy_function=copy_file
+        )
+        try:
+            yield put_back
+        finally:
+            shutil.rmtree(copy, ignore_errors=True)
 
     def remove(self) -> None:
         """Delete all files."""

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import copy
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, TypeVar, cast
 
 from raft_ref.aio import client_events, timers
@@ -133,9 +135,34 @@ class Machine:
         if self.faults:
             self.faults.crash(disk, writers, losses)
         notes += (f"{writer}: a failed sync has dropped this write" for writer in writers)
-        notes += lose(losses, kept)
-        self._start(disk, process.loop.now + 1, process.state, damage)
+        start = partial(self._start, now=process.loop.now + 1, before=process.state, damage=damage)
+        if losses and kept is not None and process.state.snapshot_index:
+            notes += self._lose_unless_compaction(lose(losses, kept), disk, start)
+        else:
+            notes += lose(losses, kept)
+            start(disk)
         return [*dict.fromkeys(notes + self.process.notes_on_start)]
+
+    def _lose_unless_compaction(
+        self, losing: Iterator[str], disk: dict[Any, Any], start: Callable[[dict[Any, Any]], None]
+    ) -> list[str]:
+        """Start after the losses, and return their notes. If the entries of the last snapshot are
+        then back in the log, start again without the losses: a compaction need not be durable, but
+        the checker would take the older snapshot for a lost log."""
+        before, whole_disk = self.process.state, copy.deepcopy(disk)
+        with self.files.copied() as put_back:
+            notes = [*losing]
+            start(disk)
+            after, index = self.process.first_state, before.snapshot_index
+            if after.snapshot_index >= index or after.term_at(index) != before.snapshot_term:
+                return notes
+            self.process.crash()
+            self.files.unsynced.crash(PowerLoss.WRITES)
+            if self.faults:
+                self.faults.crash(disk, [], [])
+            put_back()
+        start(whole_disk)
+        return []
 
     def close(self) -> None:
         """Stop the server, and delete its files."""

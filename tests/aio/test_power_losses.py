@@ -173,3 +173,36 @@ def test_the_write_of_a_killed_process_is_lost_once_the_next_relies_on_it(
         reply = driver.custom(2, "PowerLoss", int(PowerLoss.ALL))
     assert len(reply["state"]["log"]) == entries
     assert ("sync the file at each start" in str(reply.get("notes"))) == (not entries)
+
+
+@pytest.mark.parametrize(("cuts_first", "snapshot_index"), [(False, 1), (True, 0)])
+def test_a_compaction_is_lost_only_if_its_entries_are(tmp_path, cuts_first, snapshot_index):
+    source = f"""
+    import json, os
+    from pathlib import Path
+    from raft_ref.aio import State
+    class Mine(Calls):
+        async def start(self):
+            self.base = int(Path("snapshot").read_text()) if Path("snapshot").exists() else 0
+            await super().start()
+        def last_included(self):
+            return self.base, min(self.base, 1)
+        def state(self):
+            state = super().state()
+            return State(*state[:3], state.log[self.base:], max(state.commit_index, self.base))
+        async def take_snapshot(self):
+            if self.node.commit_index and not self.base:
+                self.base = 1
+                if {cuts_first}:
+                    self.disk["state"][2].clear()
+                with open("new", "w") as file:
+                    file.write("1"); file.flush(); os.fsync(file)
+                os.replace("new", "snapshot")
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        driver.commit()
+        assert driver.event("compact", 1, index=1)["state"]["snapshot_index"] == 1
+        reply = driver.custom(1, "PowerLoss", int(PowerLoss.ALL))
+    assert reply["state"].get("snapshot_index", 0) == snapshot_index
+    assert ("rename to snapshot is lost" in str(reply.get("notes"))) == cuts_first
