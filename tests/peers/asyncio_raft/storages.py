@@ -49,6 +49,9 @@ class File(Memory):
             file.flush()
             self.sync(file.fileno())
         os.replace("data/state.new", self.path)
+        self.sync_directory()
+
+    def sync_directory(self):
         directory = os.open("data", os.O_RDONLY)
         self.sync(directory)
         os.close(directory)
@@ -56,6 +59,11 @@ class File(Memory):
 
 class Unsynced(File):
     def sync(self, descriptor):
+        pass
+
+
+class UnsyncedRename(File):
+    def sync_directory(self):
         pass
 
 
@@ -80,3 +88,10 @@ class Sqlite(Threaded):
     def write(self, state):
         with self.database:
             self.database.execute("REPLACE INTO state VALUES (1, ?)", [json.dumps(state)])
+
+
+class UnsyncedSqlite(Sqlite):
+    def load(self):
+        state = super().load()
+        self.database.execute("PRAGMA synchronous = OFF")
+        return state

@@ -20,6 +20,8 @@ BUGS = {
     "bug=no-timer-reset": "TIMER-RESET",
     "bug=unawaited-write storage=Threaded": "RESTART-",
     "storage=Unsynced": "PowerLoss",
+    "storage=UnsyncedRename": "this rename to state.json is lost: sync its directory",
+    "storage=UnsyncedSqlite": "set PRAGMA synchronous = FULL",
 }
 TRANSPORTS = [
     "adapter.py Lines storage=File timer=fine",
@@ -57,7 +59,7 @@ def test_a_call_can_outlive_two_elections(tmp_path):
 def test_a_planted_bug_is_found(tmp_path, bug):
     result = check(tmp_path, f"adapter.py Calls {bug}")
     assert result.returncode == 1, result.stdout + result.stderr
-    assert BUGS[bug] in result.stdout
+    assert BUGS[bug] in " ".join(result.stdout.split())
 
 
 @pytest.mark.parametrize("seed", range(5))
