@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import runpy
+import sys
 import tempfile
 import warnings
 from collections import Counter
+from itertools import count
 from pathlib import Path
 from random import Random
 
@@ -15,8 +17,21 @@ from hypothesis import strategies as st
 
 from model_check.proof.interpreter import operators
 from model_check.proof.interpreter.concrete import ConcreteValues
+from model_check.proof.interpreter.interpreter import new_machine
 from tests.interpreter.programs import program
 from tests.interpreter.test_interpreter import INPUTS, interpreted, valuation_of
+
+MOST_LINES = 20_000
+
+
+class Endless(BaseException):
+    """A program does not end. The interpreter must not say that it returns."""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _recursion_limit():
+    """A machine raises the limit, which Hypothesis does not allow within an example."""
+    new_machine()
 
 
 def outcomes(source):
@@ -38,17 +53,43 @@ def outcome(main, machine, end, inputs):
     if any(each.is_refusal for each in mishaps):
         return "refused"
     try:
-        expected = main(*inputs)
-    except Exception as error:
+        expected = bounded(main, inputs)
+    except (Exception, Endless) as error:
         expected = error
-    if isinstance(expected, Exception):
+    if isinstance(expected, BaseException):
         assert mishaps, (inputs, expected)
         return "raises"
     if mishaps:  # the interpreter computes all elements of a generator; no goal holds then
         return "may raise"
     assert valuation.value(end.when), inputs
-    assert shown(ConcreteValues(valuation).of(end.value)) == shown(expected), inputs
+    try:
+        found = ConcreteValues(valuation).of(end.value)
+    except ValueError:  # only for a reference to a list or a set, which a pattern may capture
+        assert has_mutable(expected), inputs
+        return "mutable"
+    assert shown(found) == shown(expected), inputs
     return "equal"
+
+
+def bounded(main, inputs):
+    """The result of a call; `Endless` is raised if it runs too many lines."""
+    lines, earlier = count(), sys.gettrace()
+
+    def trace(*_):
+        if next(lines) > MOST_LINES:
+            raise Endless
+        return trace
+
+    sys.settrace(trace)
+    try:
+        return main(*inputs)
+    finally:
+        sys.settrace(earlier)
+
+
+def has_mutable(value):
+    is_within = isinstance(value, tuple) and any(map(has_mutable, value))
+    return is_within or isinstance(value, list | set)
 
 
 def shown(value):
