@@ -110,7 +110,9 @@ def clearing(start: Profile, fallbacks: Fallbacks, runs: Sequence[ViolatingRun])
             yield added
             return
         names = left[0].name, *sorted(left[0].causes)
-        more = (it for each in names for it in _with_one_more(added, each, fallbacks, whole=whole))
+        # A stale read that no broken rule explains may be any server's, and stays a violation.
+        usable = [it for it in fallbacks if it not in _CONDITIONAL or it.rule.id == left[0].name]
+        more = (it for each in names for it in _with_one_more(added, each, usable, whole=whole))
         for wider in dict.fromkeys((added, *more)):
             if clears(wider, left[0]):
                 yield from extensions(wider, left[1:], whole=whole)

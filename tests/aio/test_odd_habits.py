@@ -105,5 +105,6 @@ def test_many_legal_habits_pass_together(capsys):
         "commits-on-heartbeat,asks-again,silent-refusals,sticky,noop"
     )
     runs = "--schedules", "partitions", "--walks", "10", "--option", f"habits={habits}"
-    code = run(["conform", "play", *runs, "--", sys.executable, odd_raft.__file__])
+    untested = "--allow-untested=ElectionSafety"  # with own-terms, no term has two candidates
+    code = run(["conform", "play", *runs, untested, "--", sys.executable, odd_raft.__file__])
     assert code == 0, capsys.readouterr()

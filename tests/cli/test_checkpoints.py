@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from tests.support.untested import UNTESTED
 
 pytestmark = pytest.mark.expensive
 
@@ -44,10 +45,10 @@ def report_of(code: int, *arguments: str) -> dict[str, object]:
     ],
 )
 def test_the_directory_is_enough_to_resume(options: str, code: int) -> None:
-    arguments = ["--max-term=1", "--servers", "2", *shlex.split(options)]
+    arguments = ["--max-term=1", "--servers", "2", UNTESTED, *shlex.split(options)]
     assert run([*SAVE, *arguments]) == 4
     expected = report_of(code, *arguments)
-    assert report_of(code, "--resume", "saved") == expected
+    assert report_of(code, "--resume", "saved", UNTESTED) == expected
     assert report_of(code, "--resume", "saved", *arguments) == expected
 
 

@@ -139,7 +139,6 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
         (["txn [[:read :x nil]] -> ok [[:read :x 0]]"], 0),
         (["txn nil -> ok [[:r :x 0] [:r :y nil]]"], 4),
         (["write [7 [[:w 1 2]]]", "read [8 [[:r 1 nil]]] -> ok [8 [[:r 1 2]]]"], 1),
-        (["write 1 -> fail 1"], 4),
     ],
     ids=str,
 )

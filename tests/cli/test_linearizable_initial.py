@@ -22,6 +22,7 @@ from model_check.linearizability.initial_values import (
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines, check_lines
 from tests.cli.test_linearizable_files import REPORTS, columns, judge, maps, objects
+from tests.support.untested import UNTESTED_HISTORY
 
 __all__ = ["judge"]
 
@@ -66,7 +67,7 @@ def test_the_option_that_explains_a_history_is_named(judge, history, value):
     assert code == 4
     assert said.startswith(f"inconclusive: --initial {value} explains every answer")
     assert "SAFETY BUG" not in said
-    assert judge(history, options=["--initial", *shlex.split(value)])[0] == 0
+    assert judge(history, options=[UNTESTED_HISTORY, "--initial", *shlex.split(value)])[0] == 0
     assert judge(history, options=["--initial", "nil"])[0] == 1
 
 

@@ -16,6 +16,7 @@ from model_check.cli.main import run
 from model_check.raft import own_core
 from model_check.raft.own_core import CORE_FUNCTIONS
 from spec import formats
+from tests.support.untested import UNTESTED
 
 MINE, CHECK_MINE, MY_RAFT, CHECK_MY_RAFT = re.findall(
     r"::\n\n((?:    .*\n|\n)+)", f"{getdoc(own_core)}\n"
@@ -104,7 +105,7 @@ def test_a_leader_without_next_indexes_skips_none_by_a_hint(
 ) -> None:
     Path("no_indexes.py").write_text(WITHOUT_NEXT_INDEX)
     options = "--core no_indexes.py:step --conflict-hints --servers 2 --engine reference --json -"
-    assert run(["check", "--max-term=1", *options.split()]) == 0
+    assert run(["check", "--max-term=1", UNTESTED, *options.split()]) == 0
     reached = json.loads(capsys.readouterr().out)["reached"]
     assert reached["election"] is not None
     assert reached["skipped_by_hint"] is None

@@ -32,6 +32,7 @@ from raft_ref.cluster.simulation.host import Host
 from raft_ref.types import NodeId
 from tests.support.cluster_bugs import BUGS, EVERYTHING, Bug
 from tests.support.sizes import sized
+from tests.support.untested import UNTESTED, UNTESTED_HISTORY
 
 
 def problems(outcome: SimulationOutcome, *, judges_traces: bool = True) -> Iterator[str]:
@@ -219,7 +220,8 @@ def test_an_interrupt_leaves_a_report(tmp_path: Path) -> None:
 
 
 def test_events_that_never_happened_are_reported(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["cluster", "simulate", "--runs", "1", "--seconds", "0.1", "--jobs", "1"]) == 0
+    short = "--runs=1", "--seconds=0.1", "--jobs=1", UNTESTED, UNTESTED_HISTORY
+    assert run(["cluster", "simulate", *short]) == 0
     out = capsys.readouterr().out
     assert "holds: 1 run, of the seed 0" in out
     assert "never happened: crashes" in out

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from model_check.cli.main import run
 from tests.compatibility.record_files import RELEASES, field_of, opened
+from tests.support.untested import UNTESTED_HISTORY
 
 
 class Opening(NamedTuple):
@@ -33,7 +34,10 @@ class Opening(NamedTuple):
 
     def repeat(self):
         """Run it in the current directory, assert the same result, and return the report."""
-        code, report = opened(run, shlex.split(self.command))
+        words = shlex.split(self.command)
+        if words[0] == "linearizable":  # some histories are too short to have tested anything
+            words.append(UNTESTED_HISTORY)
+        code, report = opened(run, words)
         found = {path: field_of(report, path) for path in self.report}
         assert (code, found) == (self.exit_code, self.report)
         return report

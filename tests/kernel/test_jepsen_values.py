@@ -145,7 +145,7 @@ def test_maps_of_one_entry_may_hold_keys(read, asked):
 def test_any_update_shows_how_keys_are_written(read, update, right):
     texts = (columns(update, f"read 1 -> ok {each}") for each in (right, 6))
     assert [verdict_of(judge_history(read(each))) for each in texts] == [
-        "inconclusive" if "fail" in update else "linearizable",
+        "linearizable",
         "not-linearizable",
     ]
 

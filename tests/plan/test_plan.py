@@ -16,6 +16,7 @@ import click
 import pytest
 from jsonschema import Draft202012Validator
 
+from model_check.adequacy import OF_SEARCH
 from model_check.cli.main import run
 from model_check.cli.options.values import DurationOption
 from model_check.kernel.deadline import Deadline, OutOfTime
@@ -54,7 +55,7 @@ from tests.support.paths import PEERS, SUPPORT
 
 PLAIN = plan_of("core", "quick", frozenset())[:3]
 TOY = PEERS / "toy/adapter.py"
-REACHED = {"election": 3, "commit": 6}
+REACHED = {milestone: 3 for needs in OF_SEARCH.values() for milestone in needs}
 
 
 def search_named(kind: SubjectKind, name: str) -> PlannedSearch:
@@ -175,9 +176,9 @@ def test_each_declared_event_and_feature_must_have_an_effect() -> None:
         "no restart had any effect; the feature snapshots had no effect: in no run a server "
         "compacted its log"
     )
+    reached = REACHED | {"compaction": 9}
     assert (
-        inconclusive_reason(coverage=SearchCoverage(effective={Restart}), reached={"compaction": 9})
-        is None
+        inconclusive_reason(coverage=SearchCoverage(effective={Restart}), reached=reached) is None
     )
 
 

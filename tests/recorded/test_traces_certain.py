@@ -124,10 +124,9 @@ def test_a_vote_contradicts_the_lines_of_the_voter() -> None:
 
 
 def test_a_trace_of_starts_alone_is_inconclusive() -> None:
-    found = verdict_on(encoded([SPARSE, START, at(2, START)]))
+    found = verdict_on(encoded([SPARSE, START, at(2, START)])).with_adequacy()
     assert found.verdict == "inconclusive"
-    assert found.inconclusive is not None
-    assert "nothing that they did" in found.inconclusive.reason
+    assert "no leader was elected" in found.reason
 
 
 def test_a_server_may_apply_at_its_start_what_is_committed() -> None:

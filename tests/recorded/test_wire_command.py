@@ -195,7 +195,7 @@ def test_pre_votes_with_an_unknown_mark_are_no_second_votes(wire, name, trial, r
     assert wire(votes(trial, trial, trial))[0] == 1
     fields = f"[fields.vote]\npre_vote = '{name}={json.dumps(trial)}'"
     code, _, text = wire(votes(trial, trial, real), fields=fields)
-    assert (code, "no server acts as a leader, so only votes were checked" in text) == (4, True)
+    assert (code, "no leader was elected" in text) == (0, True)
     assert wire(votes(real, trial, real), fields=fields)[0] == 1
 
 

@@ -30,11 +30,13 @@ from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.page import Page
 from tests.support.recorded_programs import GivenRun, recorded_program
+from tests.support.untested import UNTESTED
 from tests.support.wire_scripts import Script, led
 from tests.support.world_runs import WorldNotes, healthy
 
 pytestmark = pytest.mark.expensive
-CONFORM = "conform --workers 1 --depth quick --save-schedule found/"
+# The prepared runs have a single leader.
+CONFORM = f"conform --workers 1 --depth quick --save-schedule found/ {UNTESTED}"
 SEEDS = [*islice(search.seeds_from(9), 3)]
 
 

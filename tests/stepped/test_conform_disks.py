@@ -63,7 +63,7 @@ def test_the_core_has_the_same_states_behind_an_adapter(
     adapter = replace(chosen.adapter, servers=2)
     of_adapter = conform(replace(chosen, adapter=adapter, space=Setup(bounds=bounds, rules=True)))
     ours = check(Setup(bounds=replace(bounds, disk="async"))).exploration
-    assert of_adapter.verdict == "conforms"
+    assert (of_adapter.exploration.verdict, of_adapter.findings) == ("holds", ())
     assert valid(conform_report(of_adapter))
     found = of_adapter.exploration
     assert (found.states, found.transitions, found.reached) == (

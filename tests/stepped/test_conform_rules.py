@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from model_check.adequacy import OF_SEARCH
 from model_check.cli.main import run
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.present.json.conform import conform_report
@@ -66,7 +67,9 @@ def explore(
     if properties is not None:
         space = replace(space, properties=properties)
     behind = replace(adapter(command, **options), servers=bounds.servers)
-    setup = AdapterSetup(adapter=behind, space=space, profile=profile)
+    setup = AdapterSetup(
+        adapter=behind, space=space, profile=profile, allow_untested=frozenset(OF_SEARCH)
+    )
     result = conform(setup, budget, Means(eager=True, workers=1))
     assert valid(conform_report(result))
     return result

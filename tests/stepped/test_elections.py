@@ -129,7 +129,7 @@ def test_the_counts_are_those_of_the_core(
     )
     own = check(Setup(bounds=with_features(bounds, features))).exploration
     found = of_adapter.exploration
-    assert of_adapter.verdict == "conforms"
+    assert (of_adapter.exploration.verdict, of_adapter.findings) == ("holds", ())
     assert (found.states, found.transitions, found.depth) == (
         own.states,
         own.transitions,

@@ -46,6 +46,7 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.tracing import message_part
+from tests.plan.test_plan import REACHED
 from tests.support.conversations import setup_of
 from tests.support.fake_ray import ray  # noqa: F401
 from tests.support.observed_steps import LEADER, append
@@ -207,7 +208,7 @@ def test_a_campaign_on_actors_gives_the_results_that_it_gives_here(ray, monkeypa
 def test_only_a_complete_exploration_with_a_leader_and_no_doubt_conforms(
     fields, verdict, shortfalls
 ):
-    complete = Exploration(verdict="holds", reached={"election": 3})
+    complete = Exploration(verdict="holds", reached=REACHED)
     result = exploration.Conformance(
         setup=TOY,
         name="",

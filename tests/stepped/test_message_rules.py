@@ -11,7 +11,6 @@ from model_check.kernel.actions import Occur
 from model_check.present.text.campaign import text_of_campaign
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.stepped.coverage import UNCONTESTED
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.play.campaign import player_for, run_campaign
 from model_check.stepped.play.selection import RunSelection
@@ -53,7 +52,8 @@ def test_a_pass_needs_a_contested_election_but_no_refused_vote(correct):
     silent = replace(correct, progress=replace(correct.progress, reached=reached))
     uncontested = replace(silent, progress=replace(silent.progress, contests=0))
     assert silent.verdict == "conforms"
-    assert (uncontested.verdict, uncontested.shortfalls) == ("inconclusive", (UNCONTESTED,))
+    assert uncontested.verdict == "inconclusive"
+    assert "no election was contested" in uncontested.shortfalls[0].lack
 
 
 @pytest.mark.parametrize(("nodes", "contests"), [((1, 2), 1), ((1, 1, 2), 0)])

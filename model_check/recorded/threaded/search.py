@@ -80,11 +80,12 @@ class ThreadedResult:
     milestones: frozenset[str] = frozenset()
 
     def adequacy(self, allowed: Collection[str]) -> Adequacy:
-        """Return what the runs have left untested. A program that tells of no leader is judged by
+        """Return what the runs have left untested. A Raft that tells of no leader is judged by
         what its clients see."""
         harness, has = self.search.harness, self.scope.has if self.scope else ()
-        needs = OF_SERVICE if "read" in has and "write" in has else OF_RECORDING
-        if harness.is_program and "election" not in self.milestones:
+        has_clients = "read" in has and "write" in has
+        needs = OF_SERVICE if has_clients else OF_RECORDING
+        if (has_clients or harness.is_program) and "election" not in self.milestones:
             needs = OF_HISTORY
         bounded = OF_RECORDING if harness.servers == 1 else ()
         remedy = "give a greater --depth, or leave out fewer faults"

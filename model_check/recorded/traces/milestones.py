@@ -67,7 +67,9 @@ class TraceMilestones:
 
     def add_plain(self, step: PlainStep, previous: TraceStep) -> None:
         """As `add`, for a step that keeps the term and the role of ``previous``."""
-        may_commit = step.commit_index and self._committed_in is None
+        term, lowest = previous.observed.current_term, self._committed_in
+        is_earlier = lowest is None or (isinstance(term, int) and term < lowest)
+        may_commit = step.commit_index and is_earlier
         if may_commit or (step.entries and not self._has_replication):
             self.add(step.after(previous))
 
