@@ -19,11 +19,10 @@ _RECOGNIZED_BYTES = 1 << 20
 _STANDARD = {"/dev/stdout": 1, "/dev/stderr": 2}
 
 
-class ForeignFile(FileExistsError):
-    """A file is in the place of an output, and is not an earlier output of that kind."""
-
-    def __init__(self, path: Path, kind: OutputKind) -> None:
-        super().__init__(errno.EEXIST, f"it exists, and is no {kind.name} of raft-ref", str(path))
+def _foreign_file(path: Path, kind: OutputKind) -> FileExistsError:
+    """Return the error for a file in the place of an output that is no earlier output."""
+    cause = f"it exists, and is no {kind.name} of raft-ref"
+    return FileExistsError(errno.EEXIST, cause, str(path))
 
 
 def is_stream(path: Path) -> bool:
@@ -42,7 +41,7 @@ def require_writable(path: Path, kind: OutputKind) -> None:
     """Check that `write` would succeed now, and change nothing.
 
     Raises:
-        OSError: if it would not, such as `ForeignFile`.
+        OSError: if it would not, as when another file is in its place.
     """
     if (descriptor := _descriptor(path)) is not None:
         os.write(descriptor, b"")
@@ -67,11 +66,11 @@ def _require_replaceable(path: Path, kind: OutputKind) -> None:
     except FileNotFoundError:
         return
     if not stat.S_ISREG(status.st_mode):
-        raise ForeignFile(path, kind)
+        raise _foreign_file(path, kind)
     with path.open("rb") as file:
         text = file.read(_RECOGNIZED_BYTES).decode(errors="replace")
     if not (kind.begins(text) if text else _is_placeholder(path, kind)):
-        raise ForeignFile(path, kind)
+        raise _foreign_file(path, kind)
     if not os.access(path, os.W_OK):  # a rename would ignore that
         raise PermissionError(errno.EACCES, os.strerror(errno.EACCES), str(path))
 
@@ -88,7 +87,7 @@ def write(path: Path, kind: OutputKind, content: str | bytes) -> None:
     """Write ``content`` to ``path``, or to the target of that link.
 
     Raises:
-        OSError: if that fails, or the file is a `ForeignFile`. It is then unchanged.
+        OSError: if that fails, or the file is no earlier output. It is then unchanged.
     """
     # A command line or a server's message may be of any bytes, and none is a reason to fail.
     data = content if isinstance(content, bytes) else content.encode(errors="backslashreplace")

@@ -40,12 +40,11 @@ _SHA256 = "af4c06478303fdd1bfb335fab86c7ccb9b12e529044a946a16a1c4bcc779f8d7"
 _DEFAULT_PROXIES = "https://proxy.golang.org,direct"
 
 
-class _NoDownload(TargetError):
-    def __init__(self, reason: str, setting: str = "") -> None:
-        reason = abridged(without_credentials(reason), 400)
-        remedy = f"install Go {SUPPORTED}, with which raft-ref builds its supervisor"
-        remedy = f"check {setting}, or {remedy}" if setting else remedy
-        super().__init__(f"cannot download Go ({reason}): {remedy}")
+def _no_download(reason: str, setting: str = "") -> TargetError:
+    reason = abridged(without_credentials(reason), 400)
+    remedy = f"install Go {SUPPORTED}, with which raft-ref builds its supervisor"
+    remedy = f"check {setting}, or {remedy}" if setting else remedy
+    return TargetError(f"cannot download Go ({reason}): {remedy}")
 
 
 def downloaded_go(work: Path, say: Callable[[str], None]) -> GoInstallation:
@@ -61,17 +60,17 @@ def downloaded_go(work: Path, say: Callable[[str], None]) -> GoInstallation:
         go = shutil.which("go")
         archive = _by_go(os.path.abspath(go), work) if go else _from_proxies(settings)
         if hashlib.sha256(archive).hexdigest() != _SHA256:
-            raise _NoDownload("the archive has a wrong checksum", "GOPROXY")
+            raise _no_download("the archive has a wrong checksum", "GOPROXY")
         _unpack(archive, root)
     return GoInstallation(root / "bin/go", root, TESTED_TOOLCHAIN, "linux", "amd64")
 
 
 def _require_permission(settings: Mapping[str, str]) -> None:
     if platform.machine() != "x86_64":
-        raise _NoDownload(f"raft-ref knows no release for {platform.machine()}")
+        raise _no_download(f"raft-ref knows no release for {platform.machine()}")
     choice = _toolchain_setting(settings)
     if choice not in ("auto", TESTED_TOOLCHAIN) and not choice.endswith("+auto"):
-        raise _NoDownload(f"GOTOOLCHAIN={printable(choice)} forbids it", "GOTOOLCHAIN")
+        raise _no_download(f"GOTOOLCHAIN={printable(choice)} forbids it", "GOTOOLCHAIN")
 
 
 def _toolchain_setting(settings: Mapping[str, str]) -> str:
@@ -97,10 +96,10 @@ def _by_go(program: str, work: Path) -> bytes:
         with suppress(ValueError):  # Go has failed before it tried
             answer = json.JSONDecoder().raw_decode(output, output.index("{"))[0]
         if "Error" in answer:
-            raise _NoDownload(" ".join(answer["Error"].split()), "Go's settings")
+            raise _no_download(" ".join(answer["Error"].split()), "Go's settings")
         return Path(answer["Zip"]).read_bytes()
     except OSError as error:
-        raise _NoDownload(str(error)) from None
+        raise _no_download(str(error)) from None
 
 
 def _from_proxies(settings: Mapping[str, str]) -> bytes:
@@ -111,7 +110,7 @@ def _from_proxies(settings: Mapping[str, str]) -> bytes:
     """
     private = "GONOPROXY" if "GONOPROXY" in settings else "GOPRIVATE"
     if _is_private(settings.get(private, "")):
-        raise _NoDownload(f"{private} keeps {_MODULE} from all proxies", private)
+        raise _no_download(f"{private} keeps {_MODULE} from all proxies", private)
     problem = "GOPROXY names no proxy"
     for proxy, separator in re.findall(
         r"([^,|\s]+)\s*([,|]?)", settings.get("GOPROXY", _DEFAULT_PROXIES)
@@ -127,7 +126,7 @@ def _from_proxies(settings: Mapping[str, str]) -> bytes:
             problem = f"{url}: {_reason(error)}"
             if separator != "|" and not _is_missing(error):
                 break
-    raise _NoDownload(problem, "GOPROXY")
+    raise _no_download(problem, "GOPROXY")
 
 
 def _is_private(patterns: str) -> bool:

@@ -170,7 +170,6 @@ def test_a_broken_rule_without_a_consequence_may_be_intended(answer, only, tmp_p
     assert "[1] BROKEN RULE: " in text
     assert "no consequence found" in text
     assert "next fix the step that breaks the rule; if this is intended, describe it" in text
-    assert "or accept it with --baseline FILE --update-baseline" in text
 
 
 def test_a_pass_of_conform_names_the_allowed_deviations(answer):

@@ -15,7 +15,7 @@ import pytest
 from model_check.cli.main import cli, run
 from model_check.cli.output_files import Output
 from model_check.outputs import kinds
-from model_check.outputs.writer import ForeignFile, write, write_new
+from model_check.outputs.writer import write, write_new
 from raft_ref.examples import toy
 from tests.support.paths import TESTS
 
@@ -23,7 +23,7 @@ TOY = shlex.join([sys.executable, toy.__file__])
 STALE = TESTS / "client_histories/stale_read.ndjson"
 RELEASES = TESTS / "compatibility/releases"
 VIOLATED = "check --mutant vote-not-persisted --engine reference"
-HOLDS = "check --max-term 1 --servers 1 --engine reference"
+HOLDS = "check --max-term 1 --servers 2 --engine reference"
 KINDS = [each for each in vars(kinds).values() if isinstance(each, kinds.OutputKind)]
 EARLIER = '{"schema_version": 1, "command": "trace"}'
 
@@ -160,7 +160,7 @@ def test_a_careless_command_line_changes_nothing(line, complaint, capsys):
 )
 def test_a_file_that_only_resembles_an_output_is_kept(kind, text):
     (path := Path("file")).write_text(text)
-    with pytest.raises(ForeignFile):
+    with pytest.raises(FileExistsError):
         write(path, kind, "new")
     assert files() == {path: text.encode()}
 

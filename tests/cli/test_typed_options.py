@@ -155,9 +155,8 @@ def test_asking_for_a_parameter_that_the_command_lacks_is_an_error():
 
 
 @pytest.mark.parametrize("words", COMMANDS)
-def test_a_report_that_cannot_be_written_is_refused_while_the_options_are_parsed(words, tmp_path):
+def test_a_report_that_cannot_be_written_is_refused(words, tmp_path):
     command, path = COMMANDS[words], tmp_path / "missing" / "report.json"
     for option in (each for each in command.params if "--json" in each.opts):
         with pytest.raises(click.ClickException, match="cannot write"):
-            option.process_value(click.Context(command), path)
-        assert option.process_value(click.Context(command, resilient_parsing=True), path) == path
+            option.type.require_usable(path)

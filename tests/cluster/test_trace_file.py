@@ -136,7 +136,7 @@ def test_a_new_trace_begins_after_a_run_without_one(
     opened(path, steps[-1].after.persistent, note=b"").close()
     assert path.with_name("trace.ndjson.incomplete").exists()
     judgement = conforms(lambda: as_trace({1: path.read_bytes()}))
-    assert (judgement.answer, judgement.milestones) == ("holds", frozenset())
+    assert (judgement.answer, judgement.milestones) == ("holds", ())
 
 
 def test_an_unusable_path_is_a_one_line_error(tmp_path: Path) -> None:

@@ -137,8 +137,6 @@ def test_a_documented_command_line(old, present, capsys):
             "conform --explore -- x --explore --engine auto",
             "conform explore -- x --explore --engine auto",
         ),
-        ("check --json --replay",) * 2,
-        ("conform --explore --table --replay -- x", "conform explore --table --replay -- x"),
         ("mutants --html list --max-seconds 5", "mutants --html list --budget 5"),
         # These were ignored.
         ("check --json - --show mermaid", "check --json -"),

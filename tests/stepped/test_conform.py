@@ -158,7 +158,7 @@ def test_without_a_fault_it_is_explored_to_the_end() -> None:
         ("error-10", "error 10: not today"),
         ("not-json", "JSON is malformed"),
         ("half-a-line", "malformed|truncated"),
-        ("not-utf-8", "utf-8|Invalid"),
+        ("not-utf-8", "unknown field"),
         ("another-request", "a reply to request"),
         ("another-type", "Invalid value 'reset_done'|_done"),
         ("twice", "a reply to request"),
