@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import platform
+import re
 import shutil
+import subprocess
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, islice
@@ -21,6 +24,9 @@ from model_check.targets.projects.file import read_project
 from model_check.targets.projects.scaffold.plan import _around_example
 from tests.support.edits import TextEdit, edits_in
 
+SCRIPT = Path(__file__).parents[1] / "integration/programs/adapter.py"
+"""The adapter for one server that runs a command."""
+RANDOM_CALLS = "files", "tcp", "messages", "signals"
 needs_supervisor = pytest.mark.skipif(
     (sys.platform, platform.machine()) != ("linux", "x86_64") or not shutil.which("go"),
     reason="needs go, on Linux for x86-64",
@@ -78,3 +84,19 @@ def runs_of(
 def python(code: str) -> list[str]:
     """Return the command that runs an indented script."""
     return [sys.executable, "-Suc", dedent(code)]
+
+
+def random_results(
+    harness: Harness, folder: Path, kind: str, seed: int
+) -> tuple[list[str], list[str]]:
+    """Return the results of some `RANDOM_CALLS` on Linux, and under the harness of `SCRIPT`."""
+    (directory := folder / f"real-{kind}-{seed}").mkdir()
+    command = [sys.executable, "-BS", str(SCRIPT.with_name("random_calls")), kind, str(seed)]
+    real = subprocess.run([*command, directory], check=True, capture_output=True, text=True)  # noqa: S603
+    assert real.stdout.endswith("done\n")
+    options = {"command": json.dumps([*command, "DIR"])}
+    manner = RunManner(is_calm=True, is_detailed=True)
+    run = run_and_check(harness, seed, folder, frozenset(), options, manner)
+    assert run.inconclusive_reason == ""
+    printed = re.findall(r"(?m)^\[.*? server 1\] (.*)", run.files["harness"].read_text())
+    return real.stdout.splitlines(), printed

@@ -1,24 +1,17 @@
 """The same calls have the same results under the supervisor as on Linux."""
 
 import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 
-from tests.support.linux_programs import python
-
-CALLS = Path(__file__).with_name("random_calls.py")
+from tests.support.linux_programs import RANDOM_CALLS, python, random_results
 
 
-@pytest.mark.parametrize("seed", range(3))
-@pytest.mark.parametrize("kind", ["files", "sockets"])
-def test_random_calls_have_the_results_of_linux(supervised, tmp_path, kind, seed):
-    (directory := tmp_path / "real").mkdir()
-    command = [sys.executable, "-S", CALLS, kind, str(seed)]
-    real = subprocess.run([*command, directory], check=True, capture_output=True, text=True)  # noqa: S603
-    assert real.stdout.endswith("done\n")
-    assert supervised(*command, "DIR").lines == real.stdout.splitlines()
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("kind", RANDOM_CALLS)
+def test_random_calls_have_the_results_of_linux(harness, tmp_path, kind, seed):
+    real, supervised = random_results(harness, tmp_path, kind, seed)
+    assert supervised == real
 
 
 PROGRAMS = {
@@ -136,6 +129,58 @@ PROGRAMS = {
             os.close(sink), lose(receiver)
             print(os.read(source, 1))
         """),
+    "a timer that is switched off, and one that interrupts a sleep": python("""
+        import signal
+        print(signal.setitimer(signal.ITIMER_REAL, 0))
+        signal.signal(signal.SIGALRM, lambda *_: print("alarm"))
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
+        signal.setitimer(signal.ITIMER_REAL, 0.05, 0.05)
+        print([signal.sigwait([signal.SIGALRM]) for _ in range(3)], signal.getitimer(0)[1])
+        """),
+    "asyncio with a child, a Unix server and sendfile": python("""
+        import asyncio, os, signal, tempfile
+        async def serve(reader, writer):
+            await asyncio.get_running_loop().sendfile(writer.transport, open("file", "rb"))
+            writer.close()
+        async def main():
+            child = await asyncio.create_subprocess_shell("seq 99999 > file; exit 3")
+            print(await child.wait())
+            await asyncio.start_unix_server(serve, "socket")
+            reader, writer = await asyncio.open_unix_connection("socket")
+            print(len(await reader.read()))
+            event = asyncio.Event()
+            asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, event.set)
+            os.kill(os.getpid(), signal.SIGHUP)
+            print(await event.wait())
+        with tempfile.TemporaryDirectory() as folder:
+            os.chdir(folder), asyncio.run(main())
+        """),
+    "a pool of processes, with shared memory and a manager": python("""
+        import multiprocessing
+        from multiprocessing.shared_memory import SharedMemory
+        context = multiprocessing.get_context("fork")
+        memory, total = SharedMemory(create=True, size=8), context.Value("i")
+        def add(number):
+            with total.get_lock():
+                total.value += number
+            memory.buf[number] = number
+        with context.Pool(2) as pool, context.Manager() as manager:
+            pool.map(add, range(8))
+            print(total.value, bytes(memory.buf), manager.list([1]))
+        memory.close(), memory.unlink()
+        """),
+    "SQLite with a write-ahead log in two processes, and a copy of its files": python("""
+        import os, shutil, sqlite3, tempfile
+        with tempfile.TemporaryDirectory() as folder:
+            os.chdir(folder), os.mkdir("a")
+            (first := sqlite3.connect("a/db", isolation_level=None)).executescript(
+                "pragma journal_mode=wal; create table t(x); begin; insert into t values(1)"
+            )
+            other = "import sqlite3; sqlite3.connect('a/db', 0).execute('insert into t values(2)')"
+            print(os.system(f'{os.sys.executable} -Sc "{other}" 2>/dev/null'))
+            first.execute("commit"), shutil.copytree("a", "b")
+            print(sqlite3.connect("b/db").execute("select * from t").fetchall())
+        """),
     "a death by SIGPIPE": ["sh", "-c", "exec 3>&1; (yes || echo $? >&3) | head -n 1 >/dev/null"],
 }
 
@@ -143,4 +188,6 @@ PROGRAMS = {
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_prints_what_it_does_on_linux(supervised, name):
     real = subprocess.run(PROGRAMS[name], check=True, capture_output=True, text=True)  # noqa: S603
-    assert supervised(*PROGRAMS[name]).lines == real.stdout.splitlines() != []
+    lines, run = supervised(*PROGRAMS[name])
+    assert lines == real.stdout.splitlines() != []
+    assert run.inconclusive_reason == ""

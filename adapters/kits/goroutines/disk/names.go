@@ -43,6 +43,8 @@ type nameChange struct {
 	Dirs  []uint64
 	// isDurable is set for a change that cannot be undone.
 	isDurable bool
+	// savedInode is the inode of Saved, once savedLinks has needed it.
+	savedInode uint64
 }
 
 // The state of a server's process.
@@ -107,6 +109,20 @@ func (c *nameChange) file() uint64 {
 	var status syscall.Stat_t
 	syscall.Lstat(private(c.Names[0]), &status)
 	return status.Ino
+}
+
+// savedLinks returns the number of a file's links that are only kept for a power loss.
+func savedLinks(inode uint64) (count uint32) {
+	for _, c := range unsyncedNames {
+		var status syscall.Stat_t
+		if c.Saved != "" && c.savedInode == 0 && syscall.Lstat(c.Saved, &status) == nil {
+			c.savedInode = status.Ino
+		}
+		if c.savedInode == inode {
+			count++
+		}
+	}
+	return count
 }
 
 // end records the change if it is made, and else drops it.

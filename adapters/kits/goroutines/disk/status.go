@@ -41,10 +41,18 @@ func hideRealTimes(status *syscall.Stat_t) {
 	status.Atim, status.Ctim = status.Mtim, status.Mtim
 }
 
+// asSeenByServer removes from a private file's status what the real file system and the model add.
+func asSeenByServer(status *syscall.Stat_t) {
+	hideRealTimes(status)
+	for range savedLinks(status.Ino) { // the type of Nlink depends on the processor
+		status.Nlink--
+	}
+}
+
 func fstat(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
 	_, errno := c.Kernel()
 	if errno == 0 && d.isPrivate {
-		hideRealTimes((*syscall.Stat_t)(c.Pointers[1]))
+		asSeenByServer((*syscall.Stat_t)(c.Pointers[1]))
 	}
 	return 0, errno
 }
@@ -56,7 +64,7 @@ func fstatat(c wall.Call, name string) (uintptr, syscall.Errno) {
 	firstAt.set(&c, toRead(name))
 	_, errno := c.Kernel()
 	if errno == 0 && strings.HasPrefix(c.Text(firstAt.name), filesDir) {
-		hideRealTimes((*syscall.Stat_t)(c.Pointers[2]))
+		asSeenByServer((*syscall.Stat_t)(c.Pointers[2]))
 	}
 	return 0, errno
 }

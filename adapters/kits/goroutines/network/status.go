@@ -13,6 +13,9 @@ import (
 // IsListening reports whether the socket takes connections, or is a UDP socket with a port.
 func (s *socket) IsListening() bool { return s.isListening && !s.isClosed }
 
+// Backlog returns the number of connections that wait for TryAccept.
+func (s *socket) Backlog() int { return len(s.backlog) }
+
 // HasLocalReceiver reports whether this machine has a socket for the datagrams of a connected one.
 func (s *socket) HasLocalReceiver() bool {
 	return slices.ContainsFunc(s.kernel.listeners, func(l *socket) bool { return l.local.protocol == udp && l.local.port == s.remote.port })

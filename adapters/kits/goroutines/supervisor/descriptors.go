@@ -30,6 +30,8 @@ type file struct {
 	flags, users int
 	// edges counts the times at which it may have become ready.
 	edges int
+	// serial stands for the inode that a stream may lack; see lockID.
+	serial uint64
 	// The timeouts of a blocking read and write are 0 if there are none.
 	readTimeout, writeTimeout time.Duration
 }
@@ -82,6 +84,13 @@ func (p *process) file(number int) *file {
 	return f
 }
 
+// usableFile is file for a call that does not take a descriptor with O_PATH.
+func (p *process) usableFile(number int) *file {
+	f := p.file(number)
+	require(f.flags&onlyPath == 0, syscall.EBADF)
+	return f
+}
+
 // streamOf returns the stream of a descriptor, or fails with an error if that is of another kind.
 func streamOf[T stream](p *process, number int, errno syscall.Errno) T {
 	s, fits := p.file(number).stream.(T)
@@ -98,17 +107,13 @@ func (p *process) closeDescriptor(number int) {
 
 // letGo releases the file of a descriptor that is gone. The process loses its record locks on that file, by any descriptor.
 func (p *process) letGo(f *file) {
-	if k := f.kernel(); k != nil {
-		unlockAll(k.fileID, p)
-	}
+	unlockAll(f.lockID(), p)
 	f.release()
 }
 
 func (f *file) release() {
 	if f.users--; f.users == 0 {
-		if k := f.kernel(); k != nil {
-			unlockAll(k.fileID, f)
-		}
+		unlockAll(f.lockID(), f)
 		f.close()
 		changed()
 	}
@@ -234,6 +239,7 @@ func fcntl(t *thread, a args) int64 {
 	case syscall.F_GETFL:
 		return int64(f.flags)
 	case syscall.F_SETFL:
+		t.usableFile(a.int(0))
 		const changeable = syscall.O_APPEND | syscall.O_NONBLOCK | syscall.O_DIRECT | syscall.O_NOATIME
 		if f.flags = f.flags&^changeable | a.int(2)&changeable; !f.isStream {
 			return hooked(syscall.SYS_FCNTL, t.real(a.int(0)), syscall.F_SETFL, uintptr(f.flags&syscall.O_APPEND))
@@ -247,11 +253,11 @@ func fcntl(t *thread, a args) int64 {
 	case setWriteHint:
 		return 0
 	}
-	return t.lockRecord(f, a.int(1), a[2])
+	return t.lockRecord(t.usableFile(a.int(0)), a.int(1), a[2])
 }
 
 func ioctl(t *thread, a args) int64 {
-	f, request := t.file(a.int(0)), uint32(a[1])
+	f, request := t.usableFile(a.int(0)), uint32(a[1])
 	s, isSocket := f.stream.(*socket)
 	var count int32
 	switch {

@@ -33,6 +33,8 @@ type inet struct {
 	closesFirst  bool
 	// refusal is the error of a datagram for which this machine had no socket.
 	refusal syscall.Errno
+	// arrivals has a socket for each connection in the backlog, with the options that the listener had at its arrival.
+	arrivals []*socket
 }
 
 // inets has the endpoint of each open socket.
@@ -179,13 +181,22 @@ func (i *inet) connect(_ *thread, remote syscall.Sockaddr) syscall.Errno {
 	return errno
 }
 
+func (i *inet) noteArrivals() {
+	for listener := i.socket; len(i.arrivals) < i.Backlog(); {
+		s := newSocket(listener.family, listener.kind)
+		s.options, s.own.readTimeout, s.own.writeTimeout = maps.Clone(listener.options), listener.own.readTimeout, listener.own.writeTimeout
+		i.arrivals = append(i.arrivals, s)
+	}
+}
+
 func (i *inet) accept() (*socket, syscall.Errno) {
+	i.noteArrivals()
 	opened, errno := i.TryAccept()
 	if errno != 0 {
 		return nil, errno
 	}
-	s, listener := newSocket(i.socket.family, i.socket.kind), i.socket
-	s.options, s.own.readTimeout, s.own.writeTimeout = maps.Clone(listener.options), listener.own.readTimeout, listener.own.writeTimeout
+	s := i.arrivals[0]
+	i.arrivals = i.arrivals[1:]
 	adopt(s, opened).holdPort()
 	return s, 0
 }
@@ -196,6 +207,9 @@ func (i *inet) receive(data []byte, isPeek bool) (got delivery, errno syscall.Er
 	}
 	got.length = when(!i.socket.isStream(), i.Available())
 	got.count, got.address, errno = i.Receive(data, isPeek)
+	if errno == 0 && !i.socket.isStream() && got.address == nil { // it is shut down
+		return got, syscall.EAGAIN
+	}
 	return got, errno
 }
 
@@ -286,6 +300,7 @@ func init() {
 	network.OnInput = func(opened *network.Socket) {
 		if i := inets[opened]; i != nil {
 			i.DropStrangers()
+			i.noteArrivals()
 			i.socket.wake()
 		}
 	}

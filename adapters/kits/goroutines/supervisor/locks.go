@@ -106,29 +106,35 @@ func (t *thread) takeLock(l lock, waits bool) int64 {
 	return 0
 }
 
-// lockable returns the stream of a file that can be locked.
-func (f *file) lockable() *kernelFile {
-	require(f.flags&onlyPath == 0, syscall.EBADF)
-	k := f.kernel()
-	if k == nil {
-		decline("without a file", syscall.ENOLCK)
+// streamsLocked counts the streams that have needed an id for locks.
+var streamsLocked uint64
+
+// lockID returns what tells the file apart from others in a lock. No real file is on device 0.
+func (f *file) lockID() fileID {
+	if k := f.kernel(); k != nil {
+		return k.fileID
 	}
-	return k
+	if f.serial == 0 {
+		streamsLocked++
+		f.serial = streamsLocked
+	}
+	return fileID{inode: f.serial}
 }
 
 // lockRecord serves the commands of fcntl for locks, given the address of their struct flock.
 func (t *thread) lockRecord(f *file, command int, address uint64) int64 {
-	k, given := f.lockable(), get[syscall.Flock_t](t.process, address)
-	l := lock{fileID: k.fileID, owner: t.process, from: given.Start, to: math.MaxInt64, kind: given.Type}
+	given := get[syscall.Flock_t](t.process, address)
+	l := lock{fileID: f.lockID(), owner: t.process, from: given.Start, to: math.MaxInt64, kind: given.Type}
 	if command >= getOpenFileLock {
 		require(given.Pid == 0, syscall.EINVAL)
 		l.owner, command = f, command-getOpenFileLock+syscall.F_GETLK
 	}
-	switch given.Whence {
-	case io.SeekCurrent:
-		l.from += k.position()
-	case io.SeekEnd:
-		l.from += k.rawStatus().Size
+	switch {
+	case f.isStream:
+	case given.Whence == io.SeekCurrent:
+		l.from += f.kernel().position()
+	case given.Whence == io.SeekEnd:
+		l.from += f.kernel().rawStatus().Size
 	}
 	if end := l.from + given.Len; given.Len != 0 {
 		l.from, l.to = min(l.from, end), max(l.from, end)
@@ -155,10 +161,10 @@ func flock(t *thread, a args) int64 {
 		syscall.LOCK_SH: syscall.F_RDLCK, syscall.LOCK_EX: syscall.F_WRLCK, syscall.LOCK_UN: syscall.F_UNLCK,
 	}[a.int(1)&^syscall.LOCK_NB]
 	require(isValid, syscall.EINVAL)
-	f := t.file(a.int(0))
+	f := t.usableFile(a.int(0))
 	f.users++ // another thread may close it meanwhile
 	defer f.release()
-	l := lock{fileID: f.lockable().fileID, owner: f, to: math.MaxInt64, kind: kind, isWhole: true}
+	l := lock{fileID: f.lockID(), owner: f, to: math.MaxInt64, kind: kind, isWhole: true}
 	if unlocked := l; l.isExcluded() { // a conversion first gives up the old lock
 		unlocked.kind = syscall.F_UNLCK
 		unlocked.set()

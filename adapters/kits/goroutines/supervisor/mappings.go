@@ -65,9 +65,8 @@ func dropUnmapped() {
 var mappingsMade int
 
 func mmap(t *thread, a args) int64 {
-	f := t.file(a.int(4))
+	f := t.usableFile(a.int(4))
 	require(a[1] > 0, syscall.EINVAL)
-	require(f.flags&onlyPath == 0, syscall.EBADF)
 	real := streamOf[*kernelFile](t.process, a.int(4), syscall.ENODEV)
 	t.poke(scratch, fmt.Appendf(nil, "/proc/%d/fd/%d\x00", raw(syscall.SYS_GETPID), real.number))
 	number := uint64(succeeded(t.inject("open", scratch, uint64(f.flags&syscall.O_ACCMODE)))) // the process has no real descriptor

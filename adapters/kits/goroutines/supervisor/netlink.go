@@ -1,4 +1,4 @@
-// This file has the netlink socket that lists the machine's interfaces and their addresses; see rtnetlink(7).
+// This file has the netlink socket that lists the machine's interfaces, addresses and routes; see rtnetlink(7).
 
 package supervisor
 
@@ -40,7 +40,12 @@ func (r *routing) receive(data []byte, isPeek bool) (got delivery, errno syscall
 }
 
 func (r *routing) send(_ *thread, request []byte, _ envelope) (int, syscall.Errno) {
-	require(len(request) >= syscall.SizeofNlMsghdr, syscall.EINVAL)
+	require(len(request) > syscall.SizeofNlMsghdr, syscall.EINVAL)
+	kind, family := order.Uint16(request[4:]), request[syscall.SizeofNlMsghdr]
+	isKnown := kind == syscall.RTM_GETLINK || kind == syscall.RTM_GETADDR || kind == syscall.RTM_GETROUTE
+	if !isKnown || order.Uint16(request[6:])&syscall.NLM_F_DUMP == 0 {
+		decline(fmt.Sprint("netlink request ", kind), syscall.EOPNOTSUPP)
+	}
 	add := func(kind uint16, parts ...[]byte) {
 		body := slices.Concat(parts...)
 		header := syscall.NlMsghdr{Len: uint32(syscall.SizeofNlMsghdr + len(body)), Type: kind, Flags: syscall.NLM_F_MULTI, Seq: order.Uint32(request[8:])}
@@ -50,15 +55,23 @@ func (r *routing) send(_ *thread, request []byte, _ envelope) (int, syscall.Errn
 		return slices.Concat(bytesOf(uint16(4+len(value)), kind), value, make([]byte, -len(value)&3))
 	}
 	for i, d := range devices() {
-		switch name, kind := []byte(d.name+"\x00"), order.Uint16(request[4:]); kind {
-		case syscall.RTM_GETLINK:
+		switch name := []byte(d.name + "\x00"); {
+		case kind == syscall.RTM_GETLINK:
 			add(syscall.RTM_NEWLINK, bytesOf(syscall.IfInfomsg{Type: syscall.ARPHRD_ETHER, Index: int32(i + 1), Flags: d.flags}), attribute(syscall.IFLA_IFNAME, name),
 				attribute(syscall.IFLA_MTU, bytesOf[int32](largestPacket)), attribute(syscall.IFLA_ADDRESS, d.hardware()))
-		case syscall.RTM_GETADDR:
+		case family == syscall.AF_INET6: // the interfaces have no such address
+		case kind == syscall.RTM_GETADDR:
 			add(syscall.RTM_NEWADDR, bytesOf(syscall.IfAddrmsg{Family: syscall.AF_INET, Prefixlen: d.prefixLength, Index: uint32(i + 1)}),
 				attribute(syscall.IFA_ADDRESS, d.address), attribute(syscall.IFA_LOCAL, d.address), attribute(syscall.IFA_LABEL, name))
-		default:
-			decline(fmt.Sprint("netlink request ", kind), syscall.EOPNOTSUPP)
+		case d.flags&syscall.IFF_LOOPBACK == 0: // only the peers can be reached, so there is no default route
+			route := syscall.RtMsg{
+				Family: syscall.AF_INET, Dst_len: d.prefixLength, Table: syscall.RT_TABLE_MAIN,
+				Protocol: syscall.RTPROT_KERNEL, Scope: syscall.RT_SCOPE_LINK, Type: syscall.RTN_UNICAST,
+			}
+			subnet := make([]byte, len(d.address))
+			copy(subnet[:d.prefixLength/8], d.address)
+			add(syscall.RTM_NEWROUTE, bytesOf(route), attribute(syscall.RTA_DST, subnet),
+				attribute(syscall.RTA_PREFSRC, d.address), attribute(syscall.RTA_OIF, bytesOf(int32(i+1))))
 		}
 	}
 	add(syscall.NLMSG_DONE, make([]byte, 4))

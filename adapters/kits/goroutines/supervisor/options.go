@@ -35,6 +35,8 @@ type optionForm struct {
 	// usual is the value of a new socket. A setting needs as many bytes, unless it isText.
 	usual          []byte
 	isFlag, isText bool
+	// most, unless 0, is the largest value of a number that must be positive.
+	most uint32
 	// get, unless nil, returns a value that cannot be set.
 	get func(s *socket) []byte
 }
@@ -44,6 +46,10 @@ const usualBuffer = 212992
 var flag = optionForm{usual: bytesOf[int32](0), isFlag: true}
 
 func number(usual int32) optionForm { return optionForm{usual: bytesOf(usual)} }
+
+func positive(usual int32, most uint32) optionForm {
+	return optionForm{usual: bytesOf(usual), most: most}
+}
 
 func computed(get func(s *socket) int) optionForm {
 	return optionForm{get: func(s *socket) []byte { return bytesOf(int32(get(s))) }}
@@ -56,9 +62,9 @@ var optionForms = map[option]optionForm{
 	sendBuffer: number(usualBuffer), receiveBuffer: number(usualBuffer), leastToRead: number(1),
 	readTimeout: {usual: bytesOf(syscall.Timeval{})}, writeTimeout: {usual: bytesOf(syscall.Timeval{})}, lingers: {usual: bytesOf(syscall.Linger{})},
 	ofSocket(syscall.SO_KEEPALIVE): flag,
-	ofTCP(syscall.TCP_KEEPIDLE):    number(7200),
-	ofTCP(syscall.TCP_KEEPINTVL):   number(75),
-	ofTCP(syscall.TCP_KEEPCNT):     number(9),
+	ofTCP(syscall.TCP_KEEPIDLE):    positive(7200, 32767),
+	ofTCP(syscall.TCP_KEEPINTVL):   positive(75, 32767),
+	ofTCP(syscall.TCP_KEEPCNT):     positive(9, 127),
 	ofTCP(18):                      number(0), // TCP_USER_TIMEOUT
 
 	// These tell of the socket.
@@ -70,6 +76,7 @@ var optionForms = map[option]optionForm{
 	ofSocket(syscall.SO_SNDLOWAT):   computed(func(*socket) int { return 1 }),
 	ofIPv4(syscall.IP_MTU):          computed(func(*socket) int { return largestPacket }),
 	ofIPv6(syscall.IPV6_MTU):        computed(func(*socket) int { return largestPacket }),
+	ofSocket(56):                    computed(func(*socket) int { return 0 }), // SO_INCOMING_NAPI_ID
 	ofTCP(43):                       computed(func(*socket) int { return 0 }), // TCP_IS_MPTCP
 	ofSocket(syscall.SO_PEERCRED):   {get: (*socket).peerCredentials},
 	ofTCP(syscall.TCP_INFO):         {get: func(s *socket) []byte { return s.endpoint.(*inet).info() }},
@@ -83,7 +90,7 @@ var optionForms = map[option]optionForm{
 	ofTCP(syscall.TCP_DEFER_ACCEPT): number(0), ofTCP(syscall.TCP_CONGESTION): {usual: append([]byte("cubic"), make([]byte, 11)...), isText: true},
 	ofTCP(16): flag, ofTCP(23): number(0), ofTCP(25): number(0), // TCP_THIN_LINEAR_TIMEOUTS, TCP_FASTOPEN, TCP_NOTSENT_LOWAT
 	ofTCP(30):              flag, // TCP_FASTOPEN_CONNECT, which connects as usual without a cookie
-	ofIPv4(syscall.IP_TOS): number(0), ofIPv4(syscall.IP_TTL): number(64), ofIPv4(syscall.IP_MTU_DISCOVER): number(1),
+	ofIPv4(syscall.IP_TOS): number(0), ofIPv4(syscall.IP_TTL): positive(64, 255), ofIPv4(syscall.IP_MTU_DISCOVER): number(1),
 	ofIPv4(syscall.IP_RECVERR): flag, ofIPv4(24): flag, // IP_BIND_ADDRESS_NO_PORT
 	ofIPv4(syscall.IP_MULTICAST_TTL): number(1), ofIPv4(syscall.IP_MULTICAST_LOOP): number(1), ofIPv4(49): number(1), // IP_MULTICAST_ALL
 	ofIPv6(syscall.IPV6_TCLASS): number(0), ofIPv6(syscall.IPV6_UNICAST_HOPS): number(64), ofIPv6(syscall.IPV6_MTU_DISCOVER): number(1),
@@ -147,6 +154,10 @@ func setsockopt(t *thread, a args) int64 {
 		return t.durationAt(a[3], time.Microsecond)
 	}
 	switch {
+	case o == ofIPv4(syscall.IP_TTL) && int32(given) == -1:
+		value = form.usual
+	case form.most != 0:
+		require(given-1 < form.most, syscall.EINVAL)
 	case form.isFlag:
 		value = bytesOf(min(given, 1))
 	case o == readTimeout:

@@ -38,7 +38,7 @@ const workingDir = 1<<64 - 100
 //	text  a C string                    >120  120 bytes that the call writes
 //	>n    a buffer that it fills, and its size: two arguments
 var forwarded = map[string]string{
-	"statfs": "path >120", "fstatfs": "fd >120", "truncate": "path n", "lseek": "fd n n",
+	"statfs": "path >120", "fstatfs": "fd >120", "truncate": "path n",
 	"syncfs": "fd", "sync": "", "fchmod": "fd n", "fchown": "fd n n", "fchownat": "at n n n",
 }
 
@@ -171,14 +171,16 @@ func (t *thread) open(name string, flags int, mode uint64) int64 {
 	const usedUp = syscall.O_CREAT | syscall.O_EXCL | syscall.O_NOCTTY | syscall.O_TRUNC | syscall.O_CLOEXEC
 	t.requireFreeDescriptor()
 	closesOnExec, kept, own := flags&syscall.O_CLOEXEC != 0, flags&^usedUp|largeFile, t.descriptorAt(name)
+	if flags&onlyPath != 0 {
+		kept &= onlyPath | syscall.O_DIRECTORY | syscall.O_NOFOLLOW
+	}
 	if own != nil && own.isStream {
 		return t.install(own, 0, closesOnExec)
 	}
 	var number int64
 	isTemporary := flags&unnamed != 0
 	if name = t.followProc(name); own != nil && !isTemporary {
-		k := own.stream.(*kernelFile)
-		number = t.onDisk(func() int64 { return k.reopen(flags) })
+		number = t.onDisk(func() int64 { return own.kernel().reopen(flags) })
 	} else if text, exists := machineFile(name); exists {
 		number = newMemoryFile(0)
 		syscall.Pwrite(int(number), []byte(text), 0)
@@ -244,11 +246,16 @@ func (k *kernelFile) reopen(flags int) int64 {
 	if k.rawStatus().Nlink == 0 { // nothing of it can outlast a crash
 		return open(raw, must(syscall.BytePtrFromString(fmt.Sprint("/proc/self/fd/", k.number))))
 	}
+	return open(hooked, must(syscall.BytePtrFromString(k.name())))
+}
+
+// name returns the path of an open file. It is not known if only another hard link is left.
+func (k *kernelFile) name() string {
 	var named syscall.Stat_t
 	if disk.Sparing(func() { syscall.Stat(k.path, &named) }); idOf(named) != k.fileID {
 		decline("of a file that has lost its name", syscall.ENOENT)
 	}
-	return open(hooked, must(syscall.BytePtrFromString(k.path)))
+	return k.path
 }
 
 // openat2 serves the calls that restrict nothing.
@@ -324,6 +331,9 @@ func linkat(t *thread, a args) int64 {
 	if isUnnamed(from) {
 		return t.rename(from, to, noReplace)
 	}
+	if strings.HasPrefix(from, "/proc/") {
+		decline("of a file without a name", syscall.ENOENT)
+	}
 	target := must(syscall.BytePtrFromString(to))
 	succeeded(t.onPath(syscall.SYS_LINKAT, from, workingDir, uintptr(unsafe.Pointer(target)), uintptr(a[4]&follow)))
 	touchParent(to)
@@ -364,11 +374,18 @@ func init() {
 	for _, name := range []string{"fsync", "fdatasync"} {
 		forward := forwardBy(name, "fd")
 		on(name, func(t *thread, a args) int64 {
-			f := t.file(a.int(0))
-			require(f.flags&onlyPath == 0, syscall.EBADF)
+			t.usableFile(a.int(0))
 			return forward(t, a)
 		})
 	}
+	seek := forwardBy("lseek", "fd n n")
+	on("lseek", func(t *thread, a args) int64 {
+		// Package disk reorders the entries of a directory, whose offsets then mean nothing.
+		if k := t.file(a.int(0)).kernel(); k != nil && k.kind == syscall.S_IFDIR && a[1] != 0 {
+			decline("within a directory", syscall.EINVAL)
+		}
+		return seek(t, a)
+	})
 	on("umask", func(t *thread, a args) int64 {
 		defer func() { t.umask = a[0] & 0o777 }()
 		return int64(t.umask)

@@ -29,6 +29,10 @@ type pollEntry struct {
 // poll returns the file's events under all their names.
 func (f *file) poll() uint32 {
 	events := f.events()
+	_, readsSignals := f.stream.(*signalReader)
+	if k := f.kernel(); readsSignals || k != nil && f.isStream && k.kind != syscall.S_IFIFO { // an eventfd or a timerfd
+		return events
+	}
 	return events | when[uint32](events&pollIn != 0, syscall.EPOLLRDNORM) | when[uint32](events&pollOut != 0, syscall.EPOLLWRNORM)
 }
 
@@ -58,7 +62,7 @@ func (t *thread) poll(entries []pollEntry, deadline time.Duration) (count int64)
 		count = 0
 		for i, each := range entries {
 			happened := when(each.number >= 0, pollInvalid)
-			if f := t.fileOrNil(int(each.number)); f != nil {
+			if f := t.fileOrNil(int(each.number)); f != nil && f.flags&onlyPath == 0 {
 				happened = f.poll() & (uint32(each.wanted) | pollFailed)
 			}
 			entries[i].happened, count = uint16(happened), count+when[int64](happened != 0, 1)

@@ -81,7 +81,7 @@ func (t *thread) followProc(name string) string {
 		return path.Join(t.dir, rest)
 	}
 	if k, isReal := target.stream.(*kernelFile); isReal && k.path != "" && k.rawStatus().Nlink > 0 {
-		return path.Join(k.path, rest)
+		return path.Join(k.name(), rest)
 	}
 	return path.Join(fmt.Sprint("/proc/self/fd/", target.real()), rest)
 }

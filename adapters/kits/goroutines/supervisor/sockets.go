@@ -222,13 +222,16 @@ func (t *thread) receiveFrom(s *socket, vectors []vector, flags uint64) (got del
 	isReady := func() bool {
 		return hasEnded() || s.endpoint.events()&pollIn != 0 && (!isPeek || got.count == 0 || s.endpoint.available() > got.count)
 	}
-	result = t.persistUntil(s.own, s.own.readTimeout, flags&syscall.MSG_DONTWAIT != 0, isReady, func() syscall.Errno {
+	mayWait := flags&syscall.MSG_DONTWAIT == 0 && s.own.flags&syscall.O_NONBLOCK == 0
+	result = t.persistUntil(s.own, s.own.readTimeout, !mayWait, isReady, func() syscall.Errno {
 		if got.count > 0 && s.endpoint.available() == 0 && hasEnded() { // an error is left for the next call
 			return 0
 		}
 		done := when(!isPeek, got.count)
 		next, errno := s.endpoint.receive(data[done:], isPeek)
-		if errno != 0 {
+		if errno == syscall.EAGAIN && mayWait && s.endpoint.events()&syscall.EPOLLRDHUP != 0 { // only a wait sees the end of datagrams
+			return 0
+		} else if errno != 0 {
 			return errno
 		}
 		got = next

@@ -45,6 +45,14 @@ func (t *thread) offsetOf(s side) int64 {
 	return offset
 }
 
+// startOf is offsetOf, but returns the position of a file as a number.
+func (t *thread) startOf(s side) int64 {
+	if s.offsetAt == 0 && !s.isStream {
+		return max(s.kernel().position(), 0) // a device may have none
+	}
+	return t.offsetOf(s)
+}
+
 // look fills a buffer with the next bytes of a source, and leaves them there.
 func (t *thread) look(source side, offset int64, data []byte) (count int, errno syscall.Errno) {
 	switch s := source.stream.(type) {
@@ -58,9 +66,6 @@ func (t *thread) look(source side, offset int64, data []byte) (count int, errno 
 		}
 		return 0, errno
 	case *kernelFile:
-		if offset == atPosition {
-			offset = s.position()
-		}
 		return counted(t.onDisk(func() int64 {
 			count, errno := s.transfer(syscall.SYS_PREAD64, data, offset)
 			return int64(count) + failure(errno)
@@ -78,8 +83,9 @@ func (t *thread) take(source side, offset int64, data []byte) {
 	case *pipe:
 		s.read(data)
 	case *kernelFile:
-		if put(t.process, source.offsetAt, offset+int64(len(data))); offset == atPosition {
-			raw(syscall.SYS_LSEEK, s.number, uintptr(len(data)), io.SeekCurrent)
+		end := offset + int64(len(data))
+		if put(t.process, source.offsetAt, end); source.offsetAt == 0 {
+			raw(syscall.SYS_LSEEK, s.number, uintptr(end), io.SeekStart)
 		}
 	}
 }
@@ -114,11 +120,16 @@ func (t *thread) deliver(target side, offset int64, data []byte) int64 {
 
 // move returns the number of bytes that it has moved, or copied.
 func (t *thread) move(source, target side, size uint64, isCopy bool) int64 {
-	from, to := t.offsetOf(source), t.offsetOf(target)
+	from, to := t.startOf(source), t.offsetOf(target)
 	require(source.allows(false) && target.allows(true), syscall.EBADF)
 	require(target.isStream || target.flags&syscall.O_APPEND == 0, syscall.EINVAL)
+	require(source.isStream || source.kernel().kind != syscall.S_IFDIR, syscall.EINVAL)
 	if size == 0 {
 		return 0
+	}
+	if target.isPipe() && target.events()&syscall.EPOLLERR != 0 && !source.isPipe() { // even if there is nothing to move
+		t.signal(t.sent(syscall.SIGPIPE, byProcess))
+		return failure(syscall.EPIPE)
 	}
 	files := []*file{source.file, target.file}
 	retainAll(files) // another thread may close them meanwhile
@@ -139,21 +150,31 @@ func (t *thread) move(source, target side, size uint64, isCopy bool) int64 {
 
 // splice serves splice(2), or tee(2) if it only copies.
 func (t *thread) splice(a args, isCopy bool) int64 {
-	source, target := side{file: t.file(a.int(0)), offsetAt: a[1]}, side{file: t.file(a.int(2)), offsetAt: a[3]}
-	require(source.isPipe() && target.isPipe() || source.isPipe() != target.isPipe() && !isCopy, syscall.EINVAL)
-	require(source.file != target.file, syscall.EINVAL)
+	source, target := side{file: t.usableFile(a.int(0)), offsetAt: a[1]}, side{file: t.usableFile(a.int(2)), offsetAt: a[3]}
+	require(!(source.isPipe() && a[1] != 0 || target.isPipe() && a[3] != 0), syscall.ESPIPE)
+	require(source.allows(false) && target.allows(true), syscall.EBADF)
+	if source.isPipe() && target.isPipe() {
+		require(source.kernel().fileID != target.kernel().fileID, syscall.EINVAL)
+	} else {
+		require(source.isPipe() != target.isPipe() && !isCopy, syscall.EINVAL)
+	}
 	source.isPrompt, target.isPrompt = source.isPipe() && a[5]&spliceNonblocking != 0, a[5]&spliceNonblocking != 0
 	return t.move(source, target, a[4], isCopy)
 }
 
 func copyFileRange(t *thread, a args) int64 {
-	source, target := side{file: t.file(a.int(0)), offsetAt: a[1]}, side{file: t.file(a.int(2)), offsetAt: a[3]}
+	source, target := side{file: t.usableFile(a.int(0)), offsetAt: a[1]}, side{file: t.usableFile(a.int(2)), offsetAt: a[3]}
 	for _, each := range []side{source, target} {
 		k, isReal := each.stream.(*kernelFile)
 		require(!isReal || k.kind != syscall.S_IFDIR, syscall.EISDIR)
 	}
 	require(source.isRegular() && target.isRegular(), syscall.EINVAL)
-	require(target.flags&syscall.O_APPEND == 0, syscall.EBADF)
+	require(source.allows(false) && target.allows(true) && target.flags&syscall.O_APPEND == 0, syscall.EBADF)
+	if k := source.kernel(); k.fileID == target.kernel().fileID {
+		from, to := t.startOf(source), t.startOf(target)
+		count := min(int64(min(a[4], longestMove)), k.rawStatus().Size-from)
+		require(from+count <= to || to+count <= from, syscall.EINVAL)
+	}
 	return t.move(source, target, a[4], false)
 }
 
@@ -162,12 +183,19 @@ func init() {
 	on("tee", func(t *thread, a args) int64 { return t.splice(args{a[0], 0, a[1], 0, a[2], a[3]}, true) })
 	on("copy_file_range", copyFileRange)
 	on("sendfile", func(t *thread, a args) int64 {
-		source, target := side{file: t.file(a.int(1)), offsetAt: a[2]}, side{file: t.file(a.int(0))}
+		source := side{file: t.usableFile(a.int(1)), offsetAt: a[2]}
+		require(source.allows(false), syscall.EBADF)
+		t.offsetOf(source) // whose errors come before those of the target
+		target := side{file: t.usableFile(a.int(0))}
+		require(target.allows(true), syscall.EBADF)
 		require(!source.isStream || target.isPipe() && !source.isPipe(), syscall.EINVAL)
+		if source.isRegular() && target.isRegular() && source.kernel().fileID == target.kernel().fileID { // it may read its own writes
+			decline("within one file", syscall.EINVAL)
+		}
 		return t.move(source, target, a[3], false)
 	})
 	on("vmsplice", func(t *thread, a args) int64 {
-		end, vectors := side{file: t.file(a.int(0)), isPrompt: a[3]&spliceNonblocking != 0}, getAll[vector](t.process, a[1], a[2])
+		end, vectors := side{file: t.usableFile(a.int(0)), isPrompt: a[3]&spliceNonblocking != 0}, getAll[vector](t.process, a[1], a[2])
 		if require(end.isPipe(), syscall.EBADF); end.allows(true) {
 			return t.deliver(end, atPosition, t.gather(vectors))
 		}

@@ -115,7 +115,7 @@ func (t *thread) secondTime(address uint64, unit time.Duration) syscall.Timespec
 }
 
 func fallocate(t *thread, a args) int64 {
-	f, mode := t.file(a.int(0)), a.int(1)
+	f, mode := t.usableFile(a.int(0)), a.int(1)
 	require(mode&punchHole == 0 || mode == punchHole|keepSize || int64(a[3]) <= 0, syscall.EOPNOTSUPP)
 	succeeded(t.onDisk(func() int64 {
 		return hooked(syscall.SYS_FALLOCATE, f.real(), uintptr(mode), uintptr(a[2]), uintptr(a[3]))

@@ -41,7 +41,7 @@ const (
 	// cloneFlags lacks namespaces. The lowest byte is the signal at the child's end.
 	cloneFlags = 0xff | threadFlags | syscall.CLONE_VFORK | syscall.CLONE_SYSVSEM | syscall.CLONE_SETTLS | syscall.CLONE_PARENT_SETTID |
 		syscall.CLONE_CHILD_SETTID | syscall.CLONE_CHILD_CLEARTID | syscall.CLONE_DETACHED | syscall.CLONE_IO | wantsPidfd
-	waitFlags = syscall.WNOHANG | syscall.WUNTRACED | syscall.WCONTINUED | syscall.WEXITED | syscall.WNOWAIT | syscall.WALL
+	waitFlags = syscall.WNOHANG | syscall.WUNTRACED | syscall.WCONTINUED | syscall.WEXITED | syscall.WNOWAIT | syscall.WALL | syscall.WCLONE
 	// The flags of splice(2) are hints, except for spliceNonblocking.
 	spliceFlags = 0xf
 )
@@ -160,6 +160,7 @@ var processOptions = []uint32{
 	syscall.PR_SET_NAME, syscall.PR_GET_NAME, syscall.PR_SET_PDEATHSIG, syscall.PR_GET_PDEATHSIG, syscall.PR_SET_DUMPABLE,
 	syscall.PR_GET_DUMPABLE, syscall.PR_SET_KEEPCAPS, syscall.PR_GET_KEEPCAPS, syscall.PR_SET_TIMERSLACK, syscall.PR_GET_TIMERSLACK,
 	syscall.PR_CAPBSET_READ, syscall.PR_GET_SECCOMP, syscall.PR_SET_PTRACER,
+	syscall.PR_GET_SECUREBITS, 37, 52, // PR_GET_CHILD_SUBREAPER, PR_GET_SPECULATION_CTRL
 	38, 39, // PR_SET_NO_NEW_PRIVS, PR_GET_NO_NEW_PRIVS
 	41, 42, // PR_SET_THP_DISABLE, PR_GET_THP_DISABLE
 	0x41555856, 0x53564d41, // PR_GET_AUXV, PR_SET_VMA

@@ -230,7 +230,9 @@ func init() {
 	})
 	on("timer_create", timerCreate)
 	on("timer_settime", func(t *thread, a args) int64 {
-		t.signalTimer(a.int(0)).change(t.process, a[1], a[2], a[3], time.Nanosecond)
+		own := t.signalTimer(a.int(0))
+		own.change(t.process, a[1], a[2], a[3], time.Nanosecond)
+		own.period = when(own.next != never, own.period)
 		return 0
 	})
 	on("timer_gettime", func(t *thread, a args) int64 {

@@ -140,7 +140,7 @@ func (u *unix) receive(data []byte, isPeek bool) (got delivery, errno syscall.Er
 	case u.err != 0 && (!isStream || len(u.packets) == 0):
 		return got, u.takeError()
 	case len(u.packets) == 0:
-		return got, syscall.Errno(when(!u.isReadShut, int(syscall.EAGAIN)))
+		return got, syscall.Errno(when(!u.isReadShut || u.isDatagram(), int(syscall.EAGAIN)))
 	}
 	// A read of a stream ends with the first packet that has files.
 	rest := u.packets

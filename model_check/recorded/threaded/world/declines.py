@@ -50,13 +50,13 @@ class DeclinedCalls:
         """Yield the reasons why the run has no verdict."""
         for finding in found:
             if cause := self._cause_of(finding):
-                yield _reason(cause, finding.summary)
-        yield from map(_reason, self._unknown)
+                yield self._reason(cause, finding.summary)
+        yield from map(self._reason, self._unknown[:1])
 
     def reason_for_refusal(self, refusal: str) -> str:
         """Return why a run that the world has refused has no verdict, if a call may explain it."""
         causes = [*self._unknown, *(() if refusal.startswith(_MISTAKE) else self._maybe_needed)]
-        return _reason(causes[0], " ".join(refusal.split())) if causes else ""
+        return self._reason(causes[0], " ".join(refusal.split())) if causes else ""
 
     def warnings(self) -> dict[str, str]:
         """Return what a pass must say of the calls, by a key for each."""
@@ -66,6 +66,15 @@ class DeclinedCalls:
         is_failure = finding.rule in (TOTALITY, PROGRESS)
         causes = *self._unknown, *(self._maybe_needed if is_failure else ())
         return next((it for it in causes if it.t <= finding.time), None)
+
+    def _reason(self, cause: DeclinedNote, consequence: str = "") -> str:
+        explained = f". That may be why {consequence}" if consequence else ""
+        calls = {it.call: errorcode[it.errno] for it in (cause, *self._unknown)}
+        entries = ", ".join(f'"{call}": errno.{error}' for call, error in calls.items())
+        return (
+            f"{_text(cause)}{explained}: switch off the feature that needs it. "
+            f"If the server can do without it, set harmless_calls = {{{entries}}} in the adapter"
+        )
 
     def _naming_calls(self, finding: RunFinding) -> RunFinding:
         earlier = (it for it in self._calls if it.t <= finding.time)
@@ -80,12 +89,3 @@ def _text(note: DeclinedNote) -> str:
     if note.is_harmless:
         return f"{text}; the adapter declares it harmless"
     return f"{text}, as on some kernels" if note.is_optional else text
-
-
-def _reason(note: DeclinedNote, consequence: str = "") -> str:
-    explained = f". That may be why {consequence}" if consequence else ""
-    setting = f'harmless_calls = {{"{note.call}": errno.{errorcode[note.errno]}}}'
-    return (
-        f"{_text(note)}{explained}: switch off the feature that needs it. "
-        f"If the server can do without it, set {setting} in the adapter"
-    )
