@@ -87,7 +87,7 @@ def test_a_bug_is_found_on_four_of_five_seeds_and_is_told_and_repeated(run, case
     )
     runs = [*islice(filter(None, found), 4)]
     assert len(runs) == 4
-    stories = (story_of(made.findings[0], made.world.events) for made in runs)
+    stories = (story_of(it.findings[0], it.world.events, it.world.losses) for it in runs)
     assert any(FAULTY[case] in event.text for story in stories for event in story)
     first = runs[0]
     assert run(case, first.seed, schedule=first.world.schedule).world.records == first.world.records
