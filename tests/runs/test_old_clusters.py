@@ -206,8 +206,8 @@ def test_only_a_refused_age_is_passed_over_without_doubt(mistake, is_in_doubt):
 
 def test_the_explorer_opens_an_old_schedule():
     schedule = parse_text_schedule(f"age term {HIGH.term} index {HIGH.index}\ntimeout 1\nsettle")
-    cluster, actions = on_core(schedule)
-    address = ExplorerPages().address_of(cluster, actions)
+    cluster, played = on_core(schedule)
+    address = ExplorerPages().address_of(cluster, played.actions)
     assert (address.cluster.setup().age, len(address.run)) == (HIGH, 9)
 
 
