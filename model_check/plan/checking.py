@@ -110,10 +110,11 @@ def check_by_plan(
             stop_at_first=stop_at_first,
         )
         if not stop_at_first:
-            return analysed(with_further_causes(result, deadline, pool), workers=pool)
-        # The workers may still be busy with searches.
-        on_worse = partial(on_phase, f"{lead}looking for a worse bug")
-        return with_worse_bugs(result, analysed, deadline, on_worse)
+            result = analysed(with_further_causes(result, deadline, pool), workers=pool)
+        else:  # the workers may still be busy with searches
+            on_worse = partial(on_phase, f"{lead}looking for a worse bug")
+            result = with_worse_bugs(result, analysed, deadline, on_worse)
+        return result.without_safe_deviations()
 
 
 def _workers(settings: PlanSettings, stack: ExitStack, deadline: Deadline) -> Workers | None:

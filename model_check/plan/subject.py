@@ -338,6 +338,16 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Add the fallbacks that ``finding`` needs, and return it unless they clear it."""
         return None if self.clears(finding) else finding
 
+    @property
+    def unexplored_rules(self) -> frozenset[str]:
+        """The rules of `uncombined` whose deviations are not yet among the allowed ones."""
+        allowed = {it.id for it in (*self.profile.safety_deviations, *self.profile.borrowed)}
+        return frozenset(
+            rule
+            for rule, alone in self.uncombined
+            if not {it.id for it in (*alone.safety_deviations, *alone.borrowed)} <= allowed
+        )
+
     def clears(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Try to switch to a profile that allows ``finding`` and all findings cleared before, and
         return whether there is such a profile.

@@ -19,10 +19,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import product
-from typing import Any, Generic, Literal
+from typing import Any, Generic, Literal, Self
 
 from model_check.adequacy import Adequacy
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
@@ -87,6 +87,18 @@ class PlanResult(Generic[CounterexampleT]):
     causes: tuple[Cause[SearchFinding[CounterexampleT]], ...] = ()
     """The searches' findings by presumed bug, with further runs that show their consequences. Empty
     until `model_check.plan.consequences` has searched for the consequences."""
+    unexplored: tuple[str, ...] = ()
+    """The rules that `without_safe_deviations` has left undecided."""
+
+    def without_safe_deviations(self) -> Self:
+        """Return an inconclusive result in place of this, if each finding is a deviation that is
+        safe alone and has done no harm. Whether they are safe together is not known."""
+        broken = dict.fromkeys(finding.names[0] for finding in self.findings)
+        is_harmful = any(consequence.violated for consequence in self.consequences)
+        if is_harmful or not broken.keys() <= self.subject.unexplored_rules:
+            return self
+        results = tuple(replace(result, findings=()) for result in self.results)
+        return replace(self, results=results, causes=(), unexplored=(*broken,))
 
     @property
     def findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
@@ -302,6 +314,11 @@ class PlanResult(Generic[CounterexampleT]):
         """The reason why a check without findings is inconclusive; None if it would pass."""
         if self.subject.why_unsearchable:
             return self.subject.why_unsearchable
+        if self.unexplored:
+            return (
+                f"the deviation from {', '.join(self.unexplored)} is safe alone, but was never "
+                "explored together with the others: explore them as the note says"
+            )
         if self.unfinished_searches or self.stopped_by:
             return self._describe_unfinished()
         for result in self.results:

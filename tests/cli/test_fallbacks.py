@@ -12,6 +12,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.plan.notes import notes_on_uncombined
 from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.verdict import PlanResult
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
@@ -133,6 +134,14 @@ def test_a_plan_combines_what_its_workers_have_cleared() -> None:
         "note: FOLLOWER-SPLICE-CONFLICT is broken in a way that is known to be safe"
     )
     assert f'includes = ["{ACKS}", "empty-request-truncates"]' in note
+
+    def outcome(*findings):
+        results = (SearchResult(search=PLAIN[0], findings=findings),)
+        result = PlanResult(subject=subject, planned=PLAIN, results=results)
+        return result.without_safe_deviations().outcome
+
+    assert outcome(empty) == "inconclusive"
+    assert outcome(empty, SearchFinding(("VOTE-ONCE",), 3, "")) == "failed"
 
 
 @pytest.fixture

@@ -230,7 +230,7 @@ class _Judges:
         found = [with_remarks(it, self._states, self._notes) for it in self._findings()]
         declined = DeclinedCalls(self._notes)
         found, reasons = declined.findings(found), [*declined.reasons(found), *self._reasons()]
-        is_detailed = is_detailed or bool(found)
+        is_detailed = is_detailed or bool(found or self._doubted)
         run = WorldRun(
             checks=self._checks(),
             has=frozenset(world.has or ()),
