@@ -98,6 +98,8 @@ def _unknown_members(kind: type) -> Iterator[str]:
         if name.startswith("__") and not _is_known(kind, name, member):
             if name in SPECIAL_METHODS:
                 yield f"whose {name} is no plain function: write it as a def without a decorator"
+            if name == "__new__" and issubclass(kind, tuple):
+                yield "a NamedTuple with special methods: remove them, or use a frozen dataclass"
             yield f"which defines {name}: use a method with an ordinary name"
 
 

@@ -49,6 +49,10 @@ from model_check.proof.interpreter.values import (
     tuple_of,
 )
 
+_NOT_GENERATED = (
+    "compare two instances of one class directly, or keep the methods that @dataclass generates"
+)
+
 
 def as_tuple(value: SymValue) -> SymValue:
     """A named tuple as a plain one; any other value as it is."""
@@ -64,7 +68,7 @@ def _family(value: SymValue) -> object:
     """The category of ``value`` for ``==``. Values of different categories are never equal."""
     if isinstance(value, SymObject):
         if not is_generated(value.kind, "__eq__") or overrides(value.kind, "__ne__"):
-            raise OutsideSubset(f"the equality of {described(value)}, which is not a dataclass's")
+            raise OutsideSubset(f"the equality of {described(value)} here: {_NOT_GENERATED}")
         return value.kind
     if isinstance(value, SymSequence):
         return value.kind
@@ -165,7 +169,7 @@ def is_below(one: SymValue, other: SymValue, *, or_equal: bool) -> Sym:
         if one.kind is not other.kind or not all(
             is_generated(one.kind, it) for it in ORDER_METHODS
         ):
-            raise OutsideSubset(f"the order of {described(one)}, which is not a dataclass's")
+            raise OutsideSubset(f"the order of {described(one)} here: {_NOT_GENERATED}")
         one, other = _compared_fields(one), _compared_fields(other)
     if isinstance(one, SymSet) and isinstance(other, SymSet):
         is_subset = for_all(SERVERS, lambda key: one.has(key).implies(other.has(key)))

@@ -103,7 +103,8 @@ def _call_library(machine: SymbolicMachine, thing: object, arguments: SymArgumen
     if given is None and thing in (min, max) and has_two and "default" not in arguments.keywords:
         given = [SymSequence(arguments.positional)]
     if given is None or not _accepts(LIBRARY[thing], given, arguments):
-        raise OutsideSubset(f"{getattr(thing, '__name__', thing)} with these arguments")
+        keywords = f", such as {min(arguments.keywords)}" if arguments.keywords else ""
+        raise OutsideSubset(f"{getattr(thing, '__name__', thing)} with these arguments{keywords}")
     return LIBRARY[thing](machine, *given, **arguments.keywords)
 
 

@@ -45,7 +45,10 @@ def definition_of(code: CodeType) -> FunctionNode:
     # pytest compiles the modules of its plugins itself, with longer messages for their asserts.
     is_of_pytest = any("@pytest_ar" in each.co_names for each in _codes_in(code))
     if len(found) != 1 or not (is_compiled_from_source(code) or is_of_pytest):
-        raise OutsideSubset(f"{code.co_qualname}, whose source is not in {code.co_filename}")
+        raise OutsideSubset(
+            f"the function {code.co_name}, whose source is not in {code.co_filename}: if a "
+            "decorator has generated it, also for a base class, write it as a def"
+        )
     return found[0]
 
 
@@ -94,7 +97,7 @@ def facts_of(function: FunctionNode) -> BodyFacts:
             names mean.
     """
     for node in ast.walk(function):
-        _check(node)
+        _check(node, getattr(function, "name", "lambda"))
     own = list(own_nodes(function))
     yields = any(isinstance(each, ast.Yield | ast.YieldFrom) for each in own)
     if yields and isinstance(function, ast.Lambda):
@@ -139,10 +142,10 @@ def bound_by(node: ast.AST) -> str | None:
     return node.rest if isinstance(node, ast.MatchMapping) else None
 
 
-def _check(node: ast.AST) -> None:
+def _check(node: ast.AST, function: str) -> None:
     def refuse(what: str, advice: str) -> NoReturn:
         line = getattr(node, "lineno", 0)
-        raise OutsideSubset(f"a function with {what} (in its line {line}): {advice}")
+        raise OutsideSubset(f"{function}, which has {what} in line {line} of its file: {advice}")
 
     if isinstance(node, ast.stmt) and not isinstance(node, _STATEMENTS):
         advice = "pass values as arguments, and import and define at the top of the module"
