@@ -99,7 +99,7 @@ func (s *socket) Receive(p []byte, isPeek bool) (count int, sender syscall.Socka
 		return 0, nil, syscall.ENOTCONN
 	}
 	source := s
-	if isPeek && s.Available() > 0 {
+	if isPeek && s.received.Len()+len(s.datagrams) > 0 {
 		source = &socket{datagrams: s.datagrams, received: *bytes.NewBuffer(s.received.Bytes()), unreported: -window}
 	}
 	count, from, errno := source.read(p)

@@ -18,7 +18,9 @@ func (s *socket) Backlog() int { return len(s.backlog) }
 
 // HasLocalReceiver reports whether this machine has a socket for the datagrams of a connected one.
 func (s *socket) HasLocalReceiver() bool {
-	return slices.ContainsFunc(s.kernel.listeners, func(l *socket) bool { return l.local.protocol == udp && l.local.port == s.remote.port })
+	return slices.ContainsFunc(s.kernel.listeners, func(l *socket) bool {
+		return l.local.protocol == udp && l.local.port == s.remote.port && (!l.isConnected || l.remote.port == s.local.port)
+	})
 }
 
 // Disconnect lets a UDP socket take datagrams from anybody again.

@@ -118,19 +118,26 @@ func (t *thread) deliver(target side, offset int64, data []byte) int64 {
 	return result + int64(count)
 }
 
+// requireReader fails a move into a pipe that nobody reads, even if there is nothing to move.
+func (t *thread) requireReader(target side) {
+	if target.isPipe() && target.events()&syscall.EPOLLERR != 0 {
+		t.signal(t.sent(syscall.SIGPIPE, byProcess))
+		panic(syscall.EPIPE)
+	}
+}
+
 // move returns the number of bytes that it has moved, or copied.
 func (t *thread) move(source, target side, size uint64, isCopy bool) int64 {
 	from, to := t.startOf(source), t.offsetOf(target)
 	require(source.allows(false) && target.allows(true), syscall.EBADF)
 	require(target.isStream || target.flags&syscall.O_APPEND == 0, syscall.EINVAL)
-	require(source.isStream || source.kernel().kind != syscall.S_IFDIR, syscall.EINVAL)
 	if size == 0 {
 		return 0
 	}
-	if target.isPipe() && target.events()&syscall.EPOLLERR != 0 && !source.isPipe() { // even if there is nothing to move
-		t.signal(t.sent(syscall.SIGPIPE, byProcess))
-		return failure(syscall.EPIPE)
+	if !source.isPipe() {
+		t.requireReader(target)
 	}
+	require(source.isStream || source.kernel().kind != syscall.S_IFDIR, syscall.EINVAL)
 	files := []*file{source.file, target.file}
 	retainAll(files) // another thread may close them meanwhile
 	defer releaseAll(files)
@@ -188,6 +195,7 @@ func init() {
 		t.offsetOf(source) // whose errors come before those of the target
 		target := side{file: t.usableFile(a.int(0))}
 		require(target.allows(true), syscall.EBADF)
+		t.requireReader(target)
 		require(!source.isStream || target.isPipe() && !source.isPipe(), syscall.EINVAL)
 		if source.isRegular() && target.isRegular() && source.kernel().fileID == target.kernel().fileID { // it may read its own writes
 			decline("within one file", syscall.EINVAL)

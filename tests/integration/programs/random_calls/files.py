@@ -71,9 +71,17 @@ def calls(draw):  # noqa: C901 - a table of closures
         (made,) = keep(os.open(name(), os.O_RDWR))
         return os.pwritev(made, [data()], draw.randrange(-1, 9), os.RWF_APPEND)
 
-    def sendfile():
-        target, source = fd(), fd()
-        return os.path.sameopenfile(target, source) or os.sendfile(target, source, offset(), 9)
+    def moving(move):
+        """A pipe would show later writes to the file that has filled it, so it is read at once."""
+        source, target = fd(), fd()
+        kinds = [stat.S_IFMT(os.fstat(it).st_mode) for it in (source, target)]
+        if kinds != [stat.S_IFREG, stat.S_IFIFO]:
+            return os.path.sameopenfile(source, target) or move(source, target)
+        reader, writer = keep(*os.pipe2(os.O_NONBLOCK))
+        return move(source, writer), os.read(reader, 99)
+
+    def splice(source, target):
+        return os.splice(source, target, 9, offset(), offset(), os.SPLICE_F_NONBLOCK)
 
     def flock():
         operation = draw.choice((fcntl.LOCK_EX, fcntl.LOCK_SH, fcntl.LOCK_UN))
@@ -108,8 +116,8 @@ def calls(draw):  # noqa: C901 - a table of closures
         "writev": lambda: os.writev(fd(), [data(), b"", data()]),
         "pwritev2": lambda: os.pwritev(fd(), [data()], draw.randrange(-1, 9), os.RWF_DSYNC),
         "append": append,
-        "splice": lambda: os.splice(fd(), fd(), 9, offset(), offset(), os.SPLICE_F_NONBLOCK),
-        "sendfile": sendfile,
+        "splice": lambda: moving(splice),
+        "sendfile": lambda: moving(lambda source, target: os.sendfile(target, source, offset(), 9)),
         "copy_file_range": lambda: os.copy_file_range(fd(), fd(), 9, offset(), offset()),
         "lseek": lambda: os.lseek(seekable(fd()), draw.randrange(-5, 50), draw.randrange(3)),
         "ftruncate": lambda: os.ftruncate(fd(), draw.randrange(80)),

@@ -54,6 +54,11 @@ def calls(draw):  # noqa: C901 - a table of closures
             os.close(source)
             os.close(sink)
 
+    def send():
+        """Kernels differ in whether an unread empty packet resets a connection at its close."""
+        chosen, data = end(), draw.randbytes(draw.randrange(9))
+        return chosen.send(data or b"a" * (chosen.type == socket.SOCK_SEQPACKET))
+
     def recvmsg():
         flags = some_of(draw, socket.MSG_PEEK, socket.MSG_WAITALL, socket.MSG_CMSG_CLOEXEC)
         return end().recvmsg(draw.randrange(1, 12), draw.choice((0, 20, 99)), flags)[:3]
@@ -69,7 +74,7 @@ def calls(draw):  # noqa: C901 - a table of closures
         "connect": connect,
         "accept": lambda: keep(draw.choice([*listeners.values()]).accept()[0]),
         "close": close,
-        "send": lambda: end().send(draw.randbytes(draw.randrange(9))),
+        "send": send,
         "writev": lambda: os.writev(end().fileno(), [draw.randbytes(2), draw.randbytes(3)]),
         "pass a pipe": pass_a_pipe,
         "recv": receive,
