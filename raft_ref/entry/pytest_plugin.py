@@ -127,10 +127,12 @@ def pytest_collection_modifyitems(session: pytest.Session, items: list[pytest.It
     """Add a test for each run, if there is an adapter."""
     if _has_adapter(session.config):
         items += RaftRuns.from_parent(session, name="raft-ref").collect()
-    elif session.config.getoption("raft_vectors"):
-        raise pytest.UsageError("--raft-vectors belongs to --raft-adapter")
     elif session.config.getoption("raft_source"):
         raise pytest.UsageError("--raft-source belongs to --raft-library")
+    else:
+        for name in ("vectors", "option", "schedules"):
+            if session.config.getoption(f"raft_{name}"):
+                raise pytest.UsageError(f"--raft-{name} belongs to --raft-adapter")
 
 
 def _gives_network(config: pytest.Config) -> bool:
@@ -146,6 +148,10 @@ def _has_adapter(config: pytest.Config) -> bool:
 
 def pytest_configure(config: pytest.Config) -> None:
     """If there is an adapter, register the hooks that set the exit code and print the summary."""
+    for name in ("adapter", "library", "source", "vectors"):
+        # An unset shell variable must not turn the check off.
+        if (value := config.getoption(f"raft_{name}")) is not None and not value.strip():
+            raise pytest.UsageError(f"--raft-{name} is empty: give it a value, or leave it out")
     SESSION_OPTIONS.clear()
     Session.root, Session.show_progress = os.getcwd(), partial(_show_progress, config)
     for name in ("seed", "profile", "baseline"):

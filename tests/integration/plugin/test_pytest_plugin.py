@@ -124,7 +124,9 @@ def test_a_trace_that_exposes_a_bug_fails(suite: str, tmp_path: Path) -> None:
     [
         (["--raft-adapter", "nobody"], "adapter-failed: cannot start nobody"),
         (["--raft-adapter", "'"], "--raft-adapter: No closing quotation: '"),
-        (["--raft-adapter", " "], "--raft-adapter: no command"),
+        (["--raft-adapter", " "], "--raft-adapter is empty"),
+        (["--raft-adapter", ""], "--raft-adapter is empty"),
+        ([], "--raft-schedules belongs to --raft-adapter"),
         (
             ["--raft-adapter", TOY, "--raft-profile", "x"],
             "--raft-profile': 'x' is not one of",
