@@ -62,6 +62,14 @@ def test_a_power_loss_takes_what_is_not_synced(harness, tmp_path, way):
     assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", WAYS[way]]
 
 
+def test_a_power_loss_takes_synced_files_in_memory(harness, tmp_path):
+    program = PROGRAM.replace("/tmp/", "/dev/shm/")  # noqa: S108 - both are simulated
+    options = {"command": json.dumps(python(f"{program}os.sync(); print('kept running')"))}
+    manner = RunManner(POWER_LOSS, is_detailed=True)
+    run = run_and_check(harness, FIRST_BLACKOUT, tmp_path, frozenset(), options, manner)
+    assert re.findall(r"kept (\w+)", run.files["harness"].read_text()) == ["running", "running"]
+
+
 SQLITE = """
 import sqlite3, sys, time
 database = sqlite3.connect("/tmp/db", isolation_level=None)

@@ -22,6 +22,8 @@ type Loss struct {
 	Change string
 	// NeedsBarePOSIX says that ext4 and XFS would have kept the change.
 	NeedsBarePOSIX bool
+	// WasInMemory says that the whole file is lost, since its file system has no disk.
+	WasInMemory bool
 }
 
 // Losses are the losses of one disk.
@@ -37,6 +39,9 @@ func (losses Losses) String() string {
 		}
 		if loss.Change != "" {
 			part = "the " + loss.Change + " " + loss.File + " (its directory was not synced)"
+		}
+		if loss.WasInMemory {
+			part = loss.File + " (its file system is in memory)"
 		}
 		if loss.IsTorn {
 			part += " (a torn write)"
@@ -66,7 +71,24 @@ func (d *Disk) PowerLoss(seed uint64, isSpared func(name string) bool) (losses L
 		live.write(data, 0)
 		return Loss{}
 	})...)
+	losses = append(losses, d.loseMemory(isSpared)...)
 	return losses, d.KeepAll()
+}
+
+// loseMemory removes the files in /dev/shm, which no sync makes durable. Those of a project that
+// is itself there have relative names, and stay.
+func (d *Disk) loseMemory(isSpared func(name string) bool) (losses Losses) {
+	if d.control.IsLenient {
+		return nil
+	}
+	check(d.walk(func(path, name string, info os.FileInfo) error {
+		if !isWithin(name, "/dev/shm") || isSpared != nil && isSpared(name) {
+			return nil
+		}
+		losses = append(losses, Loss{File: name, Bytes: info.Size(), WasInMemory: true})
+		return os.Remove(path)
+	}))
+	return losses
 }
 
 // Evict takes the data that failed syncs have dropped, with the later unsynced changes of those files.
