@@ -13,6 +13,9 @@ from model_check.cli.main import run
 from tests.compatibility.record_files import RELEASES, field_of, opened
 from tests.support.untested import UNTESTED_HISTORY
 
+_WITH_ONE_TERM = ("2b9d725", "d06e224")
+"""The releases whose simulated run never changes its leader, and so passes only by an option."""
+
 
 class Opening(NamedTuple):
     """A command line of a release that opens some of its files, and the result."""
@@ -37,6 +40,9 @@ class Opening(NamedTuple):
         words = shlex.split(self.command)
         if words[0] == "linearizable":  # some histories are too short to have tested anything
             words.append(UNTESTED_HISTORY)
+        if self.release in _WITH_ONE_TERM and self.command.startswith("trace simulated/"):
+            assert opened(run, words)[0] == 4
+            words.append("--allow-untested=ElectionSafety,LeaderCompleteness")
         code, report = opened(run, words)
         found = {path: field_of(report, path) for path in self.report}
         assert (code, found) == (self.exit_code, self.report)

@@ -27,8 +27,6 @@ WITHIN = "a state within the step"
 THE_LOG = "the log"
 """Names the fault: no event leads to the log that is shown."""
 
-_REMEDY = "log messages or states while entries commit and the leader then changes"
-
 
 @dataclass(frozen=True)
 class TraceViolation:
@@ -86,8 +84,9 @@ class TraceVerdict:
         has tested the main properties other than the ``allowed``."""
         if self.verdict != "conforms":
             return self
+        remedy = "log messages or states while entries commit and the leader then changes"
         return replace(
-            self, adequacy=adequacy(OF_RECORDING, self.milestones, _REMEDY, allowed=allowed)
+            self, adequacy=adequacy(OF_RECORDING, self.milestones, remedy, allowed=allowed)
         )
 
     @property

@@ -25,7 +25,7 @@ ALL_OF_REDIS_7 = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zp
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     directory = tmp_path_factory.mktemp("cluster")
-    write_durably(directory / "password", PASSWORD + "\n", 0o600)
+    write_durably(directory / "password", PASSWORD + "\n")
     options = {"password": str(directory / "password")}
     with LocalCluster(directory, 2, trace=False, options=options) as cluster:
         cluster.wait_for_leader()

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+TINY = "check --max-term 1 --servers 2 --max-log 0 --engine reference"
 
-@pytest.mark.parametrize(
-    "words", ["check --max-term 1 --servers 1 --engine reference", "rules", "--help"]
-)
+
+@pytest.mark.parametrize("words", [TINY, "rules", "--help"])
 def test_a_closed_pipe_is_no_violation(words: str) -> None:
     reader, writer = os.pipe()
     os.close(reader)
@@ -24,17 +24,8 @@ def test_a_closed_pipe_is_no_violation(words: str) -> None:
 
 def test_a_full_disk_is_told_in_a_line() -> None:
     with Path("/dev/full").open("w") as full:
-        done = subprocess.run(
-            [
-                sys.executable,
-                "-m",
-                "model_check",
-                "check",
-                "--servers",
-                "1",
-                "--engine",
-                "reference",
-            ],
+        done = subprocess.run(  # noqa: S603
+            [sys.executable, "-m", "model_check", *TINY.split()],
             stdout=full,
             stderr=subprocess.PIPE,
             text=True,
@@ -47,7 +38,7 @@ def test_a_full_disk_is_told_in_a_line() -> None:
 def test_the_reference_engine_needs_no_compiler() -> None:
     program = (
         "import sys, model_check.cli.main as cli\n"
-        "assert cli.run(['check', '--servers', '1', '--engine', 'reference']) == 0\n"
+        f"assert cli.run({TINY.split()}) == 0\n"
         "assert 'numba' not in sys.modules"
     )
     done = subprocess.run(  # noqa: S603

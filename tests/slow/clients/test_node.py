@@ -22,7 +22,7 @@ def script(tmp_path_factory):
 
 @pytest.mark.parametrize("password", [[], ["open sesame"]])
 def test_both_clients_work_at_every_server(script, tmp_path, password):
-    write_durably(tmp_path / "password", "".join(password), 0o600)
+    write_durably(tmp_path / "password", "".join(password))
     options = {"password": str(tmp_path / "password")} if password else {}
     with LocalCluster(tmp_path, 2, trace=False, options=options) as cluster:
         cluster.wait_for_leader()
