@@ -329,7 +329,7 @@ class _Judges:
         return frozenset(name for name, applies in checks.items() if applies)
 
     def _milestones(self) -> frozenset[str]:
-        reached = run_milestones(self._notes, self._states, self._messages)
+        reached = run_milestones(self._notes, self._states, self._messages, self._answers)
         if judged := self._history:
             reached |= history_milestones(judged.history.lines(), judged.model.initial)
         return frozenset(reached)

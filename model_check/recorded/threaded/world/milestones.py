@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf
+from typing import Any
 
 from model_check.recorded.threaded.world.messages import JudgedMessages
 from model_check.recorded.threaded.world.notes import AcknowledgedNote, AppliedNote, Note, notes_of
 from model_check.recorded.threaded.world.states import StateJudge
 
 
-def run_milestones(notes: Sequence[Note], states: StateJudge, messages: JudgedMessages) -> set[str]:
-    """Return the milestones of the servers.
+def run_milestones(
+    notes: Sequence[Note],
+    states: StateJudge,
+    messages: JudgedMessages,
+    answers: Iterable[Mapping[str, Any]],
+) -> set[str]:
+    """Return the milestones of the servers. ``answers`` are the clients' answered operations.
 
     An adapter need not show its logs: a lost or overwritten entry also shows in what is applied or
     read. So a command that takes effect counts as replicated and committed.
@@ -20,6 +26,11 @@ def run_milestones(notes: Sequence[Note], states: StateJudge, messages: JudgedMe
         *(commit.note for commit in states.commits.values() if commit.entry[0]),
         *notes_of(AcknowledgedNote, notes),
         *(note for note in notes_of(AppliedNote, notes) if note.value),
+        *(
+            Note(line=int(it["responded"]), t=it["t"])
+            for it in answers
+            if it["operation"] == "get" and it["result"] is not None
+        ),
     ]
     first_line = min((note.line for note in commits), default=inf)
     first_time = min((note.t for note in commits), default=inf)
