@@ -72,8 +72,8 @@ func (p *planner) jump(s *server, way direction) {
 // comes to a standstill, and so misses the ticks by which it may count its lease.
 func (p *planner) outliveLease(way direction) {
 	w := p.w
-	// A lease that is a little too long outlasts only an early election.
-	attempts := ifElse(w.ClockDrift > 0 && way != standstill, 4, 1)
+	// A lease that is a little too long outlasts only an early election, which about one in six is.
+	attempts := ifElse(w.ClockDrift > 0 && way != standstill, 12, 1)
 	isPossible := ifElse(way == standstill, w.allows(protocol.LongPauses), w.mayJump() || w.ClockDrift > 0)
 	for ; attempts > 0 && len(p.followers()) > 1 && isPossible; attempts-- {
 		old, others := p.leader, p.followers()
