@@ -64,7 +64,7 @@ CASES = [
     (f"check --max-term 1 {TWO} --engine auto", 0, {"engine": "compiled"}),
     ("check --max-term 3 --max-log 3 --max-seconds 0.2", 4, {"verdict": "inconclusive"}),
     ("check --mutant leader-takes-its-office-along", 1, {"command": "check"}),
-    (f"conform --explore {TWO} -- {TOY}", 0, {"command": "conform --explore"}),
+    (f"conform --explore --max-term 1 {TWO} -- {TOY}", 0, {"command": "conform --explore"}),
     ("conform --explore -- ./none", 3, {"command": "conform --explore"}),
     (f"trace --max-seconds 600 {TRACE}", 1, {"verdict": "violates"}),
     # The limit does not count the work before the search, so there is a report.
