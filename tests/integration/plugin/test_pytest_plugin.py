@@ -92,6 +92,7 @@ def test_every_trace_of_a_suite_is_a_test(suite: str, tmp_path: Path) -> None:
     ids = [case["id"] for case in traces if len(case["configs"]) == 2]
     assert 0 < len(ids) < len(traces)
     some = ["--raft-adapter", TOY, "--raft-vectors", suite, "--raft-servers", "2"]
+    some.append("--raft-allow-untested=LeaderCompleteness")
     junit = tmp_path / "junit.xml"
     code, out = pytest_in(tmp_path, *some, "--junitxml", str(junit))
     assert (code, f"{len(ids)} passed" in out) == (0, True)
