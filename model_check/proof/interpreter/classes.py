@@ -46,6 +46,7 @@ _DESCRIPTIONS = frozenset(
     | {"__parameters__", "__type_params__", "__firstlineno__", "__static_attributes__"}
     | {"__annotate_func__", "__annotations_cache__", "__classdictcell__", "__slotnames__"}
     | {"__init_subclass__", "__final__"}
+    | {"__msgspec_cache__"}  # msgspec adds it to a class when it first decodes one
 )
 """The special members that have no effect once the class exists."""
 _OF_ENUMS = ("__new__", "name", "value")

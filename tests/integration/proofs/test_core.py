@@ -4,8 +4,9 @@ tells bugs from rewrites."""
 from __future__ import annotations
 
 import json
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
+import msgspec
 import pytest
 from jsonschema import Draft202012Validator
 
@@ -17,6 +18,7 @@ from model_check.proof.core.models import StepInputs
 from model_check.proof.core.scope import cases_of
 from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.interpreter.classes import class_refusal
 from raft_ref import Config, ElectionTimeout, NodeState, Transition
 from raft_ref.extensions import membership
 from spec import formats
@@ -108,3 +110,12 @@ def test_the_bug_of_2015_is_refuted_where_the_core_is_proved():
     assert prove_case(case, CORE).open_goals == ()
     breach = prove_case(case, ProofSubject("change-before-own-term-commit")).breach
     assert breach.rule == "MEMBERS-OWN-TERM"
+
+
+def test_a_class_is_still_read_after_a_file_was_decoded_into_it() -> None:
+    @dataclass(frozen=True)
+    class Vote:
+        term: int
+
+    assert msgspec.json.decode('{"term": 1}', type=Vote) == Vote(1)
+    assert class_refusal(Vote) is None
