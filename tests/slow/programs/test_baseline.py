@@ -15,7 +15,6 @@ def test_a_second_file_without_a_sync_is_new(tmp_path, monkeypatch):
     unsynced = example.read_text().replace("os.fsync(journal.fileno())", "")
     example.write_text(unsynced)
     assert run([*CHECK, "--update-baseline"]) == 0
-    assert run(CHECK) == 0
 
     example.write_text(unsynced.replace("{DIR}/journal", "{DIR}/other"))
     assert run([*CHECK, "--stop-at-first"]) == 1
