@@ -2,15 +2,12 @@
 
 import pytest
 
-from model_check.adapters import SOURCES
 from model_check.recorded.threaded.runs import RunManner, run_and_check
 from model_check.recorded.threaded.world.notes import CHOICES
-from tests.support.edits import TextEdit
-from tests.support.linux_programs import program_harness
+from tests.support.linux_programs import example_harness
 
 ALL_CHOICES = 31 << 56
 """The seed of the scene that has them."""
-FILES = [*(SOURCES / "templates" / "program").glob("*.py")]
 SEGMENTS = """names = {order}(os.listdir(DIR))
 earlier = [it for name in names for it in open(f"{{DIR}}/{{name}}", "rb").read().split(b"\\n")[:-1]]
 journal = open(f"{{DIR}}/{{len(names):06}}\""""
@@ -19,16 +16,16 @@ journal = open(f"{{DIR}}/{{len(names):06}}\""""
 def segments(order):
     """Return the edits by which each life has a journal of its own."""
     return [
-        TextEdit("example.py", 'journal = open(f"{DIR}/journal"', SEGMENTS.format(order=order)),
-        TextEdit("example.py", "map(json.loads, records)", "map(json.loads, earlier)"),
+        ("example.py", 'journal = open(f"{DIR}/journal"', SEGMENTS.format(order=order)),
+        ("example.py", "map(json.loads, records)", "map(json.loads, earlier)"),
     ]
 
 
 BUGS = {
     "directory-order": segments("list"),
-    "socket-buffers": [TextEdit("example.py", "link.sendall(", "link.send(")],
+    "socket-buffers": [("example.py", "link.sendall(", "link.send(")],
     "short-reads": [
-        TextEdit(
+        (
             "example.py",
             "reply = json.loads(lines.readline())",
             "text = link.recv(4096); assert text[-1:] in b'\\n'; reply = json.loads(text)",
@@ -39,7 +36,7 @@ BUGS = {
 
 @pytest.mark.parametrize("choice", BUGS)
 def test_a_bug_needs_its_choice(tmp_path, choice):
-    harness = program_harness(tmp_path / "project", FILES, edits=BUGS[choice])
+    harness = example_harness(tmp_path / "project", *BUGS[choice])
     run = run_and_check(harness, ALL_CHOICES, tmp_path, frozenset())
     assert run.findings
     schedule = run.world.schedule
@@ -50,6 +47,6 @@ def test_a_bug_needs_its_choice(tmp_path, choice):
 
 
 def test_a_careful_program_passes(tmp_path):
-    harness = program_harness(tmp_path / "project", FILES, edits=segments("sorted"))
+    harness = example_harness(tmp_path / "project", *segments("sorted"))
     run = run_and_check(harness, ALL_CHOICES, tmp_path, frozenset())
     assert (run.findings, run.inconclusive_reason) == ([], "")

@@ -1,6 +1,9 @@
 package messages
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // This file pairs replies with requests where the protocol does not: on gRPC's streams, on plain
 // connections, and where a reply is a call of its own. A server may skip or reorder replies there.
@@ -107,7 +110,7 @@ func (w *side) separateReply(own *backlog, m message) {
 	}
 	switch {
 	case len(candidates) == 0 || b.hasOverflowed:
-		w.miss("a reply " + m.name + " cannot be paired with its request")
+		w.miss(strings.TrimSpace("a reply "+m.name) + " cannot be paired with its request")
 	case b == own && b.isExact && len(candidates) == 1:
 		w.answer(candidates[0], candidates[0].number, o, true)
 	default:

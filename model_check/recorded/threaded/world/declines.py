@@ -73,7 +73,8 @@ class DeclinedCalls:
         entries = ", ".join(f'"{call}": errno.{error}' for call, error in calls.items())
         return (
             f"{_text(cause)}{explained}: switch off the feature that needs it. "
-            f"If the server can do without it, set harmless_calls = {{{entries}}} in the adapter"
+            "If the server can do without it, import errno in the adapter, and set "
+            f"harmless_calls = {{{entries}}}"
         )
 
     def _naming_calls(self, finding: RunFinding) -> RunFinding:
