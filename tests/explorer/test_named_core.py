@@ -55,7 +55,7 @@ COMMITTED = "run=timeout-1.deliver-1.deliver-3.request-1-v1.deliver-6.deliver-8"
 
 
 def forget_loaded_code():
-    for function in (own_core._function, own_core.mutant_named, core_subject):
+    for function in (own_core.globals_for, own_core._function, own_core.mutant_named, core_subject):
         function.cache_clear()
 
 

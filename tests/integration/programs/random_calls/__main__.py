@@ -34,6 +34,7 @@ class Child:
         self._results, results = private_pipe()
         self._pid = os.fork()
         if self._pid == 0:
+            os.close(self._steps)  # so that it ends if its parent fails
             try:
                 while (step := int(os.read(steps, 99))) >= 0:
                     os.write(results, make_call(step).encode())

@@ -1,5 +1,6 @@
 """The calls on files, directories and pipes, which share the open descriptors."""
 
+import ctypes
 import fcntl
 import mmap
 import os
@@ -12,6 +13,7 @@ from common import events, libc, some_of
 PAUSE = 0
 NAMES = ("a", "a", "b", "c", "d", "d/a", "d/b", "e")
 HERE, NO_REPLACE, EXCHANGE, KEEP_SIZE, PUNCH_HOLE = -100, 1, 2, 1, 2
+RWF_HIPRI, RWF_DSYNC, RWF_APPEND = 1, 2, 16  # not every Python has these, or their calls
 CLOSED = 499
 LOCK = struct.Struct("hhqqi4x")
 
@@ -24,6 +26,13 @@ def status(result):
 def seekable(descriptor):
     """Return a descriptor, unless it is a directory's, whose positions and size vary."""
     return CLOSED if stat.S_ISDIR(os.fstat(descriptor).st_mode) else descriptor
+
+
+def vectored(name, descriptor, parts, offset, flags):
+    """Return the result of preadv2 or pwritev2, and the parts after it."""
+    buffers = [ctypes.create_string_buffer(part, len(part)) for part in parts]
+    vector = b"".join(struct.pack("QQ", ctypes.addressof(it), len(it)) for it in buffers)
+    return libc(name, descriptor, vector, len(parts), offset, flags), [it.raw for it in buffers]
 
 
 def calls(draw):  # noqa: C901 - a table of closures
@@ -64,12 +73,22 @@ def calls(draw):  # noqa: C901 - a table of closures
         return LOCK.unpack(fcntl.fcntl(seekable(fd()), draw.choice(commands), given))[0]
 
     def read_with_flags():
-        parts = [bytearray(3), bytearray(5)]
-        return os.preadv(fd(), parts, draw.randrange(-1, 9), some_of(draw, os.RWF_HIPRI)), parts
+        parts = [bytes(3), bytes(5)]
+        return vectored("preadv2", fd(), parts, draw.randrange(-1, 9), some_of(draw, RWF_HIPRI))
+
+    def write_with(flag, descriptor):
+        return vectored("pwritev2", descriptor, [data()], draw.randrange(-1, 9), flag)[0]
+
+    def copy_range():
+        def position():
+            return None if (at := offset()) is None else ctypes.byref(ctypes.c_long(at))
+
+        source, target = fd(), fd()
+        return libc("copy_file_range", source, position(), target, position(), 9, 0)
 
     def append():
         (made,) = keep(os.open(name(), os.O_RDWR))
-        return os.pwritev(made, [data()], draw.randrange(-1, 9), os.RWF_APPEND)
+        return write_with(RWF_APPEND, made)
 
     def moving(move):
         """A pipe would show later writes to the file that has filled it, so it is read at once."""
@@ -114,11 +133,11 @@ def calls(draw):  # noqa: C901 - a table of closures
         "write": lambda: os.write(fd(), data()),
         "pwrite": lambda: os.pwrite(fd(), data(), draw.randrange(60)),
         "writev": lambda: os.writev(fd(), [data(), b"", data()]),
-        "pwritev2": lambda: os.pwritev(fd(), [data()], draw.randrange(-1, 9), os.RWF_DSYNC),
+        "pwritev2": lambda: write_with(RWF_DSYNC, fd()),
         "append": append,
         "splice": lambda: moving(splice),
         "sendfile": lambda: moving(lambda source, target: os.sendfile(target, source, offset(), 9)),
-        "copy_file_range": lambda: os.copy_file_range(fd(), fd(), 9, offset(), offset()),
+        "copy_file_range": copy_range,
         "lseek": lambda: os.lseek(seekable(fd()), draw.randrange(-5, 50), draw.randrange(3)),
         "ftruncate": lambda: os.ftruncate(fd(), draw.randrange(80)),
         "truncate": lambda: os.truncate(name(), draw.randrange(80)),
