@@ -96,7 +96,7 @@ class Adequacy:
 
     @property
     def caveat(self) -> str:
-        """What a pass does not cover; empty if it covers all main properties."""
+        """The sentence that names the `allowed` properties; empty if there are none."""
         return _describe(self.allowed)
 
 
@@ -112,7 +112,7 @@ def adequacy(
 
     ``remedy`` says how to reach the missing milestones. ``allowed`` has the
     properties that the user has named, and ``bounded`` those that the user's own bounds rule out.
-    Bounds that rule out every property excuse none.
+    If no property was tested at all, ``bounded`` does not count.
 
     >>> reached = {"election", "contested_election", "replication", "commit"}
     >>> adequacy(OF_SEARCH, reached, "allow a second term").lack

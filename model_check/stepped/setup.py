@@ -72,7 +72,7 @@ class AdapterSetup:
     allow_untested: frozenset[str] = frozenset()
     """The main properties that the user does not require to be tested."""
     has_default_terms: bool = False
-    """Whether the user has not chosen the bound on terms, so that it excuses no property."""
+    """Whether the bound on terms is the default, and so no choice to leave a property untested."""
 
     def __post_init__(self) -> None:
         if self.space.rules:

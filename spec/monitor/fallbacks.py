@@ -50,7 +50,8 @@ def with_conditional(fallbacks: Fallbacks) -> Fallbacks:
 
 
 def open_question(start: Profile, reached: Profile) -> str:
-    """What only the user can know, if fallbacks have turned ``start`` into ``reached``."""
+    """The reason for ``inconclusive`` if ``reached`` adds a deviation to ``start`` that is only
+    safe on a condition; otherwise empty."""
     if {*reached.deviations}.difference(start.deviations).isdisjoint(_CONDITIONAL):
         return ""
     return (

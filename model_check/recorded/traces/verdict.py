@@ -77,7 +77,7 @@ class TraceVerdict:
     adequacy: Adequacy = field(default_factory=Adequacy)
     """The main properties that had no chance to fail; see `with_adequacy`."""
     open_question: str = ""
-    """What the user must confirm, if a fallback that was enabled may be a bug."""
+    """The reason for ``inconclusive`` if an enabled fallback may be a bug; otherwise empty."""
 
     def with_adequacy(self, allowed: Collection[str] = ()) -> TraceVerdict:
         """Return this verdict on the steps as one on the servers, which conform only if the trace
