@@ -66,7 +66,8 @@ def _refused_a_vote(step: RaftStep) -> bool:
 
 def _contested_election(step: RaftStep) -> bool:
     """Some Rafts refuse by silence, and an adapter may hide a candidate's vote for itself."""
-    state, has_stood = step.after, isinstance(step.after.role, Candidate | Leader)
+    state = step.after
+    has_stood = isinstance(step.after.role, Candidate | Leader)
     match step.event:
         case Receive(RequestVote(term=term, source=rival)) if term == state.current_term:
             if has_stood or state.voted_for not in (None, rival):
@@ -120,7 +121,8 @@ def _replication(step: RaftStep) -> bool:
     before, after = step.before.log, step.after.log
     if not isinstance(step.after.role, Follower) or before is after:
         return False
-    held, entries = before.entries, after.entries
+    held = before.entries
+    entries = after.entries
     kept = held[max(after.snapshot_index - before.snapshot_index, 0) :]
     content = attrgetter("term", "payload", "members")
     new = entries[common_length(kept, entries) :]
@@ -145,7 +147,8 @@ def _truncation(step: RaftStep) -> bool:
 def _figure_8(step: RaftStep) -> bool:
     """Whether a leader learns that a later leader has another entry in the place of one that it
     knows to be on a majority."""
-    role, log = step.before.role, step.before.log
+    role = step.before.role
+    log = step.before.log
     match step.event:
         case Receive(AppendEntries() as request) if isinstance(role, Leader):
             index = request.prev_log_index

@@ -63,8 +63,11 @@ class Step(Generic[S, E, O]):
     ) -> None:
         # Twice as fast as the constructor of a frozen dataclass.
         own = self.__dict__
-        own["node"], own["before"], own["event"] = node, before, event
-        own["after"], own["outputs"] = after, outputs
+        own["node"] = node
+        own["before"] = before
+        own["event"] = event
+        own["after"] = after
+        own["outputs"] = outputs
 
     @property
     def last_observed(self) -> S:

@@ -156,7 +156,8 @@ class Rule:
 def _may_explain_term(step: ObservedStep) -> bool:
     """Whether even a harmless message may explain a new term: it may carry one that it does not
     show, propose a later one, or ask for an election."""
-    term, after = term_received(step.event), step.after.state
+    term = term_received(step.event)
+    after = step.after.state
     campaigns = step.starts_election or after.voted_for == step.after.id
     return term is None or after.current_term < term or campaigns
 

@@ -79,7 +79,8 @@ class _Contender:
     client: Callable[[str, LoadKind], LoadClient]
 
     def turn(self, kind: LoadKind, clients: int, seconds: Seconds) -> tuple[list[Seconds], Seconds]:
-        address, start = self.leader(), perf_counter()
+        address = self.leader()
+        start = perf_counter()
         load = [self.client(f"key-{number}", kind) for number in range(clients)]
         return run_load(address, load, seconds), perf_counter() - start
 

@@ -75,7 +75,8 @@ def catch_up(
             if member is not lagging:
                 member.start()
         leader = _changed_leader(cluster)
-        before, digest = _numbers(leader), (leader.info() or {})["digest"]
+        before = _numbers(leader)
+        digest = (leader.info() or {})["digest"]
         start = time.perf_counter()
         lagging.start()
         wait_for(lambda: (lagging.info() or {}).get("digest") == digest, "catching up", TIMEOUT)

@@ -40,7 +40,8 @@ class Slip:
 
     def written(self, directory: Path) -> str:
         """Write the function into a file; returns the name of the mutant."""
-        original, path = CORE_FUNCTIONS[self.function], directory / f"{self.function}.py"
+        original = CORE_FUNCTIONS[self.function]
+        path = directory / f"{self.function}.py"
         before, after = inspect.getsource(original).split(self.right)
         path.write_text(
             f"from {original.__module__} import *\n{before}{self.wrong}{after}", "utf-8"
@@ -178,7 +179,8 @@ def _steps_per_second(command: Sequence[str], budget: float, options: Iterable[s
 def _first_finding(
     command: Sequence[str], budget: float, options: Iterable[str]
 ) -> tuple[float, float, bool]:
-    started, spent = time.monotonic(), sum(os.times()[2:4])
+    started = time.monotonic()
+    spent = sum(os.times()[2:4])
     verdict = _conform(command, budget, ["--stop-at-first", *options]).verdict
     return time.monotonic() - started, sum(os.times()[2:4]) - spent, verdict == "violates"
 

@@ -23,7 +23,13 @@ from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.server_process import ServiceError
 from raft_ref.cluster.io.settings import Address
 
-_DATA, _HEADERS, _RESET, _SETTINGS, _PING, _GOAWAY, _WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
+_DATA = 0
+_HEADERS = 1
+_RESET = 3
+_SETTINGS = 4
+_PING = 6
+_GOAWAY = 7
+_WINDOW_UPDATE = 8
 _END_STREAM = _ACK = 1
 _END_HEADERS = 4
 _HEAD = struct.Struct(">BHBBI")
@@ -71,18 +77,23 @@ class EtcdLoadClient:
             self._unsent += _frame(_WINDOW_UPDATE, 0, 0, struct.pack(">I", _WINDOW))
         call = _frame(_HEADERS, _END_HEADERS, self._stream, self._headers)
         content = self._unsent + call + _frame(_DATA, _END_STREAM, self._stream, self._body)
-        self._headers, self._unsent, self._has_result = b"\x83\x86\xc1\xc0\xbf\xbe", b"", False
+        self._headers = b"\x83\x86\xc1\xc0\xbf\xbe"
+        self._unsent = b""
+        self._has_result = False
         return content
 
     def receive(self, content: bytes) -> bool:
         """Whether the call has ended. One that fails has no message."""
-        content, at, has_ended = self._unread + content, 0, False
+        content = self._unread + content
+        at = 0
+        has_ended = False
         while len(content) - at >= _HEAD.size:
             high, low, kind, flags, _ = _HEAD.unpack_from(content, at)
             end = at + _HEAD.size + (high << 16 | low)
             if end > len(content):
                 break
-            body, at = content[at + _HEAD.size : end], end
+            body = content[at + _HEAD.size : end]
+            at = end
             if kind == _DATA:
                 self._credit -= len(body)
                 self._has_result |= self._expected in body
@@ -114,7 +125,8 @@ def etcd_cluster(
     """Run etcd in an empty directory; gives the addresses for clients."""
     ports = free_ports(3 * servers)
     clients, peers, proxies = ([f"http://{HOST}:{port}" for port in ports[n::3]] for n in range(3))
-    names, advertised = [f"s{n}" for n in range(servers)], proxies if is_recorded else peers
+    names = [f"s{n}" for n in range(servers)]
+    advertised = proxies if is_recorded else peers
     members = ",".join(map("{}={}".format, names, advertised))
     with ExitStack() as stack:
         if is_recorded:

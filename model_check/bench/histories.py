@@ -72,13 +72,15 @@ def served(shape: HistoryShape, count: int, seed: int = 1) -> Iterator[dict[str,
         calls.append((chance.uniform(invoked, responded), client, invoked, responded))
         heapq.heapreplace(free, (responded, client))
     state: dict[str, str | None] = {}
-    stale, is_due = None, shape.is_stale
+    stale = None
+    is_due = shape.is_stale
     for number, (_, client, invoked, responded) in enumerate(sorted(calls)):
         key = f"k{number // (shape.per_key or count) * shape.keys + chance.randrange(shape.keys)}"
         line, state[key], result = _executed(shape, chance, number, state.get(key))
         stale = stale or state[key]
         if is_due and 2 * number > count and line["operation"] == "get":
-            result, is_due = stale, False
+            result = stale
+            is_due = False
         line |= {"client": f"c{client}", "key": key, "invoked": invoked}
         is_known = chance.random() >= shape.unknown
         yield line | {"responded": responded, "result": result} if is_known else line

@@ -62,7 +62,8 @@ def timed(words: Sequence[str]) -> TimedProcess:
         BenchFailed: if it cannot be started.
     """
     with waiting_for_orphans():
-        started, spent = time.monotonic(), sum(os.times()[2:4])
+        started = time.monotonic()
+        spent = sum(os.times()[2:4])
         try:
             done = subprocess.run(words, capture_output=True, check=False)  # noqa: S603 - the user's
         except OSError as error:

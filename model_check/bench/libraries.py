@@ -140,7 +140,8 @@ def timed_check(words: Sequence[str]) -> tuple[TimedProcess, int]:
         BenchFailed: if it ends without a verdict.
     """
     with ThreadPoolExecutor(1) as pool:
-        check, peak = pool.submit(timed, words), 0
+        check = pool.submit(timed, words)
+        peak = 0
         while not wait([check], POLL).done:
             peak = max(peak, _memory_of_children())
     done = check.result()
@@ -169,6 +170,7 @@ def checks_table(checks: Sequence[QuickCheck]) -> Table:
     for check in checks:
         own, other = check.processor_seconds
         times = f"{own:.0f}", f"{other:.0f}", f"{own / other:.2f}" if other else ""
-        memory, pace = f"{check.memory_bytes[0] >> 20} MiB", 60 * sum(check.runs[:1]) / (own or 1)
+        memory = f"{check.memory_bytes[0] >> 20} MiB"
+        pace = 60 * sum(check.runs[:1]) / (own or 1)
         table.add_row(check.library, str(check.seed), *times, memory, *[f"{pace:.0f}"] * has_runs)
     return table

@@ -50,7 +50,8 @@ def profile_engine(
         MeasurementError: if the figures differ.
         KeyboardInterrupt: if it is interrupted.
     """
-    whole, half = Budget(max_states=STATES[size]), Budget(max_states=STATES[size] // 2)
+    whole = Budget(max_states=STATES[size])
+    half = Budget(max_states=STATES[size] // 2)
     undisturbed = _profile("undisturbed", [(whole, None)], on_progress)
     yield undisturbed
     with TemporaryDirectory(prefix="raft-ref-") as name:
@@ -72,7 +73,8 @@ def profile_engine(
 def _profile(
     way: str, parts: list[tuple[Budget, Checkpoints | None]], on_progress: Callable[[Figures], None]
 ) -> ProfiledSearch:
-    started, results = time.process_time(), []
+    started = time.process_time()
+    results = []
     for budget, checkpoints in parts:
         means = Means(workers=1, symmetry=False, checkpoints=checkpoints)
         results.append(check(PROFILED, budget, means, on_progress).exploration)

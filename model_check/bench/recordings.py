@@ -86,7 +86,8 @@ WORKLOADS = (
 
 def record(workload: TracedWorkload, lines: int, directory: Path) -> int:
     """Write a trace of at least this many lines into an empty directory, and return their count."""
-    encode, written = msgspec.json.Encoder().encode, 0
+    encode = msgspec.json.Encoder().encode
+    written = 0
     names = {each: "all" if workload.has_one_file else f"s{each}" for each in workload.servers}
     events = [*EVENTS, "read"] if workload.reads else EVENTS
     features = ["pre_vote", "read_index"] if workload.reads else ["pre_vote"]
@@ -107,7 +108,8 @@ def record(workload: TracedWorkload, lines: int, directory: Path) -> int:
 
 class _RecordedCluster:
     def __init__(self, workload: TracedWorkload) -> None:
-        self._workload, self._chance = workload, random.Random(0)  # noqa: S311
+        self._workload = workload
+        self._chance = random.Random(0)  # noqa: S311
         self._states = dict.fromkeys(workload.servers, NodeState())
         self._in_flight: deque[Message] = deque()
         self._steps = 0

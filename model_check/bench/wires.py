@@ -76,7 +76,10 @@ def _cost(installation: Sequence[str], path: Path) -> WireCost:
 def busy_wire() -> Iterator[dict[str, Any]]:
     """Three correct servers that lead in turn. Each AppendEntries brings a new entry, and each
     server applies it."""
-    numbers, lives, index, last_term = count(1), (1, 2, 3), 0, 0
+    numbers = count(1)
+    lives = (1, 2, 3)
+    index = 0
+    last_term = 0
 
     def calls(leader: int, method: str, request: object, reply: object) -> Iterator[dict[str, Any]]:
         for life in lives:
@@ -122,4 +125,5 @@ def busy_wire() -> Iterator[dict[str, Any]]:
                     "CommandIndex": index - 1,
                 }
                 yield from ({"e": "apply", "life": life, "v": applied} for life in lives)
-            index, last_term = index + 1, term
+            index = index + 1
+            last_term = term

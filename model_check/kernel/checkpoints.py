@@ -88,7 +88,8 @@ def append_log(path: Path, valid: Extent, chunks: Iterable[bytes]) -> Extent:
     with path.open("r+b") as file:
         file.seek(size)
         for chunk in chunks:
-            size, checksum = size + file.write(chunk), zlib.crc32(chunk, checksum)
+            size = size + file.write(chunk)
+            checksum = zlib.crc32(chunk, checksum)
         file.flush()
         os.fsync(file.fileno())
     return Extent(size, checksum)
@@ -161,7 +162,8 @@ class CheckpointDirectory:
     def commit(self, position: dict[str, Any] | None, logs: dict[str, Extent]) -> None:
         """Replace the checkpoint by one with these logs, which must be on the disk."""
         manifest = replace(self.manifest, position=position, logs=logs)
-        content, draft = asdict(manifest), self.path / f"{MANIFEST}.new"
+        content = asdict(manifest)
+        draft = self.path / f"{MANIFEST}.new"
         whole = {"format": FORMAT, "checksum": _checksum(content), "content": content}
         draft.unlink(missing_ok=True)
         append_log(draft, Extent(), [json.dumps(whole, indent=1).encode()])

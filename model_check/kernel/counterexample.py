@@ -86,7 +86,8 @@ class _SetInFlight(Generic[S, E, O, M, H]):
     which a replay does not need, and which takes minutes after a burst of messages."""
 
     def __init__(self, system: System[S, E, O, M, Any, H]) -> None:
-        self._system, self._keeps_delivered = copy(system), system.network.keeps_delivered
+        self._system = copy(system)
+        self._keeps_delivered = system.network.keeps_delivered
         self._system.network = _Unsorted()
         self._in_flight: set[tuple[NodeNumber, M]] = set()
 
@@ -158,7 +159,8 @@ def replayed(
     if not found.is_shortest:
         run = minimal_replay(system, found.actions, found.violation.property, deadline)
         found.actions = [moment.action for moment in run.moments]
-        found.violation, found.depth = run.violation, len(found.actions)
+        found.violation = run.violation
+        found.depth = len(found.actions)
         found.notes.append(
             "the run to the violation needs each of its actions, but may not be the shortest"
             if deadline.ended is None

@@ -237,7 +237,9 @@ class _Tally(Generic[S, E, O, M, Q, H]):
 
     def __init__(self, search: GraphSearch[S, E, O, M, Q, H], budget: Budget, started: float):
         self.found: Exploration[E, M] = Exploration()
-        self._search, self._budget, self._started = search, budget, started
+        self._search = search
+        self._budget = budget
+        self._started = started
         self._most_states = budget.max_states or sys.maxsize
         self._most_memory: int | None = None
         self._uncounted: set[State[S, Q, H]] = set()
@@ -247,7 +249,8 @@ class _Tally(Generic[S, E, O, M, Q, H]):
         self, after: State[S, Q, H], violation: Violation | None, reached: tuple[str, ...]
     ) -> None:
         """Count the transition that the search has just added."""
-        found, graph = self.found, self._search.graph
+        found = self.found
+        graph = self._search.graph
         found.transitions += 1
         for milestone in reached:
             found.reached.setdefault(milestone, self._search.depth + 1)
@@ -274,10 +277,14 @@ class _Tally(Generic[S, E, O, M, Q, H]):
 
     def updated(self) -> Exploration[E, M]:
         """`found`, with the figures so far."""
-        found, search, uncounted = self.found, self._search, len(self._uncounted)
+        found = self.found
+        search = self._search
+        uncounted = len(self._uncounted)
         found.states = found.orbits = min(len(search.graph) - uncounted, self._most_states)
-        found.frontier, found.depth = len(search.frontier) - uncounted, search.depth
-        found.violation, found.seconds = search.violation, time.monotonic() - self._started
+        found.frontier = len(search.frontier) - uncounted
+        found.depth = search.depth
+        found.violation = search.violation
+        found.seconds = time.monotonic() - self._started
         return found
 
 

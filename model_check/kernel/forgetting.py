@@ -46,7 +46,8 @@ class RefutedClaimError(UnsoundReductionError):
 
     def __init__(self, text: str, message_type: str) -> None:
         super().__init__(text, message_type)
-        self.text, self.message_type = text, message_type
+        self.text = text
+        self.message_type = message_type
 
     def __str__(self) -> str:
         return self.text
@@ -56,7 +57,8 @@ class Forgetting(ABC, Generic[L, S, M]):
     """Decides which messages are dropped. Each engine supplies its numbered values and steps."""
 
     def __init__(self, system: System[S, Any, Any, M, Any, Any], policy: DropPolicy) -> None:
-        self._node, self._kept = system.node, policy.kept
+        self._node = system.node
+        self._kept = policy.kept
         # Otherwise, two equivalent messages allow one more delivery than one message does.
         self._subsumes = policy.subsume and system.network.keeps_delivered
         self._claims = Memo(self._checked_claim)
@@ -121,7 +123,8 @@ class Forgetting(ABC, Generic[L, S, M]):
 
     def claim(self, local: L, number: int) -> Claim:
         """The node's claim about a message, as far as the policy uses it."""
-        state, message = self.receiver(local)[1], self.message(number)
+        state = self.receiver(local)[1]
+        message = self.message(number)
         if type(message).__name__ in self._kept:
             return None
         if self._node.is_dead_message(state, message):
@@ -143,7 +146,8 @@ class Forgetting(ABC, Generic[L, S, M]):
         self._drops[local, message, other] = None
 
     def _refuted(self, local: L, number: int, other: int | None, why: str) -> RefutedClaimError:
-        (node, state), message = self.receiver(local), self.message(number)
+        (node, state) = self.receiver(local)
+        message = self.message(number)
         claim = "dead" if other is None else f"equivalent to {self.message(other)}"
         text = f"{message}, to node {node} in {state}, is declared {claim}, but {why}"
         return RefutedClaimError(text, type(message).__name__)

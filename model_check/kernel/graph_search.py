@@ -51,7 +51,8 @@ class GraphSearch(Generic[S, E, O, M, Q, H]):
         With ``until_violation``, the search ends at the depth of the first violation. It completes
         that depth, so that its result does not depend on the order of the actions.
         """
-        graph, frontier = self.graph, self.frontier
+        graph = self.graph
+        frontier = self.frontier
         while frontier:
             before = frontier[0]
             self.depth = graph.nodes[before]["depth"]
@@ -63,7 +64,8 @@ class GraphSearch(Generic[S, E, O, M, Q, H]):
                     frontier.append(after)
                 graph.add_edge(before, after, action=action, violation=violation, reached=reached)
                 if violation is not None and self._precedes(violation):
-                    self.violation, self._violating_step = violation, (before, action)
+                    self.violation = violation
+                    self._violating_step = (before, action)
                     self._violation_depth = self.depth + 1
                 yield before, action, after, violation, reached
             frontier.popleft()

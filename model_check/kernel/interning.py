@@ -97,7 +97,8 @@ class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
         return self._outcomes[node, state, event]
 
     def prefetch(self, steps: Iterable[tuple[NodeNumber, int, int]]) -> None:
-        states, events = self.state_numbers, self.event_numbers
+        states = self.state_numbers
+        events = self.event_numbers
         self.node.prefetch((node, states[state], events[event]) for node, state, event in steps)
 
     @property
@@ -119,7 +120,8 @@ class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
             ContractError: if they differ.
         """
         for node, state in sample(tuple(self._events), REPEATED_CALLS):
-            known, again = self._events[node, state], self._compute_events((node, state))
+            known = self._events[node, state]
+            again = self._compute_events((node, state))
             if known != again:
                 event = max({*known} ^ {*again}, default=known[0])
                 raise impure_step(node, self.state_numbers[state], self.event_numbers[event])
@@ -354,7 +356,8 @@ class InternedSystem(System[int, int, int, int, int, int], Generic[S, E, O, M]):
 
     def original(self, action: Action[int, int]) -> Action[E, M]:
         """The action of the original system that ``action`` stands for."""
-        events, messages = self._interned_node.event_numbers, self._interned_node.message_numbers
+        events = self._interned_node.event_numbers
+        messages = self._interned_node.message_numbers
         match action:
             case Occur(node, event, choice):
                 return Occur(node, events[event], choice)

@@ -172,7 +172,8 @@ def reductions_for(
     system: System[S, E, O, M, Q, H], budget: Budget, means: Means
 ) -> tuple[Means, str]:
     """``means`` with the reductions that suit ``system``, and their names."""
-    network, eager = system.network, replace(means, eager=True)
+    network = system.network
+    eager = replace(means, eager=True)
     is_suited = network.has_independent_links and system.node.count <= MOST_SYMBOLIC_NODES
     if is_suited and not network.keeps_delivered and not means.needs_single_states:
         if means.checkpoints is not None or budget.spill is not None:
@@ -225,7 +226,8 @@ def _reference(
     interned = reference_system(system, means)
     found = explore(interned, budget, on_progress=on_progress)
     is_reduced = isinstance(interned, ReducedSystem)
-    found.is_reduced, found.is_shortest = is_reduced, not is_reduced
+    found.is_reduced = is_reduced
+    found.is_shortest = not is_reduced
     actions: list[Action[E, M]] = [interned.original(action) for action in found.actions]
     translated = cast("Exploration[E, M]", found)
     return replace(translated, actions=actions, core_calls=interned.core_calls)

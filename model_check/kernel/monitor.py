@@ -192,7 +192,8 @@ class PropertyMonitor(Monitor[S, E, O, M, Memory]):
         return step
 
     def remember(self, memory: Memory, fact: Hashable) -> Memory:
-        facts, histories = cast(Memory, fact), len(self._history_properties)
+        facts = cast(Memory, fact)
+        histories = len(self._history_properties)
         remembered = (
             old if new is None else item.remember(old, new)
             for item, old, new in zip(self._history_properties, memory, facts, strict=False)

@@ -38,7 +38,8 @@ class ReducedSystem(InternedSystem[S, E, O, M]):
         self, system: System[S, E, O, M, Q, H], *, eager: bool, forget: DropPolicy | None
     ) -> None:
         super().__init__(system)
-        self._eager, self._forget = eager, forget
+        self._eager = eager
+        self._forget = forget
         self._eager_events = Memo(self._compute_eager_events)
         self._eager_deliveries = Memo(self._compute_eager_deliveries)
         self._forgetting = _ReferenceForgetting(system, self, forget or DropPolicy())

@@ -94,7 +94,8 @@ def _explored(
 
     deadline.check()
     search = GraphSearch(system)
-    graph, first = search.graph, search.violation
+    graph = search.graph
+    first = search.violation
     for *_, violation, _ in search.transitions(until_violation=until_violation):
         deadline.check()
         first = first or violation

@@ -241,7 +241,8 @@ class System(Generic[S, E, O, M, Q, H]):
 
     def _check_pairs(self, nodes: tuple[S, ...], node: NodeNumber) -> Violation | None:
         """The violation by ``node`` together with any other node."""
-        view, violation = self.monitor.view(nodes[node - 1]), None
+        view = self.monitor.view(nodes[node - 1])
+        violation = None
         for other, state in enumerate(nodes, start=1):
             if other != node:
                 found = self.check_pair(node, view, other, self.monitor.view(state))

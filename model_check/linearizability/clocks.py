@@ -87,7 +87,8 @@ class HistoryClock:
         )
         new = {time: int(time) if time == int(time) else float(time) for time in exact}
         if any(earlier >= later for earlier, later in pairwise(new.values())):
-            places, unrounded = max(map(_places, exact)), Context(prec=MAX_PREC)
+            places = max(map(_places, exact))
+            unrounded = Context(prec=MAX_PREC)
             new = {time: int(time.scaleb(places, unrounded)) for time in exact}
 
         def renumbered(line: AnyOperationLine) -> AnyOperationLine:

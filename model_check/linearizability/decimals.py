@@ -34,7 +34,8 @@ def exact_number(text: str) -> int | float | LongNumber:
     from decimal import Decimal, DecimalException  # few histories need it
 
     try:
-        exact, rounded = Decimal(text), float(text)
+        exact = Decimal(text)
+        rounded = float(text)
         if exact.adjusted() < _MOST_DIGITS and exact == exact.to_integral_value():
             return int(exact)
         return rounded if exact == Decimal(repr(rounded)) else LongNumber(canonical_decimal(text))

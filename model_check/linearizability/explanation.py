@@ -83,7 +83,8 @@ def diagram(impasse: Impasse[A, S, R]) -> Iterator[str]:
     width = max(column.values()) + 3
     labels = [_text(row.operation, LABEL_WIDTH) for row in rows]
     bars = [_bar(row.operation, column, width) for row in rows]
-    label_width, bar_width = max(map(len, labels)), max(width, *map(len, bars))
+    label_width = max(map(len, labels))
+    bar_width = max(width, *map(len, bars))
     for label, bar, row in zip(labels, bars, rows, strict=True):
         yield f"  {label:<{label_width}}  {bar:<{bar_width}}  {row.remark}"
 

@@ -26,7 +26,9 @@ def failed_writes(history: LoadedHistory, time: float) -> Iterator[FailedWrite]:
     """Yield the failed writes that were invoked before the answer at this ``time``."""
     answer = next((call.ok for call in history.calls if call.responded == time), None)
     for event in history.failures:
-        f, key, value = event.f, event.key, event.value
+        f = event.f
+        key = event.key
+        value = event.value
         if answer and event.source is answer.source and event.line > answer.line:
             continue
         if history.is_independent and is_pair(value):

@@ -81,7 +81,8 @@ class HistoryFile(InputFile):
     def release(self) -> None:
         """Close the file until it is read, if it can be opened again."""
         if self.path.is_file():
-            self._head, self._rest = [], super().chunks()
+            self._head = []
+            self._rest = super().chunks()
             self._line_ends.clear()
 
     def _with_line_feeds(self, text: bytes) -> bytes:
@@ -96,7 +97,8 @@ class HistoryFile(InputFile):
         return _LINE_ENDS[self._line_ends[number - 2]].decode() if number > 1 else ""
 
     def _recognised(self) -> HistoryFormat:
-        length, has_map = 0, False
+        length = 0
+        has_map = False
         for chunk in self._rest:
             self._head.append(chunk)
             length += len(chunk)
@@ -108,7 +110,8 @@ class HistoryFile(InputFile):
             end = len(text)
             for name, sign in _SIGNS:
                 if found := sign.search(text, 0, end):
-                    first, end = name, found.start()
+                    first = name
+                    end = found.start()
             if first:
                 return first
             has_map = has_map or _MAP.search(chunk) is not None
@@ -174,7 +177,8 @@ class LoadedHistory(NamedTuple):
         line end, and it is the beginning of another value."""
         ends = {(it, it.count) for it in self.files if it.format == "columns" and it.is_open_ended}
         for call in self.calls if ends else ():
-            ok, time = call.ok, call.responded
+            ok = call.ok
+            time = call.responded
             if ok and time is not None and (ok.source, ok.line) in ends:
                 text = as_text(ok.value).strip("\"'")
                 written = {getattr(line, "value", None) for line in self.lines()} | {None, "false"}
@@ -313,7 +317,9 @@ def _with_operations(
     history: LoadedHistory, failed: list[events.JepsenEvent], independent: bool | None
 ) -> LoadedHistory:
     """The history with the operations of its calls, in each reading of keys that is possible."""
-    calls, has_keys, is_json = history.calls, independent, history.files[0].format == "json"
+    calls = history.calls
+    has_keys = independent
+    is_json = history.files[0].format == "json"
     pairs = calls if independent is False else as_pairs(calls, failed, is_json=is_json)
     if independent is None and not has_named_locks(calls):
         has_keys = has_independent_keys(

@@ -73,8 +73,10 @@ def with_any_initial_values(
     lines: Sequence[AnyOperationLine], refuted: Refutation, budget: SearchBudget
 ) -> OtherInitialValues | Refutation:
     """Return the initial values that explain ``lines``, or else an answer that none explains."""
-    search, assumed = _Search(budget), refuted.initial
-    values, is_decided = list[InitialValue](), True
+    search = _Search(budget)
+    assumed = refuted.initial
+    values = list[InitialValue]()
+    is_decided = True
     for part, verdict in search.parts(lines, refuted):
         if isinstance(verdict, RefutedLines):
             found = search.of_part(part, Refutation(verdict, assumed))
@@ -94,7 +96,8 @@ class _Search:
     """Searches that share one budget."""
 
     def __init__(self, budget: SearchBudget) -> None:
-        self._budget, self._started = budget, time.monotonic()
+        self._budget = budget
+        self._started = time.monotonic()
 
     def check(self, lines: Sequence[AnyOperationLine], initial: StoredValue) -> StoreVerdict:
         """Return the verdict on ``lines``, within the rest of the budget."""
@@ -246,7 +249,8 @@ def is_made_of(value: StoredValue, pieces: Collection[object]) -> bool:
     """Return whether ``value`` is a concatenation of one or more of the ``pieces``."""
     if not (isinstance(value, str) and value):
         return value in pieces
-    lengths, ends = {len(text) for text in pieces if isinstance(text, str)}, {0}
+    lengths = {len(text) for text in pieces if isinstance(text, str)}
+    ends = {0}
     for start in range(len(value)):
         if start in ends:
             ends |= {start + size for size in lengths if value[start : start + size] in pieces}

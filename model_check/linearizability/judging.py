@@ -164,7 +164,8 @@ def with_adequacy(judged: JudgedHistory, allowed: Collection[str] = ()) -> Judge
     could have shown each fault other than the ``allowed``, however its keys are read."""
     if verdict_of(judged) != "linearizable":
         return judged
-    history, initial = judged.history, judged.model.initial
+    history = judged.history
+    initial = judged.model.initial
     reached = history_milestones(history.lines(), initial)
     if history.with_keys:
         reached &= history_milestones(history.with_keys, initial)
@@ -176,7 +177,8 @@ def _with_any_start(
     judged: JudgedHistory, refuted: RefutedLines, budget: SearchBudget
 ) -> JudgedHistory:
     """The verdict on a refuted history if the store may have held any values at first."""
-    lines, model = judged.history.lines(), judged.model
+    lines = judged.history.lines()
+    model = judged.model
     found = with_any_initial_values(lines, Refutation(refuted, model.initial), budget)
     if isinstance(found, Refutation):
         return judged._replace(found=found.found, model=model._replace(initial=found.initial))
@@ -192,7 +194,8 @@ def _is_plausible(found: OtherInitialValues, history: LoadedHistory) -> bool:
     if any(value in _ZERO_VALUES for value in found.common):
         return True
     lines = history.lines()
-    sent, has_appends = first_sent(lines), any(type(line) is AppendLine for line in lines)
+    sent = first_sent(lines)
+    has_appends = any(type(line) is AppendLine for line in lines)
 
     def is_from_client(initial: InitialValue) -> bool:
         failed = (it.value for it in failed_writes(history, initial.seen) if not it.expected)

@@ -102,7 +102,8 @@ def _respell(fields: dict[str, Any]) -> None:
             r"-?[0-9]{1,30}(\.[0-9]+)?", time
         ):
             fields[name] = exact_number(time) if "." in time else int(time)
-    kind, result = fields.get("operation"), fields.get("result")
+    kind = fields.get("operation")
+    result = fields.get("result")
     if kind in ("cas", "del"):
         fields |= {"result": int(result)} if isinstance(result, bool) else {}
     elif kind != "get" and (result is True or result in ("ok", "Ok")):
@@ -118,7 +119,8 @@ def _long_times(fields: dict[str, Any]) -> dict[str, str]:
 
 
 def _mended(record: Loose, source: InputFile, number: int, clock: HistoryClock) -> AnyOperationLine:
-    fields, is_logged = {}, record.has_prefix or has_level(record.value)
+    fields = {}
+    is_logged = record.has_prefix or has_level(record.value)
     for name, value in record.value.items():
         if name in _FIELDS or (plain(name) in _FIELDS and plain(name) not in record.value):
             fields[plain(name)] = value

@@ -132,7 +132,8 @@ class LinearizationSearch(Generic[A, S, R]):
             SearchState(0, 0, 0, state, state), self._timeline.minimal()
         )
         self._visited = {self._frame.configuration}
-        self._furthest, self._progress = self._frame, (-1, -1, 0)
+        self._furthest = self._frame
+        self._progress = (-1, -1, 0)
 
     @property
     def configurations(self) -> int:
@@ -217,7 +218,8 @@ class LinearizationSearch(Generic[A, S, R]):
         simplicity = -configuration.pending.bit_count()
         progress = (response.number, configuration.placed, simplicity)
         if progress > self._progress:
-            self._furthest, self._progress = frame, progress
+            self._furthest = frame
+            self._progress = progress
 
     def _impasse(self) -> Impasse[A, S, R]:
         """The furthest dead end. Called after the search, when no operation is placed any more."""

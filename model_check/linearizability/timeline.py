@@ -84,7 +84,8 @@ class Timeline(Generic[A, R]):
             event = event.next
         if event is None:
             return
-        pending, actions = self._pending.next, set[Hashable]()
+        pending = self._pending.next
+        actions = set[Hashable]()
         while pending is not None and pending.time <= event.time:
             assert pending.operation is not None
             if pending.operation.action not in actions:
@@ -125,6 +126,7 @@ def _linked(events: Sequence[TimelineEvent[A, R]]) -> TimelineEvent[A, R]:
     head: TimelineEvent[A, R] = TimelineEvent()
     last = head
     for event in events:
-        last.next, event.previous = event, last
+        last.next = event
+        event.previous = last
         last = event
     return head

@@ -189,7 +189,8 @@ def inferred_model(
             raise InputError("a counter starts as an integer", "correct --initial")
         return InferredModel("counter", (given[0] if given else 0) or 0)
     if TransactionLine in kinds:
-        name, read = "transactions over registers", set(_read_in_transactions(lines))
+        name = "transactions over registers"
+        read = set(_read_in_transactions(lines))
         initial = 0 if is_jepsens and 0 in read and None not in read else None
     else:
         may_be_porcupines = is_jepsens or AppendLine in kinds

@@ -41,7 +41,8 @@ def _count_error(
 ) -> str | None:
     """An operation of the history that is not placed, or one that is placed too often."""
     by_identity = {id(each): each for each in (*operations, *order)}
-    due, placed = Counter(map(id, operations)), Counter(map(id, order))
+    due = Counter(map(id, operations))
+    placed = Counter(map(id, order))
     for identity, operation in by_identity.items():
         if placed[identity] > due[identity]:
             return f"{operation} is placed more often than it occurs"

@@ -65,7 +65,8 @@ class TimedAdapter(TimedServers):
     """The servers behind an adapter. Their methods may raise `AdapterFailed`."""
 
     def __init__(self, learner: Learner) -> None:
-        self._learner, self._table = learner, learner.table
+        self._learner = learner
+        self._table = learner.table
         self.offered = [name for name in TIMERS if name in self._table.init.provided]
         """The names of the further timer events."""
         timers = (TIMERS[name] for name in self.offered)
@@ -96,7 +97,8 @@ class TimedAdapter(TimedServers):
 
     def resets_timer(self, moment: AdapterMoment) -> bool:
         """The server leads, votes, or hears from the leader of its term."""
-        before, outcome = moment.before, moment.outcome
+        before = moment.before
+        outcome = moment.outcome
         assert before is not None
         assert outcome is not None
         term = outcome.state.current_term

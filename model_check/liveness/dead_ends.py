@@ -63,7 +63,8 @@ def find_dead_ends(
 ) -> DeadEnds:
     """Search the servers and the network of ``setup``. Its properties and limits have no effect."""
     budget, deadline = budget.begun()
-    started, result = time.monotonic(), DeadEnds(setup, max_edges)
+    started = time.monotonic()
+    result = DeadEnds(setup, max_edges)
     try:
         _search(result, budget)
     except OutsideModel as error:
@@ -84,7 +85,8 @@ def _leader_commits(step: Step[NodeState, ServerEvent, Output]) -> bool:
 
 
 def _search(result: DeadEnds, budget: Budget) -> None:
-    bounds, parts = result.setup.bounds, result.setup.system()
+    bounds = result.setup.bounds
+    parts = result.setup.system()
     goal = Milestone("commit", "a leader commits", _leader_commits)
     system: RaftSystem = System(parts.node, parts.network, PropertyMonitor((), [goal]))
     interned = InternedSystem(system)
@@ -100,15 +102,19 @@ def _search(result: DeadEnds, budget: Budget) -> None:
         return state.current_term < bounds.max_term and state.log.last_index < bounds.max_log
 
     explored = explore_graph(interned.initial(), successors, budget, result.max_edges)
-    graph, states = explored.graph, explored.states
-    result.states, result.edges, result.stopped_by = graph.size, len(graph), explored.stopped_by
+    graph = explored.graph
+    states = explored.states
+    result.states = graph.size
+    result.edges = len(graph)
+    result.stopped_by = explored.stopped_by
     if explored.stopped_by is not None:
         return
     judged = np.array(
         [all(map(has_room, interned.original_nodes(states[each]))) for each in range(graph.size)]
     )
     dead = np.flatnonzero(judged & ~graph.reaching(graph.sources[graph.having(1)]))
-    result.judged, result.dead_ends = int(judged.sum()), len(dead)
+    result.judged = int(judged.sum())
+    result.dead_ends = len(dead)
     if not result.judged:
         result.stopped_by = "bounds that leave no room for a commit"
     if len(dead):

@@ -65,7 +65,8 @@ def replayed_lasso(
     """The true run along a path of ``quotient``; None if the servers leave the path."""
     network = quotient.network
     state = network.initial()
-    initial, shown = network.states(state.nodes), len(stem) + len(cycle)
+    initial = network.states(state.nodes)
+    shown = len(stem) + len(cycle)
     path = [*stem, *(*cycle,) * LAPS]
     taken: list[_TrueStep] = []
     for number, edge in enumerate(path):
@@ -104,7 +105,8 @@ def replayed_lasso(
 
 def _retaken(network: TimingNetwork, steps: Sequence[_TrueStep]) -> list[tuple[TimedMoment, ...]]:
     """The actions of each step, taken by the servers themselves and not from the table."""
-    states, moments = list(network.states(network.initial().nodes)), []
+    states = list(network.states(network.initial().nodes))
+    moments = []
     for step in steps:
         moments.append(tuple(_moments(network, states, step.trail)))
         assert tuple(states) == network.states(step.after.nodes), "the table of steps is wrong"

@@ -28,9 +28,11 @@ FailureKind: TypeAlias = Literal[
 
 # Of the state before the step, exactly one of these:
 UNCHANGED, COMMITS, WRONG_LEADER, STUCK, STALLED, DEAF, LEADERLESS = (1 << bit for bit in range(7))
-LAGGING, UNREAD = 1 << 7, 1 << 8
+LAGGING = 1 << 7
+UNREAD = 1 << 8
 # Of the step:
-TICK, ELECTS = 1 << 9, 1 << 10
+TICK = 1 << 9
+ELECTS = 1 << 10
 # Of each server, shifted by `of_server`. A timeout and a transfer that an operator insists on are
 # the fair actions. APPROACHED: the term of another server rises, and stays below this one's.
 EXPIRED, NOT_EXPIRED, FIRES, ASKED, NOT_ASKABLE, RISES, APPROACHED = (
@@ -120,7 +122,8 @@ def state_marks(network: TimingNetwork, state: QuietState) -> int:
     """The marks that all steps from ``state`` have."""
     if not state.has_changed:
         return UNCHANGED
-    marks, wanted = _leadership(network, state), network.assumptions.transfer_to
+    marks = _leadership(network, state)
+    wanted = network.assumptions.transfer_to
     for server in network.topology.ids:
         marks |= of_server(server, EXPIRED if state.expired >> server & 1 else NOT_EXPIRED)
         if wanted in (None, server) or server not in network.leaders[state.nodes]:
@@ -139,7 +142,8 @@ def _leadership(network: TimingNetwork, state: QuietState) -> int:
         if mark := next((mark for mark, probe in probes if probe[state.nodes]), 0):
             return mark
         return COMMITS if network.assumptions.transfer_to in (None, committing) else WRONG_LEADER
-    links, leaders = network.topology, network.leaders[state.nodes]
+    links = network.topology
+    leaders = network.leaders[state.nodes]
     for leader in leaders:
         members = network.servers.members(leader, network.states(state.nodes)[leader - 1])
         if members.is_quorum(network.reliable.neighbours(leader)):

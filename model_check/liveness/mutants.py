@@ -171,8 +171,10 @@ class LivenessBugRun:
         asks a server after the last one."""
         if self.failure is None:
             return ()
-        run, checker = self.failure.lasso.run, RuleChecker(features=features_in(self.bug.features))
-        moment, last = self.bug.column().servers.moment, enumerate(run.last, start=1)
+        run = self.failure.lasso.run
+        checker = RuleChecker(features=features_in(self.bug.features))
+        moment = self.bug.column().servers.moment
+        last = enumerate(run.last, start=1)
         asked = (moment(state, Occur(server, ClientRequest("v1"))) for server, state in last)
         found = rule_violations(run.initial, core_steps((*run.moments, *asked)), checker)
         return tuple(dict.fromkeys(each.rule.id for each in found))

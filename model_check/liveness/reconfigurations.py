@@ -24,7 +24,8 @@ def parse_configurations(servers: int, text: str) -> tuple[Members, ...]:
     Raises:
         ValueError: if ``text`` is no such list.
     """
-    found, ids = [], range(1, servers + 1)
+    found = []
+    ids = range(1, servers + 1)
     for part in () if text == FIXED else text.split(","):
         words = part.strip().split("+")
         voters = frozenset(each for each in ids if str(each) in words)

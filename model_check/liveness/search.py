@@ -30,7 +30,8 @@ from model_check.liveness.timing import QuietState, TimingNetwork
 
 LivenessVerdict: TypeAlias = Literal["live", "violated", "inconclusive"]
 
-STARTS, BATCH = 192, 12
+STARTS = 192
+BATCH = 12
 """Cycles are tried from this many states, the nearest first; within a batch, the shortest first."""
 
 
@@ -114,7 +115,9 @@ class _CycleSearch:
     def __init__(
         self, quotient: Quotient, budget: Budget, deadline: Deadline, result: LivenessResult
     ) -> None:
-        self._quotient, self._deadline, self._result = quotient, deadline, result
+        self._quotient = quotient
+        self._deadline = deadline
+        self._result = result
         initial = quotient.representative(quotient.network.initial())
         self._explored = explore_graph(initial, lambda state: edges_from(quotient, state), budget)
         graph = self._explored.graph
@@ -128,7 +131,8 @@ class _CycleSearch:
             result.changes = max(result.changes, *done)
 
     def add_failures(self) -> None:
-        result, graph = self._result, self._explored.graph
+        result = self._result
+        graph = self._explored.graph
         self._deadline.check()
         assumed = fairness_conditions(result.assumptions, result.assumptions.fairness)
         fair = fair_part(graph.only(~graph.having(UNCHANGED)), assumed)

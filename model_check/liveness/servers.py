@@ -128,7 +128,8 @@ class TimedServers(ABC):
             OutsideModel: if the server fails.
         """
         if isinstance(action, Occur):
-            server, event = action.node, action.event
+            server = action.node
+            event = action.event
         else:
             server, event = self.node.arrival(action.message)
         (outcome,) = attempt(self.node, server, state, event)
@@ -142,7 +143,8 @@ class TimedServers(ABC):
 
     def _step(self, key: tuple[int, int]) -> tuple[int, tuple[ServerInput, ...], bool]:
         moment = self.moment(self.states[key[0]], self.actions[key[1]])
-        server, outcome = moment.node, moment.outcome
+        server = moment.node
+        outcome = moment.outcome
         assert server is not None
         assert outcome is not None
         caused = [self.events[server, each] for each in self.prompt_events(moment)]

@@ -38,7 +38,8 @@ class StepBug:
 
     def system(self, *, with_bug: bool) -> RaftSystem:
         """The cluster, with all its rules and the progress properties."""
-        mutant, checker = mutant_named(self.id), self.bounds.checker
+        mutant = mutant_named(self.id)
+        checker = self.bounds.checker
         changes = mutant.substitutions if with_bug else ()
         node = MutantNode(self.bounds, replace(mutant, substitutions=changes))
         steps = StepChecker(self.bounds.servers, checker)
@@ -110,7 +111,8 @@ class StepBugRun:
 
 def run_step_bug(bug: StepBug, budget: Budget = UNLIMITED) -> StepBugRun:
     """Explore the mutant, and the unchanged core."""
-    system, means = bug.system(with_bug=True), Means(symmetry=False)
+    system = bug.system(with_bug=True)
+    means = Means(symmetry=False)
     found = explore_system(system, budget, means)
     run = None if found.violation is None else replayed(system, found)
     of_core = explore_system(bug.system(with_bug=False), budget, replace(means, eager=True))

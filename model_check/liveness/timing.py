@@ -212,7 +212,8 @@ class TimingNetwork:
                 assert_never(kind)
 
     def _tick(self, state: QuietState) -> dict[QuietState, Trail]:
-        events, leaders = self.servers.events, self.leaders[state.nodes]
+        events = self.servers.events
+        leaders = self.leaders[state.nodes]
         aged = state._replace(expired=self._all - sum(1 << leader for leader in leaders))
         heard = self._settle(aged, [events[leader, HeartbeatTimeout()] for leader in leaders])
         return {
@@ -251,7 +252,9 @@ class TimingNetwork:
         self, state: QuietState, queue: list[ServerInput], dead: frozenset[DirectedLink]
     ) -> QuietState:
         """Handle the inputs in ``queue``, and append those that they cause."""
-        nodes, expired, steps = list(state.nodes), state.expired, self.servers.steps
+        nodes = list(state.nodes)
+        expired = state.expired
+        steps = self.servers.steps
         for _, server, action in queue:
             nodes[server - 1], caused, resets = steps[nodes[server - 1], action]
             expired &= ~(resets << server)
@@ -289,7 +292,8 @@ class TimingNetwork:
     ) -> Iterator[tuple[QuietState, list[ServerInput], bool]]:
         """An input is handled, or lost: the next state, the inputs caused, and which it is."""
         sender, server, action = waiting
-        nodes, dead = list(state.nodes), self._dead[state.has_changed]
+        nodes = list(state.nodes)
+        dead = self._dead[state.has_changed]
         nodes[server - 1], caused, resets = self.servers.steps[nodes[server - 1], action]
         after = QuietState(tuple(nodes), state.expired & ~(resets << server), *state[2:])
         yield after, [effect for effect in caused if effect[:2] not in dead], False
@@ -316,7 +320,8 @@ class TimingNetwork:
         return None
 
     def _is_stuck(self, nodes: tuple[int, ...]) -> bool:
-        leader, operator = self.committing[nodes], self.operator
+        leader = self.committing[nodes]
+        operator = self.operator
         if leader is None or not operator.count:
             return False
         before = self.servers.states[nodes[leader - 1]]

@@ -28,7 +28,8 @@ class Variation(NamedTuple):
     """It is checked with each of these."""
 
 
-_LOSS, _LOSSES = Assumptions(max_losses=1), Assumptions(max_losses=2)
+_LOSS = Assumptions(max_losses=1)
+_LOSSES = Assumptions(max_losses=2)
 _IDLE = replace(_LOSS, max_log=0)
 _FULL_WINDOW = Assumptions(servers=2, max_log=1 + WINDOW, max_losses=WINDOW)
 _LATE = Assumptions(max_log=2, dead_before="3")

@@ -41,8 +41,10 @@ class ProofStep:
 
 
 SERVERS = frozenset({1, 2, 3})
-OLD, NEW = Entry(1, "a"), Entry(2, "b")
-FIRST, SECOND = frozenset({1, 2}), frozenset({2, 3})
+OLD = Entry(1, "a")
+NEW = Entry(2, "b")
+FIRST = frozenset({1, 2})
+SECOND = frozenset({2, 3})
 """The majorities that elect the two leaders."""
 
 
@@ -86,7 +88,8 @@ def _candidacy(server: int, term: int) -> list[ProofStep]:
 
 
 def _election(server: int, voter: int, term: int) -> list[ProofStep]:
-    request, vote = _request(server, voter, term), _vote(voter, server, term)
+    request = _request(server, voter, term)
+    vote = _vote(voter, server, term)
     return [
         *_candidacy(server, term),
         ProofStep("send", server, {"sent_message": request}),
@@ -125,7 +128,8 @@ def _snapshot() -> list[ProofStep]:
     snapshot = InstallSnapshot(
         source=2, destination=1, term=2, last_included_index=2, last_included_term=2
     )
-    log, base = _log_of(NEW, length=2), {"new_base": 2, "new_base_term": 2}
+    log = _log_of(NEW, length=2)
+    base = {"new_base": 2, "new_base_term": 2}
     return [
         ProofStep("propose", 2, log),
         ProofStep("send", 2, {"sent_message": request}),

@@ -145,7 +145,8 @@ class ExtendedReplay:
             yield step
 
     def _atomic_step(self, step: ObservedStep, given: dict[str, Any]) -> None:
-        after, quorums = step.after.state, self.domains["Quorum"]
+        after = step.after.state
+        quorums = self.domains["Quorum"]
         given = given | {"effective_index": _effective_within(step)}
         if step.is_restart:
             self._take("forget", given)
@@ -173,14 +174,16 @@ class ExtendedReplay:
             self._take(name, given | constants)
 
     def _check_reads(self, node: NodeId, given: dict[str, Any]) -> None:
-        is_pending, is_confirmed = self.state["read_is_pending"], self.state["read_is_confirmed"]
+        is_pending = self.state["read_is_pending"]
+        is_confirmed = self.state["read_is_confirmed"]
         choices = [{"confirmers": each} for each in reversed(self.domains["Quorum"])]
         for read in self.domains["Int"]:
             if is_pending(node, read) and not is_confirmed(node, read):
                 self._take("check-read", given | {"read": read}, *choices)
 
     def _term_vote_and_role(self, step: ObservedStep, given: dict[str, Any]) -> None:
-        after, node = step.after.state, step.after.id
+        after = step.after.state
+        node = step.after.id
         role = role_number(after)
         if not step.keeps_term:
             self._take(
@@ -200,8 +203,11 @@ class ExtendedReplay:
 
     def _new_log(self, step: ObservedStep) -> dict[str, Any]:
         """The constants of a change of the log, with the entries that it has discarded."""
-        log, node, term = step.after.state.log, step.after.id, step.after.state.current_term
-        own, leaders = self.state["log_entry"], self.state["leader_entry"]
+        log = step.after.state.log
+        node = step.after.id
+        term = step.after.state.current_term
+        own = self.state["log_entry"]
+        leaders = self.state["leader_entry"]
         before = max(step.before.state.log.snapshot_index, self.state["commit_index"](node))
         stays = (
             max(before, self.state["ever_applied"](node)) if step.replaces_log else log.last_index
@@ -225,7 +231,9 @@ class ExtendedReplay:
 
     def _crash(self, left: MonitorState, given: dict[str, Any]) -> None:
         """``left`` is the server as the monitor says that the crash has left it."""
-        node, state, evidence = left.id, left.state, left.evidence
+        node = left.id
+        state = left.state
+        evidence = left.evidence
         if left.disk is None or (state.persistent == self._writes[node][0] == self._memory[node]):
             self._store(state.persistent, given)
             return
@@ -244,7 +252,8 @@ class ExtendedReplay:
 
     def _make_durable(self, step: ObservedStep, given: dict[str, Any]) -> None:
         """Bring the disk of the proof to the durable state after a step or a part of one."""
-        server, disk = step.after, step.after.disk
+        server = step.after
+        disk = step.after.disk
         self._memory[server.id] = server.state.persistent
         is_done = disk is None or not disk.writes
         self._store(server.state.persistent if is_done else server.durable, given)
@@ -270,7 +279,8 @@ class ExtendedReplay:
         writes.append(stored)
 
     def _after_outputs(self, step: ObservedStep, given: dict[str, Any]) -> None:
-        server, disk = step.after, step.after.disk
+        server = step.after
+        disk = step.after.disk
         for write in disk.writes if disk and self.completes_writes else ():
             if write.persistent not in self._writes[server.id]:
                 self._submit(write.persistent, given)

@@ -39,7 +39,8 @@ class ObservedCluster:
         self, members: Members, asynchronous: Iterable[NodeId], *, on_apply: bool = False
     ) -> None:
         """The ``asynchronous`` servers have such a disk."""
-        ids, slow = members.servers, frozenset(asynchronous)
+        ids = members.servers
+        slow = frozenset(asynchronous)
         config = Config(
             id=min(ids),
             servers=ids,
@@ -62,14 +63,16 @@ class ObservedCluster:
 
     def happen(self, node: NodeId, event: ServerEvent) -> None:
         """Let the core of a server handle an event, or its disk complete a write."""
-        state, disk = self.servers[node].state, self.servers[node].disk
+        state = self.servers[node].state
+        disk = self.servers[node].disk
         if isinstance(event, WriteCompleted):
             assert disk is not None
             disk, left = complete(disk)
             self.record(node, event, state, (), disk, left)
             return
         if isinstance(event, Restart) and disk is not None:
-            state, disk = replace(state, persistent=disk.durable), AsyncDisk(disk.durable)
+            state = replace(state, persistent=disk.durable)
+            disk = AsyncDisk(disk.durable)
         done = raft_ref.step(self._configs[node], state, event)
         left = tuple(each.message for each in done.outputs if isinstance(each, Send))
         if disk is not None:
@@ -124,7 +127,9 @@ def sample_run(*, on_apply: bool = False) -> list[ObservedStep]:
     the snapshot, and loses it in a crash. S2 answers a read, and enters a joint configuration. S1
     loses a term in a crash. S2 gives up a read when S1 stands again, which a restart ends.
     """
-    one, two, three = frozenset({1, 2}), frozenset({2, 3}), frozenset({3})
+    one = frozenset({1, 2})
+    two = frozenset({2, 3})
+    three = frozenset({3})
     cluster = ObservedCluster(Members.all_voting((1, 2, 3)), (1, 2, 3), on_apply=on_apply)
     cluster.lead(1, ElectionTimeout(), 2)
     cluster.happen(1, ClientRequest("a"))

@@ -48,7 +48,8 @@ def prove_or_explain(
 ) -> tuple[ProofResult, ProofFailure | None]:
     """The results for all obligations, and the reason if one fails. A counterexample or a real run
     ends the proof, since no solver could then complete it."""
-    start, run = monotonic(), _stored_run(theories[0].without, properties)
+    start = monotonic()
+    run = _stored_run(theories[0].without, properties)
     owned = {it.name: (theory, it) for theory in theories for it in theory.obligations(properties)}
     obligations = [each for _, each in owned.values()]
 
@@ -60,7 +61,8 @@ def prove_or_explain(
     suspects = [each.name for each in obligations if finite_models.has_lost_hypothesis(each)]
     suspects.sort(key=lambda name: owned[name][1].kind == "decomposition")
     if suspects and ((failure := explained(suspects)).example or run or deadline.ended):
-        asked, is_shown = ProofQuestion.of(failure.obligation), bool(failure.example or run)
+        asked = ProofQuestion.of(failure.obligation)
+        is_shown = bool(failure.example or run)
         tried = {
             (asked.name, it): discharge(asked, it, seed, CROSS_CHECK) for it in solvers if is_shown
         }

@@ -78,7 +78,8 @@ def made_small(found: CounterexampleToInduction, theory: AnyTheory) -> Counterex
 
     It may break another part of the same invariant, and use the number 2 although 1 suffices: that
     avoids oddities which the invariants allow, such as an entry of term 0."""
-    own, goal = found.obligation, found.obligation.goal
+    own = found.obligation
+    goal = found.obligation.goal
     if own.kind == "consecution":
         claim = own.kind, own.action, own.about
         goal = And(
@@ -97,7 +98,8 @@ def made_small(found: CounterexampleToInduction, theory: AnyTheory) -> Counterex
 
 def _wishes(obligation: Obligation, domains: FiniteDomains) -> Iterator[Expr]:
     """Formulas that make a counterexample easy to read, the most important first."""
-    nodes, of_step = domains.values("Node"), is_of_step(obligation)
+    nodes = domains.values("Node")
+    of_step = is_of_step(obligation)
     servers = [ANY_STEP.before, ANY_STEP.after] if of_step else [*map(PRE.server, nodes)]
     event, acting = (ANY_STEP.event, ANY_STEP.server) if of_step else (EVENT, SERVER)
     yield from (entry_term(each) > 0 for each in domains.values("Entry"))
@@ -139,7 +141,8 @@ def find_counterexample(
 
     An invariant that is not preserved says more than a lemma that does not follow. So if a lemma of
     an action is refuted, the invariants that need it are tried without it."""
-    deadline, induction = monotonic() + seconds, theory.induction()
+    deadline = monotonic() + seconds
+    induction = theory.induction()
 
     def first(
         tries: Iterable[tuple[FiniteDomains, Obligation]],

@@ -177,7 +177,8 @@ def prove(
     Raises:
         KeyboardInterrupt: if it comes before any solver is asked.
     """
-    start, deadline = monotonic(), deadline or Deadline()
+    start = monotonic()
+    deadline = deadline or Deadline()
     questions = []
     # Later, the deadline is polled: a signal while the workers shut down would lose the results.
     with enforced(deadline), deadline.phase("writing the obligations"):

@@ -53,7 +53,8 @@ class Z3Model:
     uninterpreted sort. Such a value is given by its number."""
 
     def __init__(self, solver: Any) -> None:
-        self._solver, self._kept = solver, list[Any]()
+        self._solver = solver
+        self._kept = list[Any]()
         self._adopt()
 
     def _adopt(self) -> None:
@@ -78,7 +79,8 @@ class Z3Model:
         sorts = (symbol.domain(place).name() for place in range(len(arguments)))
         pairs = zip(sorts, arguments, strict=True)
         given = (it if sort == "Int" else self._symbols[f"{sort}_{it}"]() for sort, it in pairs)
-        found, sort = self._model.eval(symbol(*given), model_completion=True), symbol.range().name()
+        found = self._model.eval(symbol(*given), model_completion=True)
+        sort = symbol.range().name()
         if sort in ("Bool", "Int"):
             return str(found) == "True" if sort == "Bool" else int(found.as_long())
         named = takewhile(self._symbols.__contains__, (f"{sort}_{each}" for each in count(1)))
@@ -120,7 +122,8 @@ class SolverSession:
         self._ask = _z3_commands() if solver == "z3" else _cvc5_commands()
         self._check = "(check-sat-using smt)" if solver == "z3" else "(check-sat)"
         limit = attempt.milliseconds * UNITS_PER_MILLISECOND[solver]
-        patience, seed = attempt.milliseconds * PATIENCE, attempt.seed
+        patience = attempt.milliseconds * PATIENCE
+        seed = attempt.seed
         options: dict[str, object] = {"rlimit-per": limit, "tlimit-per": patience, "seed": seed}
         if solver == "z3":  # its older solver for arithmetic is the faster one here
             options = {"rlimit": limit, "timeout": patience, "random-seed": seed}

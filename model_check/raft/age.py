@@ -46,6 +46,7 @@ def aged(state: NodeState, age: ClusterAge | None) -> NodeState:
 
 def age_of(initial: Sequence[NodeState]) -> ClusterAge | None:
     """The age of a cluster with these initial states; None unless it is `OLD`."""
-    term, log = initial[0].current_term, initial[0].log
+    term = initial[0].current_term
+    log = initial[0].log
     index = log.snapshot_index if log.snapshot_term == term else 0
     return ClusterAge(term=term, index=index) if term and max(term, index) >= OLD else None

@@ -33,7 +33,8 @@ class CheckResult:
     @property
     def vacuous(self) -> dict[str, tuple[str, ...]]:
         """See `vacuous`; with the rules of features, if these were checked."""
-        setup, found = self.setup, self.exploration
+        setup = self.setup
+        found = self.exploration
         rules = setup.bounds.checker.rules if setup.rules and found.violation is None else ()
         needs = {
             rule.id: (rule.exercised_by,)

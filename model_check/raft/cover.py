@@ -119,7 +119,8 @@ class _Core:
 
     def covered_by(self, run: Iterable[RaftAction]) -> set[str]:
         """The names of the steps that ``run`` takes."""
-        state, names = self.system.initial(), set()
+        state = self.system.initial()
+        names = set()
         for action in run:
             names.add(self.names[self._taken(state, action)])
             taken = self.system.take(state, action)

@@ -143,7 +143,8 @@ class CustomEvent:
 
     def simpler(self) -> list[EnvironmentEvent]:
         """Return the replacements that shortening tries: the standard event, then lower numbers."""
-        found, kind = [self.like] if self.like else [], self.declaration
+        found = [self.like] if self.like else []
+        kind = self.declaration
         if kind and kind.argument == "number" and (number := self.argument):
             found += (
                 kind.event(lower, self.like) for lower in sorted({0, number // 2, number - 1})

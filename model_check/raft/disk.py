@@ -84,7 +84,8 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
         server, own = _parts(state)
         if isinstance(event, WriteCompleted):
             with self._node.in_force():
-                earlier, (own, leaving) = own.writes[1:], disk.complete(own)
+                earlier = own.writes[1:]
+                (own, leaving) = disk.complete(own)
                 own = self._ordered(own, earlier)
                 if taken := self._node.after_write(node, server, own.durable):
                     written = filter(None, [self._written(own, taken[0])])
@@ -95,7 +96,8 @@ class DiskNode(Node[NodeState, ServerEvent, Output, Message]):
             return (Outcome(with_disk(server, own), messages=leaving),)
         if isinstance(event, Restart):
             # The core restarts with this alone. A mutant may also keep volatile state.
-            server, own = replace(server, persistent=own.durable), AsyncDisk(own.durable)
+            server = replace(server, persistent=own.durable)
+            own = AsyncDisk(own.durable)
         outcomes = self._node.outcomes(node, server, event)
         with self._node.in_force():
             return tuple(filter(None, [self._written(own, outcome) for outcome in outcomes]))

@@ -15,7 +15,8 @@ from spec.monitor.run import rule_violations
 
 def is_cleared(finding: CheckResult, profile: Profile) -> bool:
     """Whether ``profile`` tolerates the counterexample, as to the rule that it violates."""
-    run, checker = finding.counterexample, finding.setup.bounds.checker
+    run = finding.counterexample
+    checker = finding.setup.bounds.checker
     if run is None or run.violation is None or not profile.covers(checker.features):
         return False
     rules = rules_behind(run.violation.property, profile)
@@ -31,7 +32,8 @@ def check_with_fallbacks(
     choice = FallbackChoice(profile_named(setup.profile), fallbacks)
     setup = replace(setup, has_fallbacks=bool(fallbacks))
     while True:
-        profile, result = choice.profile, check(setup)
+        profile = choice.profile
+        result = check(setup)
         if setup.rules and (violation := result.exploration.violation):
             choice.clears(ViolatingRun(violation.property, partial(is_cleared, result)))
         if choice.profile == profile:

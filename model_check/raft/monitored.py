@@ -214,16 +214,19 @@ class StepChecker:
 
     def verdict(self, rule: Rule, step: MonitoredStep) -> Mismatch | NotDecidable | None:
         """How a step breaks ``rule``."""
-        steps, checker = self.observed(step), self._checker
+        steps = self.observed(step)
+        checker = self._checker
         return checker.check(rule, steps) if checker.is_concerned(rule, self._aspects) else None
 
     def observed(self, step: MonitoredStep) -> tuple[ObservedStep, ...]:
         """The `atomic_steps` of a step. Those of the last one are kept for other rules."""
         if step is not self._step:
-            evidence, server = cast(MonitoredState, step.before).evidence, server_of(step.before)
+            evidence = cast(MonitoredState, step.before).evidence
+            server = server_of(step.before)
             before = MonitorState(step.node, self._members, server, evidence, disk_of(server))
             observed = observe(before, step.event, step.after, step.outputs, disk_of(step.after))
-            self._step, self._steps = step, tuple(atomic_steps(observed))
+            self._step = step
+            self._steps = tuple(atomic_steps(observed))
             self._aspects = aspects_of(self._steps)
         return self._steps
 
@@ -270,5 +273,6 @@ def step_of(moment: Moment[S, E, O, M], event: X) -> Step[S, X, O]:
     assert moment.node is not None
     assert moment.before is not None
     assert moment.outcome is not None
-    state, outputs = moment.outcome.state, moment.outcome.outputs
+    state = moment.outcome.state
+    outputs = moment.outcome.outputs
     return Step(moment.node, moment.before, event, state, outputs)

@@ -103,7 +103,8 @@ class MostGeneralNode(Node[NodeState, ServerEvent, Output, MessageOrForged]):
         return self._server.is_dead_message(self._known(said.destination, state), said)
 
     def simulates(self, state: NodeState, other: NodeState) -> bool:
-        own, less = cast(MonitoredState, state), cast(MonitoredState, other)
+        own = cast(MonitoredState, state)
+        less = cast(MonitoredState, other)
         return own.server == less.server and own.evidence.includes(less.evidence)
 
     def arrival(self, message: MessageOrForged) -> tuple[NodeId, ServerEvent]:

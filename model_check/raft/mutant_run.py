@@ -84,7 +84,8 @@ def run_mutant(
         if without is not None or violation is None or violation.property not in AUXILIARY:
             break
         # Explore again without it: the mutant may also violate a property of Figure 3.
-        first, means = first or result, replace(means, eager=True)
+        first = first or result
+        means = replace(means, eager=True)
         tripped.append(violation.property)
         names.remove(violation.property)
     decided = first if first is not None and result.exploration.verdict == "holds" else result

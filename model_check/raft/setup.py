@@ -129,7 +129,8 @@ class Setup:
         """The `chosen_properties`, and those that no exploration can check. The default choice
         includes these."""
         named = PROPERTY_NAMES if self.properties == WITHOUT_REDIRECTS else self.properties
-        names, of_runs = {*named}, RUN_PROPERTIES
+        names = {*named}
+        of_runs = RUN_PROPERTIES
         if self.key_value:
             # An adapter's setup never names ORDER, for which it usually has rules.
             names |= {ORDER} if ANSWERS in names else set()
@@ -183,7 +184,8 @@ class Setup:
             from model_check.raft.own_core import mutant_named
 
             node = MutantNode(self.bounds, mutant_named(self.mutant))
-        node.any_events, node.age = self.any_events, self.age
+        node.any_events = self.any_events
+        node.age = self.age
         return node
 
     def identity(self) -> dict[str, object]:

@@ -83,7 +83,10 @@ class ServerStateClass(NamedTuple):
 
 def state_class_of(state: NodeState, *, has_reads: bool) -> ServerStateClass:
     """The role and the pending work of a server; ``has_reads`` says whether reads wait at it."""
-    role, log, committed, disk = state.role, state.log, state.commit_index, disk_of(state)
+    role = state.role
+    log = state.log
+    committed = state.commit_index
+    disk = disk_of(state)
     has_change = bool(log.snapshot_members) and log.configuration_index(log.last_index) > committed
     transfers = isinstance(role, Leader) and role.transferee is not None
     writes = disk is not None and bool(disk.writes)
@@ -106,7 +109,8 @@ def situation_of(
     """The situation of ``event`` at a server in ``state``."""
     term = entry = ""
     if isinstance(event, Receive):
-        message, own = event.message, state.persistent.current_term
+        message = event.message
+        own = state.persistent.current_term
         name, entry = _classify_message(message, state)
         term = "same" if message.term == own else "later" if message.term > own else "earlier"
     else:
@@ -125,7 +129,8 @@ _situation = lru_cache(maxsize=1 << 14)(Situation)
 
 def _classify_message(message: Message, state: NodeState) -> tuple[str, str]:
     """The `Situation.event` and `Situation.entry` of a message to a server in ``state``."""
-    name, log = type(message).__name__, state.persistent.log
+    name = type(message).__name__
+    log = state.persistent.log
     if type(message) in _FETCHING:
         return name, _classify_fetching(message, state)
     if isinstance(message, AppendEntries):

@@ -205,7 +205,8 @@ class RaftNode(Node[NodeState, Event, Output, Message]):
         # Looked up anew each time, since a mutant may replace it.
         step = self._own_core or core.step
         transition = step(self._configs[node], state, event)
-        state, outputs = transition.state, transition.outputs
+        state = transition.state
+        outputs = transition.outputs
         log = state.persistent.log
         if len(log.entries) > LONG and (long := indexed(log)) is not log:
             state = state.with_log(long)
@@ -309,5 +310,6 @@ def raft_system(
     node: RaftNode, network: Network[Message, Q], properties: Iterable[Property] = PROPERTIES
 ) -> System[NodeState, Event, Output, Message, Q, Memory]:
     """The servers of ``node``, within its bounds, on ``network``, with ``properties`` to check."""
-    limits, properties = node.bounds.limits, (*properties, *node.bounds.assumptions)
+    limits = node.bounds.limits
+    properties = (*properties, *node.bounds.assumptions)
     return System(node, network, PropertyMonitor(properties, node.bounds.milestones, limits))

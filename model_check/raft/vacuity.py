@@ -46,7 +46,8 @@ def search_adequacy(
 
     If the user has chosen none of the main properties, one of the chosen must have been tested.
     """
-    unjudged, checked = unjudged or {}, {each.name for each in space.chosen_properties}
+    unjudged = unjudged or {}
+    checked = {each.name for each in space.chosen_properties}
     needs = {name: OF_SEARCH[name] for name in OF_SEARCH if name in checked}
     if not needs:
         named = {it.name: it.exercised_by for it in ALL_PROPERTIES if it.name in space.properties}

@@ -50,7 +50,8 @@ class AgeReduction(Generic[MessageT]):
     """
 
     def __init__(self, before_each: Callable[[], None]) -> None:
-        self._before_each, self._steps = before_each, 0
+        self._before_each = before_each
+        self._steps = 0
 
     def in_new_cluster(self, run: Run[MessageT]) -> Run[MessageT] | None:
         """Return ``run`` replayed from term and index 0; None if it began there, or that fails."""
@@ -87,7 +88,8 @@ class AgeReduction(Generic[MessageT]):
         positions. If it ended in a fault-free phase without progress, that phase is run anew."""
         if self._steps > MOST_STEPS or (servers := old.servers.aged(age)) is None:
             return None
-        run, waste = Run(servers, only=old.violated).resume(), servers.waste
+        run = Run(servers, only=old.violated).resume()
+        waste = servers.waste
 
         def take(move: RunMove[MessageT]) -> None:
             self._before_each()
@@ -158,7 +160,8 @@ def _shifted_moves(
     and indexes shift by the difference between the two starts. They do not shift if moves are left
     out (``without``): the higher start then replaces the terms or entries that those moves
     added."""
-    then, now = old.servers.initial[0], run.states[0]
+    then = old.servers.initial[0]
+    now = run.states[0]
     by_index = 0 if without else now.log.last_index - then.log.last_index
     by_term = 0 if without else now.current_term - then.current_term
     sent: dict[int, Sequence[SentMessage[MessageT]]] = {}
@@ -202,7 +205,8 @@ def _deliverable_like(
     wanted: SentMessage[MessageT], run: Run[MessageT], messages: Sequence[SentMessage[MessageT]]
 ) -> list[SentMessage[MessageT]]:
     """The ``messages`` that have the link and the kind of ``wanted``, and can arrive now."""
-    links, kind = run.links, kind_of_message(wanted)
+    links = run.links
+    kind = kind_of_message(wanted)
     return [
         candidate
         for candidate in messages
@@ -221,7 +225,8 @@ def _matching_fields(
     """Count the fields in which two messages of one kind are equal, or differ by a shift."""
     if not (isinstance(new.arrival, Receive) and isinstance(old.arrival, Receive)):
         return 0
-    count, messages = 0, (new.arrival.message, old.arrival.message)
+    count = 0
+    messages = (new.arrival.message, old.arrival.message)
     for field in fields(messages[0]):
         now, then = (getattr(message, field.name) for message in messages)
         if isinstance(now, tuple) and isinstance(then, tuple):

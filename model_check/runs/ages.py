@@ -47,11 +47,9 @@ _NEAR = 32
 def draw_age(chance: Random, most: int = BOUNDARIES[-1]) -> ClusterAge:
     """A random age just below boundaries up to ``most``. In a quarter of the draws, either the term
     or the index is small instead."""
-    term, index, which = (
-        _draw_below_boundary(chance, most),
-        _draw_below_boundary(chance, most),
-        chance.random(),
-    )
+    term = _draw_below_boundary(chance, most)
+    index = _draw_below_boundary(chance, most)
+    which = chance.random()
     return ClusterAge(term=1 if which < 0.15 else term, index=2 if which > 0.9 else index)
 
 

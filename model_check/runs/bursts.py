@@ -82,7 +82,9 @@ def _burst_at(start: int, period: int, items: Sequence[object]) -> Burst:
 
 def units(length: int, bursts: Iterable[Burst]) -> list[Burst]:
     """Divide a run of ``length`` actions into its bursts; each other action is a burst of one."""
-    by_start, found, position = {burst.start: burst for burst in bursts}, [], 0
+    by_start = {burst.start: burst for burst in bursts}
+    found = []
+    position = 0
     while position < length:
         found.append(by_start.get(position) or Burst(position, 1, 1))
         position = found[-1].positions.stop
@@ -115,7 +117,8 @@ def counted_texts(texts: Sequence[str]) -> Iterator[tuple[str, str, int]]:
     """
     start = 0
     while start < len(texts):
-        first, times = texts[start], 1
+        first = texts[start]
+        times = 1
         counter = counter_in(first, texts[min(start + 1, len(texts) - 1)])
         while start + times < len(texts) and texts[start + times] == (
             f"{counter[0]}{counter[1] + times}{counter[2]}" if counter else first

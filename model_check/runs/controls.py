@@ -77,7 +77,8 @@ def _damaged_runs(
 ) -> Iterator[Sequence[MonitoredStep]]:
     """Yield the steps of runs with damage. Each further run has another leader after the erasure,
     since a server may never lead, or only in a later term."""
-    nodes, earlier = range(1, len(servers.initial) + 1), list[Run[Any]]()
+    nodes = range(1, len(servers.initial) + 1)
+    earlier = list[Run[Any]]()
     # Further commands of a run are numbered on from its first, so each run has its own.
     for number, leader in enumerate((*nodes, 1)):
         run = _led_by(servers, leader, f"v{31 + 30 * number}", before_each)
@@ -107,7 +108,8 @@ def _led_by(
     """Return an unchecked run from empty disks in which ``leader`` commits ``command``. If it does
     not win at once, as when new voters are loyal, a healing phase elects any server."""
     run = Run(servers).resume().unchecked()
-    run.steps, limit = [], _MOVES_PER_SERVER * len(run.nodes)
+    run.steps = []
+    limit = _MOVES_PER_SERVER * len(run.nodes)
 
     def take(move: RunMove[Any]) -> None:
         before_each()
@@ -144,7 +146,8 @@ def _stale(step: MonitoredStep) -> MonitoredStep:
 
 def _violations(servers: Servers[Any], steps: Iterable[MonitoredStep]) -> Iterator[str]:
     """Yield the name of each property that ``steps`` violate."""
-    checker, states = PropertyChecker(servers.checks, servers.initial), [*servers.initial]
+    checker = PropertyChecker(servers.checks, servers.initial)
+    states = [*servers.initial]
     for step in steps:
         states[step.node - 1] = step.after
         yield from checker.violated_properties(step, states)

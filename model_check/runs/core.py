@@ -36,7 +36,8 @@ from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 from spec.property_forms import Step
 
-SHARE, STRESSED_SHARE = 0.45, 0.85
+SHARE = 0.45
+STRESSED_SHARE = 0.85
 """The average share of the runs in which an ordinary feature, and a stressed feature, is on."""
 
 
@@ -48,7 +49,8 @@ class _CoreReads(NamedTuple):
     expired: int = 0
 
 
-_NO_ROUNDS, _NO_READS = Reads(), _CoreReads()
+_NO_ROUNDS = Reads()
+_NO_READS = _CoreReads()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -107,7 +109,8 @@ class CoreServers(Servers[Message]):
     takes_any_event = is_white_box = True
 
     def __init__(self, setup: Setup, swarm: Swarm, features: frozenset[str] | None = None) -> None:
-        self._shape, self._swarm = setup, swarm
+        self._shape = setup
+        self._swarm = swarm
         self._features = swarm.required if features is None else features
         bounds = replace(
             bounds_with(setup.bounds, self._features),
@@ -119,7 +122,8 @@ class CoreServers(Servers[Message]):
         if setup.age is not None and not bounds.snapshots:
             setup = replace(setup, age=without_snapshot(setup.age))
         self.setup = replace(setup, bounds=bounds, rules=True, any_events=True, has_fallbacks=True)
-        on, self._count = bounds.features, bounds.servers
+        on = bounds.features
+        self._count = bounds.servers
         checker = replace(
             bounds.checker, profile=profile_named(setup.profile), ignored=setup.ignored
         )
@@ -159,7 +163,9 @@ class CoreServers(Servers[Message]):
     def scaled(self, scale: Scale) -> CoreServers:
         """The same servers with the sizes of ``scale``, and with its features if the swarm has
         them. The size limit of a batch allows four characters for each command."""
-        swarm, shape, batch = self._swarm, self._shape.bounds, scale.batch
+        swarm = self._swarm
+        shape = self._shape.bounds
+        batch = scale.batch
         shape = replace(shape, max_entries=batch, window=scale.window, max_size=4 * batch)
         on = scale.on & swarm.features
         rivals = {name for pair in EXCLUSIVE if not on.isdisjoint(pair) for name in pair}

@@ -50,13 +50,17 @@ def of_server(
 
     ``led_with`` is the log with which the server last stepped down as leader.
     """
-    role, log, term, committed = state.role, state.log, state.current_term, state.commit_index
+    role = state.role
+    log = state.log
+    term = state.current_term
+    committed = state.commit_index
     uncommitted = min(log.last_index - committed, 2)
     yield "tail", uncommitted, log.term_at(committed) == term, log.last_term == term
     yield "log", not log.entries, committed > log.snapshot_index
     if led_with is not None:  # A former leader may wrongly keep state from its time in office.
         yield "has led", unmatched(led_with.last_index, led_with.last_term, log)
-    lease, reads = evidence.lease, evidence.reads
+    lease = evidence.lease
+    reads = evidence.reads
     if isinstance(role, Follower):
         is_bound = lease is not None and lease.promised_term is not None
         yield "contact", role.in_contact, role.leader is None, state.voted_for is None, is_bound
@@ -90,9 +94,11 @@ def of_server(
 def of_backlogs(state: NodeState, unapplied: int) -> Iterator[Hashable]:
     """A detail if an outstanding disk write was overtaken: by other entries, a snapshot or a later
     term. ``unapplied`` is the number of items that wait for the apply thread."""
-    log, disk = state.log, disk_of(state)
+    log = state.log
+    disk = disk_of(state)
     if disk is not None and disk.writes:
-        durable, written = disk.durable, disk.writes[0].persistent.log
+        durable = disk.durable
+        written = disk.writes[0].persistent.log
         is_replaced = unmatched(written.last_index, written.last_term, log)
         has_snapshot = log.snapshot_index > durable.log.snapshot_index
         has_entries = written.last_index > durable.log.last_index
@@ -144,15 +150,19 @@ def of_event(
 def _message_detail(message: Message, state: NodeState, evidence: Evidence) -> Hashable:
     """The detail of a message, relative to its receiver: for example, whether an AppendEntries has
     a higher commit index. None for a kind of message without details."""
-    log, committed = state.persistent.log, state.commit_index
+    log = state.persistent.log
+    committed = state.commit_index
     if isinstance(message, AppendEntries):
-        first, claimed = message.prev_log_index, message.leader_commit
+        first = message.prev_log_index
+        claimed = message.leader_commit
         end = first + len(message.entries)
         is_tail_older = (log.term_at(end + 1) or message.term) < message.term
         commits = claimed > committed, claimed > end
         return "entries", commits, is_tail_older, first == 0, end > first + 1
     if isinstance(message, AppendEntriesReply):
-        reads, number, hint = evidence.reads, message.round, message.hint
+        reads = evidence.reads
+        number = message.round
+        hint = message.hint
         is_open = reads and (reads.confirmed < number <= reads.sent, bool(reads.pending))
         hints = hint and (hint.term is None, hint.index > committed + 1)
         return "reply", number and is_open, hints
@@ -169,8 +179,10 @@ def of_followers(node: NodeId, states: Sequence[NodeState], evidence: Evidence) 
 
     The leader may not know these facts, but they decide how its next messages are handled.
     """
-    leader, acknowledged = states[node - 1], dict(evidence.match_index.pairs)
-    log, committed = leader.log, leader.commit_index
+    leader = states[node - 1]
+    acknowledged = dict(evidence.match_index.pairs)
+    log = leader.log
+    committed = leader.commit_index
     term = log.term_at(committed) or 0
     found: dict[Hashable, None] = {}
     for other, follower in enumerate(states, start=1):

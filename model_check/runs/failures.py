@@ -48,7 +48,8 @@ def is_known(label: str, known: Collection[str]) -> bool:
         return True
     if label in known or not is_failure(label):
         return label in known
-    words, failures = {*label.split()}, [{*other.split()} for other in known if is_failure(other)]
+    words = {*label.split()}
+    failures = [{*other.split()} for other in known if is_failure(other)]
     alike = sum(len(words - other) <= 1 and len(other - words) <= 1 for other in failures)
     return alike >= MOST_KINDS or len(failures) >= MOST_FAILURES
 

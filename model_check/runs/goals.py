@@ -121,7 +121,8 @@ class GoalDriver(Generic[MessageT]):
     def deliver(self, sent: SentMessage[MessageT]) -> None:
         """Deliver a message. On a FIFO link, the messages ahead of it are lost first, or delivered
         if the network loses none."""
-        run, node = self.run, sent.link[1]
+        run = self.run
+        node = sent.link[1]
         while head := run.links.ahead_of(sent):
             self._take(RunMove(node, None, head, is_loss=run.servers.setup.loss))
         if self.can_arrive(sent):
@@ -187,7 +188,8 @@ class GoalDriver(Generic[MessageT]):
     ) -> Iterator[RunMove[MessageT]]:
         """Yield the moves of `exchange`."""
         # `asked` is the position of the last delivery if that went to `other`, and otherwise None.
-        links, asked = ((node, other), (other, node)), None
+        links = ((node, other), (other, node))
+        asked = None
         while True:
             for sent in self.run.links.oldest_first():
                 if (
@@ -270,7 +272,8 @@ class GoalDriver(Generic[MessageT]):
                 return
             for voter in voters:
                 self.make_room(candidate, voter)
-            start, before = self.now, self.state(candidate).current_term
+            start = self.now
+            before = self.state(candidate).current_term
             self.occur(candidate, ElectionTimeout())
             if not has_left(before):
                 self._deliver_old_grants(candidate, PreVoteReply, start, before + 1)

@@ -11,6 +11,7 @@ CLIENT_WAIT = "raft.client_wait"
 LARGE_COMMAND = "raft.large_command"
 COMMANDS = {LARGE_COMMAND: "large commands", "raft.compare_and_set": "compare-and-set"}
 """The events that are like a command, each with the name of its scene."""
-DIRECTORY_ORDER, SHORT_READS = "raft.directory_order", "raft.short_reads"
+DIRECTORY_ORDER = "raft.directory_order"
+SHORT_READS = "raft.short_reads"
 SEND_BUFFER = "raft.send_buffer"
 """These three are the options of the settings for what Linux leaves open."""

@@ -42,7 +42,8 @@ class RunLinks(Generic[MessageT]):
     """
 
     def __init__(self, network: NetworkName, capacity: int) -> None:
-        self._network, self._capacity = network, capacity
+        self._network = network
+        self._capacity = capacity
         self.pending: list[SentMessage[MessageT]] = []
         """The messages in flight, the oldest first."""
         self.delayed: list[SentMessage[MessageT]] = []
@@ -66,9 +67,12 @@ class RunLinks(Generic[MessageT]):
     def copy(self) -> RunLinks[MessageT]:
         """The same messages, for another continuation of the run."""
         other = shallow_copy(self)
-        other.pending, other._pending_ranks = [*self.pending], self._pending_ranks.copy()
-        other.delayed, other._delayed_ranks = [*self.delayed], self._delayed_ranks.copy()
-        other.delivered, other.overflows = [*self.delivered], [*self.overflows]
+        other.pending = [*self.pending]
+        other._pending_ranks = self._pending_ranks.copy()
+        other.delayed = [*self.delayed]
+        other._delayed_ranks = self._delayed_ranks.copy()
+        other.delivered = [*self.delivered]
+        other.overflows = [*self.overflows]
         other._queues = {link: [*queue] for link, queue in self._queues.items()}
         other._contents = self._contents.copy()
         return other
@@ -94,7 +98,8 @@ class RunLinks(Generic[MessageT]):
     def oldest_first(self, after: int = 0) -> Iterator[SentMessage[MessageT]]:
         """Yield each pending message with a rank above ``after``, oldest first. The caller may send
         and remove messages meanwhile; new messages are yielded too."""
-        pending, rank_of = self.pending, self._pending_ranks.__getitem__
+        pending = self.pending
+        rank_of = self._pending_ranks.__getitem__
         while (position := bisect_right(pending, after, key=rank_of)) < len(pending):
             after = rank_of(pending[position])
             yield pending[position]

@@ -97,7 +97,8 @@ class MoveRemoval(Generic[MessageT]):
     """
 
     def __init__(self, before_each: Callable[[], None], *, trusts_fingerprints: bool) -> None:
-        self._before_each, self._trusts_fingerprints = before_each, trusts_fingerprints
+        self._before_each = before_each
+        self._trusts_fingerprints = trusts_fingerprints
         self.steps = 0
         """The steps of all attempts."""
         self._last: _ReplayRecord[MessageT] = _ReplayRecord()
@@ -169,7 +170,10 @@ class MoveRemoval(Generic[MessageT]):
         For example, the last move delivers S1's RequestVote to S2, and ``nodes`` is empty. S1's
         timeout is relevant, but the delivery of its other request to S3 is not.
         """
-        found, origins, links, observed = set(), set(), set(), {*nodes}
+        found = set()
+        origins = set()
+        links = set()
+        observed = {*nodes}
         states = self._last.states
         for position, (node, _, received, _) in reversed([*enumerate(moves_before_healing(run))]):
             if not (
@@ -206,13 +210,15 @@ class MoveRemoval(Generic[MessageT]):
             min([*without, len(self._last.states) - 1]) if without and self._last.states else 0
         )
         record = self._last.up_to(first_change)
-        shared, moves = len(record.states), moves_before_healing(old)
+        shared = len(record.states)
+        moves = moves_before_healing(old)
         run = (
             self._last.checkpoints[shared] if shared else Run(servers, only=old.violated)
         ).resume()
         if is_literal and not without:
             run.prefetch(move.action for move in moves[:-1])
-        sent, missed = dict(enumerate(record.sent)), 0
+        sent = dict(enumerate(record.sent))
+        missed = 0
         max_length = len(moves) - 1 if without else len(moves)
         long_burst_starts = {
             burst.start for burst in self.bursts(old) if len(burst.positions) > LONG_BURST
@@ -258,7 +264,8 @@ class MoveRemoval(Generic[MessageT]):
     def _has_other_role(self, run: Run[MessageT], node: NodeId, position: int) -> bool:
         """Whether ``node`` has another role in ``run`` than at ``position`` in the run that was
         returned last."""
-        before, role = self._last.states[position : position + 1], run.states[node - 1].role
+        before = self._last.states[position : position + 1]
+        role = run.states[node - 1].role
         return any(type(states[node - 1].role) is not type(role) for states in before)
 
     def _accept_if_same_violation(
@@ -267,7 +274,8 @@ class MoveRemoval(Generic[MessageT]):
         """Record and return ``run`` if it has the violation of ``old``, and is not accepted."""
         if not run.can_replace(old):
             return None
-        self._last, self._failed = record, set()
+        self._last = record
+        self._failed = set()
         return run
 
 
@@ -326,7 +334,8 @@ def _closest_delivery(
     message that is still in flight, and then the newest. A ``replayable`` network can also deliver
     a message again.
     """
-    wanted, links = move.sent_message, run.links
+    wanted = move.sent_message
+    links = run.links
     assert wanted is not None
 
     def among(messages: Iterable[SentMessage[MessageT]]) -> list[SentMessage[MessageT]]:

@@ -42,7 +42,8 @@ def only_repeats(run: Run[MessageT], waiting: Iterable[SentMessage[MessageT]]) -
     if not run.moves or poll_in(run.moves[-1].sent_message) is None:  # the usual case, made fast
         return False
     polls = (None if move.is_loss else poll_in(move.sent_message) for move in reversed(run.moves))
-    seen, repeated = set[Message | None](), set[Message | None]()
+    seen = set[Message | None]()
+    repeated = set[Message | None]()
     for poll in reversed([*takewhile(bool, polls)]):
         if poll in seen:
             repeated.add(poll)
@@ -74,7 +75,8 @@ def overdue_timeout(
     if not leaders:
         return None
     leader = max(leaders, key=lambda node: states[node].current_term)
-    own, fired = states.pop(leader), _recent_timeouts(run)
+    own = states.pop(leader)
+    fired = _recent_timeouts(run)
     for node, state in states.items():
         if (node, leader) in cut or (leader, node) in cut:
             continue

@@ -39,7 +39,8 @@ def rarest(
     found = None
     for move in moves:
         if below and (seen := frequency(move)) < below:
-            found, below = move, seen
+            found = move
+            below = seen
     return found
 
 

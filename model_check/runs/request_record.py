@@ -64,7 +64,8 @@ class RequestRecord(Generic[MessageT]):
         """The same record, for another continuation of the run."""
         other = shallow_copy(self)
         other.unanswered = {*self.unanswered}
-        other.snapshots, other.read_terms = {**self.snapshots}, {**self.read_terms}
+        other.snapshots = {**self.snapshots}
+        other.read_terms = {**self.read_terms}
         return other
 
     def note_step(self, step: MonitoredStep, servers: Servers[MessageT]) -> None:
@@ -122,7 +123,8 @@ class RequestRecord(Generic[MessageT]):
 
     def note_sent(self, sent: SentMessage[MessageT]) -> None:
         """Record a message's `direction`, and a possible snapshot, even if its link is full."""
-        link, arrival = sent.link, sent.arrival
+        link = sent.link
+        arrival = sent.arrival
         if not self.direction.pushes:
             self.direction = self.direction.after_message(link, arrival)
         if isinstance(arrival, Receive):

@@ -56,7 +56,8 @@ from spec.observation.changed import shallow_copy
 from spec.properties import PROPERTY_NAMES, RaftStep
 from spec.rules import RULES_BY_ID
 
-_CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
+_CLOCKS = BoundedClockDrift()
+_IDS = UniqueIds()
 """The assumptions that limit which events may occur: a lease expires before the timers of the
 followers that granted it, and (if the servers require it) a removed server is never added again."""
 
@@ -254,18 +255,22 @@ class Run(Generic[MessageT]):
     def unchecked(self) -> Run[MessageT]:
         """A `copy` without observers, whose steps are not checked, but see `checks_answers`."""
         other = self.copy()
-        other.is_checked, other.violated, other._observers = False, None, {}
+        other.is_checked = False
+        other.violated = None
+        other._observers = {}
         return other
 
     def copy(self) -> Run[MessageT]:
         """The run as it is now. Call `resume` before it takes a step."""
         other = shallow_copy(self)
-        other.states, other.moves = [*self.states], [*self.moves]
+        other.states = [*self.states]
+        other.moves = [*self.moves]
         other._connect(self.links.copy())
         other.checker = self.checker.copy()
         other._observers = {kind: observer.copy() for kind, observer in self._observers.items()}
         other.steps = None if self.steps is None else [*self.steps]
-        other.requests, other._losable = self.requests.copy(), {**self._losable}
+        other.requests = self.requests.copy()
+        other._losable = {**self._losable}
         return other
 
     def resume(self) -> Run[MessageT]:
@@ -417,7 +422,8 @@ class Run(Generic[MessageT]):
         if base := self.checker.baseline_monitor.base:
             base.follow(self)
         if stepped.failure is not None:
-            self.violated, self.failure = TOTALITY, stepped.failure
+            self.violated = TOTALITY
+            self.failure = stepped.failure
             return None
         if step.after is not step.before:
             self.states[step.node - 1] = step.after
@@ -461,7 +467,8 @@ class Run(Generic[MessageT]):
 
     def _track(self, message: MessageT) -> SentMessage[MessageT]:
         """Wrap an outgoing message with its link and origin, and note it in `requests`."""
-        link, arrival = (message.source, message.destination), self.servers.arrival(message)
+        link = (message.source, message.destination)
+        arrival = self.servers.arrival(message)
         sent = SentMessage(message, arrival, link, len(self.moves) - 1)
         self.requests.note_sent(sent)
         return sent

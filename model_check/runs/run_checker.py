@@ -42,7 +42,8 @@ class RunChecker:
     def copy(self) -> RunChecker:
         """An independent checker in the same state, for another continuation of the run."""
         other = shallow_copy(self)
-        other._memories, other.rules = {**self._memories}, self.rules.copy()
+        other._memories = {**self._memories}
+        other.rules = self.rules.copy()
         other.baseline_monitor = self.baseline_monitor.copy()
         return other
 
@@ -94,7 +95,8 @@ class RunChecker:
     def violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
         """The names of all properties that ``step`` violates, for a run that continues after a
         violation. These properties are not checked again."""
-        changes, names = changes_in(cast("RaftStep", step)), []
+        changes = changes_in(cast("RaftStep", step))
+        names = []
         while changes:
             memories = {**self._memories}
             if (name := self._violated_property(step, changes, states)) is None:

@@ -44,7 +44,8 @@ class SettingsReduction(Generic[MessageT]):
         self._trusts_fingerprints = trusts_fingerprints
         self.run: Run[MessageT] = run
         """The run with the simplest settings so far."""
-        self._before_each, self._steps = before_each, 0
+        self._before_each = before_each
+        self._steps = 0
         self._tried: set[tuple[SettingValue, ...]] = set()
         self._states: list[NodeState] = []
         """The state of the acting server after each move of `run`, once an attempt needs it."""
@@ -78,7 +79,8 @@ class SettingsReduction(Generic[MessageT]):
 
     def _try(self, *changes: SettingValue) -> bool:
         """Replay the run with these ``changes``, and return whether they were kept."""
-        old, changed = self.run.servers, {setting.option: setting for setting in changes}
+        old = self.run.servers
+        changed = {setting.option: setting for setting in changes}
         wanted = tuple(changed.get(setting.option, setting) for setting in old.settings)
         if wanted == old.settings or wanted in self._tried or self._steps > MOST_STEPS:
             return False
@@ -92,7 +94,8 @@ class SettingsReduction(Generic[MessageT]):
             if len(extended.moves) != len(run.moves) or extended.states != run.states:
                 found = self._if_same_violation(extended)
         if found is not None:
-            self.run, self._states = found, states
+            self.run = found
+            self._states = states
         return found is not None
 
     def _replayed(
@@ -103,7 +106,8 @@ class SettingsReduction(Generic[MessageT]):
         old = self.run
         if adds_moves and not self._states:
             self._states = [*self._states_after_moves()]
-        run, waste = Run(servers, only=old.violated).resume(), servers.waste
+        run = Run(servers, only=old.violated).resume()
+        waste = servers.waste
         states = []
 
         def take(move: RunMove[MessageT]) -> None:

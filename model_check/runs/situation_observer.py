@@ -46,8 +46,10 @@ class SituationObserver(RunObserver):
     def copy(self) -> SituationObserver:
         """An observer that knows the same."""
         other = shallow_copy(self)
-        other.state_classes, other._follower_details = [*self.state_classes], {}
-        other._led_with, other._details = {**self._led_with}, {**self._details}
+        other.state_classes = [*self.state_classes]
+        other._follower_details = {}
+        other._led_with = {**self._led_with}
+        other._details = {**self._details}
         other._deliveries = [*self._deliveries]
         return other
 
@@ -83,7 +85,8 @@ class SituationObserver(RunObserver):
 
     def of_event(self, run: Run[Any], node: NodeId, event: ObservedEvent) -> Detailed:
         """The situation and details of ``event`` at a server."""
-        state, evidence = run.states[node - 1], run.checker.rules.evidence(node)
+        state = run.states[node - 1]
+        evidence = run.checker.rules.evidence(node)
         if node not in self._details:
             server_details = [*details.of_server(node, state, evidence, self._led_with.get(node))]
             if (age := run.servers.setup.age) is not None:

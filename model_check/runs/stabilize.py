@@ -71,7 +71,8 @@ def take_moves(
 
     ``take`` stands in for `Run.take`, for a caller that counts, records or checks the moves.
     """
-    remaining, take = iter(moves), take or run.take
+    remaining = iter(moves)
+    take = take or run.take
     while run.violated is None:
         if until():
             return Stabilized.REACHED
@@ -131,7 +132,8 @@ def deliveries(
     A message that ``only`` rejects is passed over for good; on a link that keeps the order, it
     holds up those behind it. Fetches and answers that only repeat themselves stay in flight.
     """
-    links, present = run.links, frozenset(among)
+    links = run.links
+    present = frozenset(among)
 
     def is_wanted(sent: SentMessage[MessageT]) -> bool:
         return present.issuperset(sent.link) and only(sent)

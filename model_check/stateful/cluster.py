@@ -39,7 +39,8 @@ from spec.properties import RaftStep
 
 __tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
 
-MOST_HOPS, MOST_MOVES = 24, 10_000
+MOST_HOPS = 24
+MOST_MOVES = 10_000
 """An exchange ends at these limits, even if the servers still answer each other."""
 
 
@@ -69,7 +70,8 @@ class CheckedCluster:
         self._started = [source.servers(source.profile)]
         self._steps: list[RaftStep] = []
         self.run = run = Run(self._started[0])
-        self.servers, self.events = run.nodes, run.servers.events
+        self.servers = run.nodes
+        self.events = run.servers.events
         self.keeps_order = run.network == "fifo"
         self.unobserved = run.servers.checks.checker.unobserved
         self._features = run.servers.checks.checker.features
@@ -119,7 +121,8 @@ class CheckedCluster:
 
     def listed_events(self, server: NodeId) -> list[EnvironmentEvent]:
         """The adapter's own events that are due or offered at a server."""
-        servers, state = self.run.servers, self.run.states[server - 1]
+        servers = self.run.servers
+        state = self.run.states[server - 1]
         offered = (kind.event(it) for kind, it in servers.offered(state) if not kind.needs_field)
         return [*servers.due(state), *offered]
 
@@ -169,7 +172,8 @@ class CheckedCluster:
         for server in self.servers:
             if server not in absent and server != candidate:
                 self.occur(server, ContactLost())
-        since, has_led = self.now, self.may_lead(candidate)
+        since = self.now
+        has_led = self.may_lead(candidate)
         self.occur(candidate, ElectionTimeout())
         self.exchange(absent, since=since, until=lambda: self.may_lead(candidate) and not has_led)
         if absent and not self.may_lead(candidate):  # it may wait for all replies
@@ -228,13 +232,16 @@ class CheckedCluster:
             self._source.explain(failed)
             raise
         # A series of moves may still use this run object and its messages, so update it in place.
-        run.servers, run.checker, run.violated = again.servers, again.checker, None
+        run.servers = again.servers
+        run.checker = again.checker
+        run.violated = None
         run.states[:] = again.states
 
     def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:
         """Return ``run`` under the deviations that make it legal, or else the run to report."""
         while (name := run.violated) is not None:
-            profile, tried = self._choice.profile, {self._choice.profile: run}
+            profile = self._choice.profile
+            tried = {self._choice.profile: run}
             self._choice.clears(ViolatingRun(name, partial(self._is_cleared, name, tried)))
             if self._choice.profile == profile:
                 # Shortening must not turn the fault into a harmless one.

@@ -60,7 +60,9 @@ def replay_advice(setup: AdapterSetup, run: AdapterReplay) -> Iterator[str]:
 
 
 def _lines(run: Run[Any], replay: AnyReplay) -> Iterator[str]:
-    violation, setup, count = replay.violation, run.servers.setup, len(replay.moments)
+    violation = replay.violation
+    setup = run.servers.setup
+    count = len(replay.moments)
     assert violation is not None
     yield f"violated: {violation_title(violation, count)}: {violation_details(violation)}"
     if rule := RULES_BY_ID.get(violation.property):
@@ -73,7 +75,8 @@ def _lines(run: Run[Any], replay: AnyReplay) -> Iterator[str]:
     moments: Sequence[AnyMoment] = replay.moments
     for number, moment in enumerate(moments, start=1):
         yield f"{number:3}. {describe_action(moment.action)}"
-        before, outcome = moment.before, moment.outcome
+        before = moment.before
+        outcome = moment.outcome
         if before is not None and outcome and (changed := changes(before, outcome.state)):
             yield f"       {'; '.join(changed)}"
         yield from (f"       note: {note}" for note in (outcome.notes if outcome else ()))

@@ -115,7 +115,8 @@ def _features(
     features: Iterable[str], optional: Iterable[str]
 ) -> tuple[frozenset[str], tuple[str, ...]]:
     known = (*FEATURES, ASYNC_DISK)
-    required, drawn = _names("features", features, known), _names("optional", optional, known)
+    required = _names("features", features, known)
+    drawn = _names("optional", optional, known)
     for pair in EXCLUSIVE:
         if (required | drawn).issuperset(pair) and required.intersection(pair):
             raise ValueError(

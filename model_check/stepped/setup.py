@@ -161,7 +161,8 @@ def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
 
 def schedule_of(setup: AdapterSetup, run: AdapterReplay) -> Schedule:
     """``run`` as a schedule to replay."""
-    space, violation = setup.space, run.violation
+    space = setup.space
+    violation = run.violation
     stall = violation if isinstance(violation, Stall) else None
     return Schedule(
         servers=len(run.initial),

@@ -102,7 +102,8 @@ class AsyncioAdapter(Declarations):
         return self._run(client_events.take_snapshot)
 
     def deliver(self, source: int, payload: str) -> list[Json]:
-        history, process = self._history, self._process
+        history = self._history
+        process = self._process
         is_idle = (
             process.state.role == "follower"
             and not self._due()
@@ -147,11 +148,7 @@ class AsyncioAdapter(Declarations):
         if name == CALL_TIMEOUT["name"]:
             return self._timeout(timers.call_timeout, argument)
         if name in (PREEMPT["name"], PREEMPT_APPLY["name"]):
-            preemption = self._process.threads.preemption
-            preemption.arm(argument) if name == PREEMPT["name"] else preemption.arm_for_applier()
-            self._record(name, argument)
-            self._history = None
-            return self._show(is_next=False)
+            return self._preempt(name, argument)
         if name in (EXECUTOR_DONE["name"], THREAD_RESUMES["name"]):
             return self._finish_job(finish_job, name, argument)
         if name == SHORT_WAIT["name"]:
@@ -168,7 +165,8 @@ class AsyncioAdapter(Declarations):
         return self._show(is_next=True)
 
     def _offered_event(self, name: str, number: int, command: str) -> list[Json]:
-        process, self._history = self._process, None
+        process = self._process
+        self._history = None
         self._record(name, number)
         if wait := {LONG_WAIT: timers.long_wait, CLIENT_WAIT: client_events.client_wait}.get(name):
             return self._timeout(wait)
@@ -179,16 +177,19 @@ class AsyncioAdapter(Declarations):
             return self.propose(command, expected=self._clients.expected_by(command))
         if name == LARGE_COMMAND:
             size = LARGE_SIZES[number % len(LARGE_SIZES)]
-            messages, note = self.propose(command, size), f"{command} has {size:,} bytes"
+            messages = self.propose(command, size)
+            note = f"{command} has {size:,} bytes"
         else:
             step = CLOCK_STEPS[number % len(CLOCK_STEPS)]
             process.loop.wall_clock.step(step, process.loop.now)
-            messages, note = self._show(is_next=False), f"the wall clock steps by {step:+} s"
+            messages = self._show(is_next=False)
+            note = f"the wall clock steps by {step:+} s"
         self._step.notes = [note, *self._step.notes]
         return messages
 
     def _disk_event(self, name: str, number: int) -> list[Json]:
-        self._history, state = None, self._process.state
+        self._history = None
+        state = self._process.state
         if name == POWER_LOSS["name"]:
             return self.restart(kept=0, power=PowerLoss(min(number, max(PowerLoss))))
         if (faults := self._machine.faults) and faults.takes(name, number):
@@ -205,6 +206,16 @@ class AsyncioAdapter(Declarations):
                 return self.restart(damaged=damage.bad_record(state, number))
             case _:
                 return self.restart()
+
+    def _preempt(self, name: str, argument: int) -> list[Json]:
+        preemption = self._process.threads.preemption
+        if name == PREEMPT["name"]:
+            preemption.arm(argument)
+        else:
+            preemption.arm_for_applier()
+        self._record(name, argument)
+        self._history = None
+        return self._show(is_next=False)
 
     def _finish_job(self, event: Callable[..., None], name: str, position: int) -> list[Json]:
         self._stored = self._promised = None
@@ -249,9 +260,11 @@ class AsyncioAdapter(Declarations):
         process = self._process
         if process.has_stopped:
             return self._show(is_next=False)
-        is_next, callbacks = not process.steps.finished, process.loop.callbacks
+        is_next = not process.steps.finished
+        callbacks = process.loop.callbacks
         if not process.loop.jobs:
-            self._stored, self._promised = process.state, None
+            self._stored = process.state
+            self._promised = None
         jobs = [*process.loop.jobs]
         if self._lease and event is deliver:
             self._lease.receive(Message.parse(*args))
@@ -285,8 +298,11 @@ class AsyncioAdapter(Declarations):
             self._report = self._clients.take_report(is_idle=is_idle)
 
     def _next_step(self, event: object, *, is_next: bool) -> list[Json]:
-        steps, state = self._process.steps.finished, self._step.after
-        self._step, self._continues, self._was_reset = Step(state, state), None, None
+        steps = self._process.steps.finished
+        state = self._step.after
+        self._step = Step(state, state)
+        self._continues = None
+        self._was_reset = None
         if not steps or not is_next:
             return []
         continues = self._earlier_cause(steps[0], event)
@@ -294,7 +310,8 @@ class AsyncioAdapter(Declarations):
             return []  # the rules must see this event, too
         step = self._step = steps.popleft()
         self._continues = continues
-        stored, messages = self._stored, [each for each in step.messages if not each.is_lost]
+        stored = self._stored
+        messages = [each for each in step.messages if not each.is_lost]
         if stored and any(_promises(each, stored, step.after) for each in messages):
             self._promised = step.after
         if (old := self._before_kill) and any(_promises(it, old, step.after) for it in messages):
@@ -345,7 +362,8 @@ class AsyncioAdapter(Declarations):
 
     def _offered(self) -> list[Json]:
         """The events for commands, clocks and connections that matter now. Arguments take turns."""
-        process, streams = self._process, self._process.network.streams
+        process = self._process
+        streams = self._process.network.streams
         matters = {
             CLIENT_WAIT: process.client_tasks,
             COMPARE_AND_SET: process.state.commit_index > 0,

@@ -34,7 +34,8 @@ from raft_ref.aio.trial import (
     spare_cluster,
 )
 
-_LONGEST_TIMEOUT, _WIDEST_SPREAD = 1000.0, 30
+_LONGEST_TIMEOUT = 1000.0
+_WIDEST_SPREAD = 30
 _OF_CLIENTS = "propose", "client_write", "client_read", "client_delete", "client_compare_and_set"
 
 
@@ -46,9 +47,11 @@ def calibrate(setup: Setup) -> None:
     """
     check_faults(setup.server_type)
     check_switches(setup.server_type)
-    isolated, traced = -1, set[object]([_try_clients])  # `_commit` has shown a write
+    isolated = -1
+    traced = set[object]([_try_clients])  # `_commit` has shown a write
     while isolated < _isolated():  # again if a server may have seen data that is not its own
-        isolated, old = _isolated(), setup.traits
+        isolated = _isolated()
+        old = setup.traits
         setup.traits = Traits(
             warm_up=old.warm_up, hides_entries=old.hides_entries, accepted_early=old.accepted_early
         )
@@ -73,7 +76,9 @@ def calibrate(setup: Setup) -> None:
             "write files or self.disk, or set restarts = True"
         )
     setup.traits.has_busy_loops = busy_loops.count() > 0
-    setup.traits.is_learning, setup.traits.sleeps.begun, setup.is_traced = False, None, False
+    setup.traits.is_learning = False
+    setup.traits.sleeps.begun = None
+    setup.is_traced = False
     try_faults(setup)
 
 
@@ -101,9 +106,11 @@ def _isolated() -> int:
 
 
 def _measure_timeouts(setup: Setup) -> None:
-    traits, times = setup.traits, _first_elections(setup)
+    traits = setup.traits
+    times = _first_elections(setup)
     if times:
-        traits.reads_clock, node = False, min(times)
+        traits.reads_clock = False
+        node = min(times)
         with spare_machine(setup, node) as machine:
             punctual = machine.run(_time_to_election, _LONGEST_TIMEOUT)
         punctual = traits.election_timeout if punctual is None else punctual
@@ -145,7 +152,9 @@ def _where_it_waits(process: Process) -> str:
 
 def _first_elections(setup: Setup) -> dict[int, float]:
     """The time until each server campaigns when it is alone, if it does."""
-    traits, times, refusals = setup.traits, dict[int, float](), list[Unsupported]()
+    traits = setup.traits
+    times = dict[int, float]()
+    refusals = list[Unsupported]()
     for node in reversed(setup.nodes):
         # A server may wait until a peer has connected.
         limit = min([_LONGEST_TIMEOUT, *(_WIDEST_SPREAD * max(it, 1) for it in times.values())])
@@ -169,8 +178,10 @@ def _first_elections(setup: Setup) -> dict[int, float]:
 
 
 def _time_to_election(process: Process, limit: float) -> float | None:
-    start, writing_ticks = process.loop.now, 0
-    idle, sleeps = process.state, process.traits.sleeps
+    start = process.loop.now
+    writing_ticks = 0
+    idle = process.state
+    sleeps = process.traits.sleeps
     sleeps.begun = []
     for _ in timers.ticks(process, limit):
         if process.state is idle:
@@ -192,7 +203,8 @@ def _time_to_election(process: Process, limit: float) -> float | None:
 
 def _classify_sleeps(setup: Setup) -> None:
     """`_replicate`, again whenever that shows further sleeps of handlers."""
-    sleeps, newest = setup.traits.sleeps, set[Site]()
+    sleeps = setup.traits.sleeps
+    newest = set[Site]()
     while True:
         try:
             return _replicate(setup)
@@ -257,7 +269,8 @@ def _correct_commit_offset(leader: Snapshot, setup: Setup) -> None:
 
 
 def _crash_after_a_command(leader: Machine) -> None:
-    traits, server = leader.setup.traits, leader.process.server
+    traits = leader.setup.traits
+    server = leader.process.server
     if traits.stores and traits.shows_log and server.restarts is not False:
         leader.run(Process.propose, "v2")
         leader.run(Process.finish_jobs)

@@ -21,7 +21,9 @@ LARGEST_BUFFER = 4 << 20
 UNCHOSEN = "unchosen"
 """The order of the file system that holds the private files, which on tmpfs is the newest first."""
 _LEAST_BUFFER = 4608
-_ORDER, _READS, _BUFFER = "raft.directory_order", "raft.short_reads", "raft.send_buffer"
+_ORDER = "raft.directory_order"
+_READS = "raft.short_reads"
+_BUFFER = "raft.send_buffer"
 _VALUES = {
     _ORDER: (UNCHOSEN, "by-name", "reversed", "hashed"),
     _READS: ("false", "true"),

@@ -17,7 +17,8 @@ from raft_ref.aio.values import COMMAND
 
 def left_out_of_clients(server: type[Server], all_traits: Traits) -> list[str]:
     """The parts of a Raft that are not checked, each with the method that would add it."""
-    traits, remedy = all_traits.clients, "client_write never returned True"
+    traits = all_traits.clients
+    remedy = "client_write never returned True"
     remedy = remedy if defines(server, "client_write") else "add client_write"
     is_checked = {
         f"replies to writes ({remedy})": traits.acknowledges,
@@ -48,8 +49,10 @@ class ClientReports:
     """The reports of one start of a server."""
 
     def __init__(self, process: Process) -> None:
-        self._process, self._clients = process, process.clients
-        self._traits, self._server = process.traits.clients, process.server
+        self._process = process
+        self._clients = process.clients
+        self._traits = process.traits.clients
+        self._server = process.server
         self.effect: Json | None = None
         """That of the command which the current event proposes."""
         self._contents: dict[str, str] | list[str] | None = None
@@ -58,7 +61,9 @@ class ClientReports:
 
     def awaits_time(self) -> bool:
         """Whether a task may be polling for a commit that has happened."""
-        traits, clients, state = self._traits, self._clients, self._process.state
+        traits = self._traits
+        clients = self._clients
+        state = self._process.state
         polls = traits.applies_late or (
             traits.answers_late and (clients.writing or clients.reading)
         )
@@ -71,7 +76,8 @@ class ClientReports:
     def expected_by(self, command: str) -> str:
         """The value with which ``command`` compares the shared key: the last that this server has
         shown. It must be an earlier command, since that tells the two apart in an entry."""
-        state, contents = self._process.state, self._contents
+        state = self._process.state
+        contents = self._contents
         known = [each["command"] for each in state.between(0, state.commit_index)]
         if contents:
             known = [contents.get(SHARED_KEY)] if isinstance(contents, dict) else contents

@@ -20,8 +20,10 @@ from raft_ref.aio.values import commands_in
 
 _COMMANDS = "v1", "v3"
 """Both write the shared key."""
-_HEARTBEATS, _MOST_HEARTBEATS = 4, 40
-_LONGEST_LEASE, _COUNTED_LEASE = 30, 3
+_HEARTBEATS = 4
+_MOST_HEARTBEATS = 40
+_LONGEST_LEASE = 30
+_COUNTED_LEASE = 3
 """In election timeouts: by the clock, and for a Raft that counts its ticks instead."""
 
 
@@ -38,8 +40,10 @@ def try_clients(setup: Setup) -> None:
 
 class _Trial:
     def __init__(self, cluster: dict[int, Machine], leader: Machine) -> None:
-        self._cluster, self._leader = cluster, leader
-        self._server, self._traits = leader.process.server, leader.setup.traits.clients
+        self._cluster = cluster
+        self._leader = leader
+        self._server = leader.process.server
+        self._traits = leader.setup.traits.clients
         self._followers = [each for each in cluster.values() if each is not leader]
 
     def run(self) -> None:
@@ -62,7 +66,8 @@ class _Trial:
     def _write(self, command: str) -> bool:
         """Return whether the leader has committed an entry for it."""
         process = self._leader.process
-        before, shown = process.state.last_index, self._leader.run(_shown)
+        before = process.state.last_index
+        shown = self._leader.run(_shown)
         self._event(self._leader, Process.propose, command)
         appended = []
         for number in range(_MOST_HEARTBEATS):
@@ -145,7 +150,8 @@ class _Trial:
         for event in timers.request_timeout, timers.heartbeat_timeout:
             self._event(self._leader, event)
         new = self._followers[0]
-        process, heard = new.process, new.process.loop.now
+        process = new.process
+        heard = new.process.loop.now
         process.clients.answers.clear()
         new.run(timers.election_timeout)
         campaigned = process.loop.now
@@ -174,7 +180,8 @@ class _Trial:
 
     def _read(self, number: int) -> bool:
         """Return whether the leader answers a read without hearing from its followers."""
-        leader, clients = self._leader, self._leader.process.clients
+        leader = self._leader
+        clients = self._leader.process.clients
         leader.run(client_events.read, number)
         is_local = self._is_answered_locally(number)
         exchange(self._cluster, leader)

@@ -51,7 +51,8 @@ def compares(server: Server | type[Server], traits: Traits) -> bool:
 
 def _notes_on_refusal(error: BaseException) -> list[str]:
     """The line that has raised ``error``, and that of a mistake which the Raft has caught."""
-    notes, cause = [f"{raising_place(error)}: refuses the read with {error!r}"], error.__context__
+    notes = [f"{raising_place(error)}: refuses the read with {error!r}"]
+    cause = error.__context__
     if cause and is_mistake(cause):
         notes.append(f"{raising_place(cause)}: the reason is {cause!r}")
     return notes
@@ -63,8 +64,11 @@ class Clients:
     def __init__(
         self, process: _Process, server: Server, states: StateReader, traits: Traits
     ) -> None:
-        self._process, self._server, self._states = process, server, states
-        self._all_traits, self._traits = traits, traits.clients
+        self._process = process
+        self._server = server
+        self._states = states
+        self._all_traits = traits
+        self._traits = traits.clients
         self._server._note_applied = self._note_applied
         self.answers: list[Json] = []
         self.values: list[Json] = []
@@ -98,11 +102,14 @@ class Clients:
 
     def write(self, command: str, value: str, effect: Json) -> None:
         """Start the write that has this `effect`. Its ``value`` is the command with any padding."""
-        name, arguments = "client_write", [effect["key"], value]
+        name = "client_write"
+        arguments = [effect["key"], value]
         if effect.get("deletes"):
-            name, arguments = "client_delete", [effect["key"]]
+            name = "client_delete"
+            arguments = [effect["key"]]
         elif "expected" in effect:
-            name, arguments = "client_compare_and_set", [effect["key"], effect["expected"], value]
+            name = "client_compare_and_set"
+            arguments = [effect["key"], effect["expected"], value]
         self.writing += 1
         end = partial(self._end_write, name, command)
         self._call(name, arguments, end, may_assert=value != command)

@@ -19,7 +19,8 @@ _SNAPSHOT = re.compile(r"snap|checkpoint|dump", re.IGNORECASE)
 _TEMPORARY = re.compile(r"te?mp|\.new|\.bak", re.IGNORECASE)
 _LONGEST_FRAGMENT = 11
 """No record is as short, so a fragment of a batch has no whole record."""
-_LONGEST_SEPARATOR, _SPOILED_BYTES = 2, 2
+_LONGEST_SEPARATOR = 2
+_SPOILED_BYTES = 2
 
 
 def torn_record(state: Snapshot) -> Damage:
@@ -75,7 +76,9 @@ def spoil(root: str, state: Snapshot, damage: Damage, stores: Collection[str]) -
 def _within_entry(data: bytes, commands: Sequence[str | None], number: int) -> range:
     """Return offsets in the record of the log's entry ``number``, counted from 1. A no-op cannot be
     found, so the nearest command stands in. If none shows, the records count as equally long."""
-    own, earlier, later = commands[number - 1], commands[:number], commands[number:]
+    own = commands[number - 1]
+    earlier = commands[:number]
+    later = commands[number:]
     for command in own, *reversed(earlier), *later:
         if found := _find(command, data):
             return found

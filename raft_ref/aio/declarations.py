@@ -77,9 +77,11 @@ LATE_READ = {
     "roles": ["leader"],
     "weight": 4,
 }
-LARGE_COMMAND, CLIENT_WAIT = "raft.large_command", "raft.client_wait"
+LARGE_COMMAND = "raft.large_command"
+CLIENT_WAIT = "raft.client_wait"
 COMPARE_AND_SET = "raft.compare_and_set"
-CLOCK_JUMP, DEAD_CONNECTIONS = "raft.clock_jump", "raft.dead_connections"
+CLOCK_JUMP = "raft.clock_jump"
+DEAD_CONNECTIONS = "raft.dead_connections"
 LONG_WAIT = "raft.long_wait"
 CLOCK_STEPS = -30.0, 30.0, -1.0, 1.0
 """In seconds, by the argument of `CLOCK_JUMP`."""
@@ -90,7 +92,8 @@ _FOR_COMPACTIONS = ["last_included", "take_snapshot"]
 def check_switches(server: type[Server]) -> None:
     """Raise `Unsupported` if `Server.without` is misspelt, or `Server.clock_drift` is no share."""
     given: object = server.without
-    name, drift = server.__name__, server.clock_drift
+    name = server.__name__
+    drift = server.clock_drift
     if not isinstance(given, Collection) or {*given} - {*_SWITCHES}:
         raise Unsupported(f"{name}.without must list some of {', '.join(_SWITCHES)}, not {given!r}")
     if type(drift) not in (int, float) or not 0 <= drift < 1:
@@ -105,7 +108,8 @@ class Declarations(AdapterServer):
     _machine: Machine
 
     def __init__(self, setup: Setup, node: int) -> None:
-        self._setup, self._node = setup, node
+        self._setup = setup
+        self._node = node
         self._shows_clients = shows_clients(setup.server_type, setup.traits.clients)
         self.quick_share = _quick_share(setup)
         self._offers = {each["name"]: each for each in _offered_events(setup)}
@@ -169,7 +173,8 @@ class Declarations(AdapterServer):
         return self._setup.slow_part
 
     def left_out(self) -> list[str]:
-        setup, restarts = self._setup, self.provides("restart")
+        setup = self._setup
+        restarts = self.provides("restart")
         crashes_in_writes = "reordered_writes" in setup.server_type.disk_faults
         faults = {
             "the terms in entries, as none is found (add entry)": setup.traits.lacks_terms,
@@ -187,7 +192,8 @@ class Declarations(AdapterServer):
 
 def _offered_events(setup: Setup) -> Iterator[Json]:
     """The events for commands, clocks and connections. A state offers them where they matter."""
-    server, traits = setup.server_type, setup.traits
+    server = setup.server_type
+    traits = setup.traits
 
     def rare(name: str, description: str, **more: object) -> Json:
         return {"name": name, "description": description, "listed_only": True, "weight": 0.2} | more
@@ -206,7 +212,8 @@ def _offered_events(setup: Setup) -> Iterator[Json]:
 
 
 def _left_out_of_switches(setup: Setup) -> Iterator[str]:
-    without, traits = setup.server_type.without, setup.traits
+    without = setup.server_type.without
+    traits = setup.traits
     yield from (f"{name.replace('_', ' ')} (in without)" for name in _SWITCHES if name in without)
     if traits.why_no_larger:
         above = f" above {LARGE_SIZES[traits.large_sizes - 1]} bytes" if traits.large_sizes else ""
@@ -218,6 +225,7 @@ def _left_out_of_switches(setup: Setup) -> Iterator[str]:
 def _quick_share(setup: Setup) -> float:
     if (share := setup.server_type.quick_share) is not None:
         return share
-    server, traits = setup.server_type, setup.traits
+    server = setup.server_type
+    traits = setup.traits
     has_more = shows_clients(server, traits.clients) or defines(server, "last_included")
     return 0.4 if has_more or traits.uses_threads or server.disk_faults else 0.125

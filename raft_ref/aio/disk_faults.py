@@ -30,12 +30,12 @@ FAULTS = (
     *("write_errors", "sync_errors", "read_errors", "reordered_writes", "reordered_completions"),
     *("torn_records", "bad_records"),
 )
-START, REORDER_WRITES, CRASH_IN_WRITE = "raft.start", "raft.reorder_writes", "raft.crash_in_write"
-COMPLETE_WRITE, TORN_RECORD, BAD_RECORD = (
-    "raft.complete_write",
-    "raft.torn_record",
-    "raft.bad_record",
-)
+START = "raft.start"
+REORDER_WRITES = "raft.reorder_writes"
+CRASH_IN_WRITE = "raft.crash_in_write"
+COMPLETE_WRITE = "raft.complete_write"
+TORN_RECORD = "raft.torn_record"
+BAD_RECORD = "raft.bad_record"
 _MOST_ERRORS = 64
 """In one event. A Raft may retry without a pause, so the disk then recovers."""
 _MOST_PASSING = 23
@@ -67,7 +67,8 @@ def check_faults(server: type[Server]) -> None:
 
 def left_out_of_disk(server: type[Server], traits: Traits) -> list[str]:
     """Return the parts of the storage that the chosen faults do not reach, each with its remedy."""
-    faults, storage = server.disk_faults, traits.storage
+    faults = server.disk_faults
+    storage = traits.storage
     parts = [f"disk faults in {each} (call try_write)" for each in sorted(storage.unmodelled)]
     parts += (
         f"{call} errors, as the trial shows no {call} (call try_{call})"
@@ -93,7 +94,9 @@ class DiskFaults(FailingDisk):
     ) -> None:
         super().__init__("write")
         self._calls = tuple(it for it in ("write", "sync", "read") if f"{it}_errors" in faults)
-        self.faults, self.traits, self._files = faults, traits, files
+        self.faults = faults
+        self.traits = traits
+        self._files = files
         self.is_in_minority = is_in_minority
         self.records: dict[str, bytes] = {}
         """By path, the last append to a file."""
@@ -183,7 +186,8 @@ class DiskFaults(FailingDisk):
         self.counts[call] += 1
         if self._crash_after is not None and call != "read":
             if not self._crash_after:
-                self._crash_after, self._has_error = None, True
+                self._crash_after = None
+                self._has_error = True
                 self.stop(f"{calling_place()}: the server crashes before this {name}")
             self._crash_after -= 1
         if self.counts["errors"] >= _MOST_ERRORS and self._failing:
@@ -213,7 +217,8 @@ class DiskFaults(FailingDisk):
         def tracked(change: Callable[[], Any] | None) -> Any:
             if change is None or not self.traits.syncs_keys:
                 return change and change()
-            before, result = copy.deepcopy(disk), change()
+            before = copy.deepcopy(disk)
+            result = change()
             self._dropped_keys.clear()  # a rewrite of the same value cannot be seen
             for key in before | disk:
                 if (old := before.get(key, _ABSENT)) != disk.get(key, _ABSENT):
@@ -250,7 +255,9 @@ class DiskFaults(FailingDisk):
                 undo()
             else:
                 losses.append(Loss(number, f"{writer}: this write had no sync, and is lost", undo))
-        self._unsynced_keys, self._dropped_keys, self._has_error = {}, set(), False
+        self._unsynced_keys = {}
+        self._dropped_keys = set()
+        self._has_error = False
 
     def damage_record(self, server: Server, state: Snapshot, found: Damage) -> None:
         """Damage a record of ``server``, which has crashed in ``state`` and is about to start."""

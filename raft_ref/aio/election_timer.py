@@ -21,7 +21,8 @@ LONGEST_HISTORY = 2
 """Resets are measured only after so few events, since each measurement repeats them twice."""
 LAST_TERM = 2
 """Nor are they measured in later terms, whose many different messages would defeat the cache."""
-_SAMPLES, _PATIENCE = 20, 10
+_SAMPLES = 20
+_PATIENCE = 10
 
 
 def longest_history(process: Process) -> int:
@@ -38,11 +39,9 @@ def sample_timeouts(setup: Setup, node: int) -> list[float]:
             with spare_machine(setup, node, seed) as machine:
                 if any(each.kind == OTHER for each in machine.process.sent):
                     return []  # its timers may begin only when a peer has answered this greeting
-                start, before, has_campaigned = (
-                    machine.process.loop.now,
-                    machine.process.state,
-                    False,
-                )
+                start = machine.process.loop.now
+                before = machine.process.state
+                has_campaigned = False
                 for event in [timers.election_timeout, Process.finish_jobs] * 2:
                     machine.run(event)
                     has_asked = any(each.kind in REQUESTS for each in machine.process.sent)
@@ -100,7 +99,8 @@ def _undisturbed_campaign(setup: Setup, node: int, history: History) -> Any:
 
 def _next_campaign(process: Process) -> tuple[int, float]:
     """The number of ticks before the server's next campaign, and the time of that."""
-    before, process.sent = process.state, []
+    before = process.state
+    process.sent = []
     for number, _ in enumerate(timers.ticks(process, _PATIENCE * process.traits.election_timeout)):
         process.finish_jobs()
         state = process.state

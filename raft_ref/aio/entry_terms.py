@@ -29,9 +29,11 @@ class EntryTerms:
 
     def in_log(self, entries: list[Json], raw: list[Any], term: int, *, leads: bool) -> list[Json]:
         """The ``entries`` of the server's log with their terms. It is in the term ``term``."""
-        texts, log = [*map(text_of, raw)], list[Json]()
+        texts = [*map(text_of, raw)]
+        log = list[Json]()
         for position, entry in enumerate(entries):
-            command, known = entry["command"], entry["term"]
+            command = entry["command"]
+            known = entry["term"]
             key = f"entry {position} {command}"
             if known is None and [*map(_command, self._log[position:][:1])] == [command]:
                 # Two no-ops differ only in their text, which may hold a term.
@@ -46,7 +48,8 @@ class EntryTerms:
                     known = 0
             self._stored[key] = term if known is None else known
             log.append({"term": self._stored[key], "command": command})
-        self._log, self._texts = log, texts
+        self._log = log
+        self._texts = texts
         return log
 
     def _received(self, index: int, command: str | None) -> int | None:
@@ -64,9 +67,11 @@ class EntryTerms:
     ) -> list[Json]:
         """The ``entries`` of a request with their terms. They stand in ``log``, near the index
         ``previous``, or else are of the sender's ``term``."""
-        commands, own = [*map(_command, entries)], [*map(_command, log)]
+        commands = [*map(_command, entries)]
+        own = [*map(_command, log)]
         if len(self._log) > len(log) and len(entries) > len(log):  # it sends its sentinel, too
-            log, own = self._log, [*map(_command, self._log)]
+            log = self._log
+            own = [*map(_command, self._log)]
         starts = [each for each in range(len(log)) if own[each : each + len(entries)] == commands]
         if starts:
             start = min(starts, key=lambda each: abs(each - previous))

@@ -90,9 +90,11 @@ def _missing_part(error: BaseException, frame: FrameType) -> str:
     """The attribute of one of the kit's stand-ins for whose lack ``frame`` has raised ``error``;
     empty if it has another cause."""
     if isinstance(error, AttributeError):
-        owner, name = error.obj, error.name
+        owner = error.obj
+        name = error.name
     elif isinstance(error, NotImplementedError):  # an abstract method of asyncio
-        owner, name = frame.f_locals.get("self"), frame.f_code.co_name
+        owner = frame.f_locals.get("self")
+        name = frame.f_code.co_name
     else:
         return ""
     is_stand_in = type(owner).__module__.startswith(_STAND_INS)

@@ -29,7 +29,8 @@ _MOST_CHUNKS = 8
 
 def try_faults(setup: Setup) -> None:
     """Fill in the traits for large commands, dead connections and clocks that drift."""
-    server, traits = setup.server_type, setup.traits
+    server = setup.server_type
+    traits = setup.traits
     if traits.why_idle:
         return
     if traits.replies_on_connection and not traits.accepted_early:  # else it has no call to time
@@ -67,9 +68,11 @@ def _dials(setup: Setup) -> bool:
 
 def _large_sizes(setup: Setup) -> tuple[int, str]:
     """The number of `LARGE_SIZES` that the kit can follow, and the reason if those are not all."""
-    most, why = len(LARGE_SIZES), ""
+    most = len(LARGE_SIZES)
+    why = ""
     if setup.traits.uses_datagrams:
-        most, why = _SIZES_IN_DATAGRAMS, "a datagram holds 64 KiB"
+        most = _SIZES_IN_DATAGRAMS
+        why = "a datagram holds 64 KiB"
     count = 0
     try:
         with spare_cluster(setup, _NO_SNAPSHOTS) as cluster:
@@ -80,7 +83,8 @@ def _large_sizes(setup: Setup) -> tuple[int, str]:
                     raise NewTrait
                 count += 1
     except (Unsupported, NewTrait):
-        most, why = count, "the kit cannot read their messages"
+        most = count
+        why = "the kit cannot read their messages"
     except Exception:  # noqa: S110 - the check meets it again
         pass
     return most, why
@@ -99,7 +103,8 @@ def _is_seen(cluster: dict[int, Machine], leader: Machine, command: str, size: i
     """Whether a padded command is one entry in logs and messages; False if the Raft splits it. None
     if the Raft refuses, cuts or loses it."""
     process = leader.process
-    before, messages = process.state.last_index, list[Message]()
+    before = process.state.last_index
+    messages = list[Message]()
     leader.run(Process.propose, command, size)
     for _ in range(2 * ROUNDS):
         messages += exchange(cluster, leader)
@@ -149,7 +154,8 @@ def _has_many_chunks(setup: Setup, size: int) -> bool:
 def _loyalty(setup: Setup) -> float:
     """The time after a heartbeat from which a follower helps to elect another. Samples of the
     election timeout would be too coarse for a drift of a few percent."""
-    loyal, disloyal = 0.0, setup.traits.election_timeout
+    loyal = 0.0
+    disloyal = setup.traits.election_timeout
     for _ in range(_BISECTIONS):
         time = (loyal + disloyal) / 2
         loyal, disloyal = (loyal, time) if _votes_after(setup, time) else (time, disloyal)

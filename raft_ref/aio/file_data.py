@@ -39,7 +39,8 @@ class File:
 
     def note_change(self, writer: str, size: int, written: range = range(0)) -> None:
         """Note that ``writer`` has left ``size`` bytes, of which it has ``written`` some."""
-        self.writer, self.changed = writer, next_change()
+        self.writer = writer
+        self.changed = next_change()
         self.shortest = min(self.shortest, size)
         self.is_written |= bool(written)
         if self.dropped:
@@ -49,7 +50,8 @@ class File:
         """Return ``content`` without the `dropped` bytes. These leave old bytes, or a hole."""
         if not self.dropped or self.synced is None:
             return content
-        old, data = self.synced[: self.shortest], bytearray(content)
+        old = self.synced[: self.shortest]
+        data = bytearray(content)
         while len(data) > len(old) and len(data) - 1 in self.dropped:
             data.pop()
         for offset in (each for each in self.dropped if each < len(data)):
@@ -64,9 +66,12 @@ class File:
     def sync(self, content: bytes, written: range | None = None) -> None:
         """Make ``content`` durable, or only the pages with the offsets ``written``. Appended bytes
         before those are kept too, since an append leaves no holes."""
-        self.is_new, self.replaced, self.inherited = False, None, None
+        self.is_new = False
+        self.replaced = None
+        self.inherited = None
         if self.synced is not None:
-            old, self.synced = self.synced[: self.shortest], self.on_disk(content)
+            old = self.synced[: self.shortest]
+            self.synced = self.on_disk(content)
             if self.mapped_at:  # its size is set before its pages are written
                 old = old.ljust(len(content), b"\0")
             if written:

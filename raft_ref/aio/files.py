@@ -85,7 +85,9 @@ class Files:
         """The real directories that the server has removed or renamed, each with a last slash."""
         self._is_used = False
         if self.initial and self.initial._is_used:
-            self._is_used, self.has_links, self.cwd = True, self.initial.has_links, self.initial.cwd
+            self._is_used = True
+            self.has_links = self.initial.has_links
+            self.cwd = self.initial.cwd
             shutil.copytree(self.initial.root, self.root, symlinks=True)
 
     def locate(self, path: str, *, writes: bool, follows: bool = True) -> str:

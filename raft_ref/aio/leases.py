@@ -21,7 +21,8 @@ class Lease:
 
     def term(self) -> int | None:
         """The term of the lease, if the server may hold one now."""
-        process, term = self._process, self._process.state.current_term
+        process = self._process
+        term = self._process.state.current_term
         oldest = term, process.loop.now - process.longest_lease
         votes = 1 + sum(each > oldest for each in self._answered.values())
         is_held = process.state.role == "leader" and 2 * votes > len(process.member.servers)

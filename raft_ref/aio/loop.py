@@ -135,7 +135,8 @@ class WallClock:
 
     def step(self, seconds: float, now: float) -> None:
         """Set the clock forward, or back."""
-        self.offset, self.steps = self.offset + seconds, self.steps + 1
+        self.offset = self.offset + seconds
+        self.steps = self.steps + 1
         if seconds < 0:
             self.behind_until = max(self.behind_until, now) - seconds
 
@@ -148,8 +149,11 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     """The loop of one server. The methods without a docstring are those of asyncio."""
 
     def __init__(self, now: float, sleeps: Sleeps) -> None:
-        self.now, self._sleeps, self.wall_clock = now, sleeps, WallClock()
-        self.choices, self.is_starting = Choices(), True
+        self.now = now
+        self._sleeps = sleeps
+        self.wall_clock = WallClock()
+        self.choices = Choices()
+        self.is_starting = True
         self.notes: list[str] = []
         """The effects of the `choices`, which the next step shows."""
         self.network: Any = None
@@ -179,14 +183,17 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def run_ready(self, run: Callable[[asyncio.Handle], None]) -> None:
         """Pass callbacks to ``run`` until every task waits."""
-        limit, last = self.callbacks + _MOST_CALLBACKS, None
+        limit = self.callbacks + _MOST_CALLBACKS
+        last = None
         while self._ready:
             handle: Any = self._ready.popleft()
             if handle._cancelled:
                 continue
             owner = getattr(handle._callback, "__self__", None)
             self.task = owner if isinstance(owner, Activity) else None
-            self.callbacks, self.sleeps, last = self.callbacks + 1, 0, self.task or last
+            self.callbacks = self.callbacks + 1
+            self.sleeps = 0
+            last = self.task or last
             if self.callbacks > limit:
                 frames = [None, *(last.frames() if last else ())]
                 advice = "Sleep for a positive time, or wait for an event"
@@ -197,7 +204,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def run_a_thread(self, until: float | None) -> bool:
         """While a coroutine blocks: run a thread, perhaps after time has passed up to ``until``.
         Return False if none is left to run."""
-        self.callbacks, self.sleeps = self.callbacks + 1, self.sleeps + 1
+        self.callbacks = self.callbacks + 1
+        self.sleeps = self.sleeps + 1
         if self.sleeps > _MOST_CALLBACKS:
             return False
         if handle := next(filter(self._is_of_thread, self._ready), None):
@@ -232,7 +240,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def fire_early(self, is_chosen: Callable[[Timer], bool]) -> None:
         """Make some timers ready, without moving the clock."""
-        timers, self.timers = sorted(self.timers), []
+        timers = sorted(self.timers)
+        self.timers = []
         for timer in timers:
             if is_chosen(timer):
                 self._ready.append(timer.handle)
@@ -258,7 +267,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def finish_job(self, position: int) -> None:
         """Make a job ready. It runs even if its future was cancelled, as a thread would."""
-        if isinstance(job := self.jobs.pop(position), _Sleep):
+        job = self.jobs.pop(position)
+        if isinstance(job, _Sleep):
             self.advance(job.timer.when())
             return
         if isinstance(job, Preempted):
@@ -282,7 +292,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         exceptions."""
         errors, self.errors = self.errors, []
         failed = [each for each in (*self.tasks, *self._finished_jobs) if each._log_traceback]
-        self.tasks, self._finished_jobs = [task for task in self.tasks if not task.done()], []
+        self.tasks = [task for task in self.tasks if not task.done()]
+        self._finished_jobs = []
         return errors, failed
 
     def time(self) -> float:
@@ -295,7 +306,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     call_soon_threadsafe = call_soon
 
     def call_later(self, delay: float, *args: Any, context: Any = None) -> asyncio.TimerHandle:
-        timer, sleeps = self.call_at(self.now + delay, *args, context=context), self._sleeps
+        timer = self.call_at(self.now + delay, *args, context=context)
+        sleeps = self._sleeps
         if sleeps.of_handlers or sleeps.begun is not None:
             frame = sys._getframe(1)
             if caller := frame.f_back if frame.f_code is _SLEEP else None:

@@ -58,9 +58,15 @@ class Machine:
         threshold: int = DEFAULT_THRESHOLD,
         choices: Choices = _UNCHOSEN,
     ) -> None:
-        self.setup, self.node, self._seed, self._threshold = setup, node, seed, threshold
-        self.files, self._tokens = Files(), Counter[str]()
-        self._starts, self._wall_clock, self._choices = 0, WallClock(), choices
+        self.setup = setup
+        self.node = node
+        self._seed = seed
+        self._threshold = threshold
+        self.files = Files()
+        self._tokens = Counter[str]()
+        self._starts = 0
+        self._wall_clock = WallClock()
+        self._choices = choices
         if names := frozenset(setup.server_type.disk_faults):
             given = names, self.files, setup.traits.storage
             self.files.faults = DiskFaults(*given, is_in_minority=2 * node < len(setup.nodes))
@@ -73,12 +79,16 @@ class Machine:
     def _start(
         self, disk: dict[Any, Any], now: float, before: Snapshot, damage: Damage | None = None
     ) -> None:
-        setup, server = self.setup, self.setup.server_type()
+        setup = self.setup
+        server = self.setup.server_type()
         server._join(self.node, setup.nodes)
-        server.options, server.disk, server._threshold = setup.options, disk, self._threshold
+        server.options = setup.options
+        server.disk = disk
+        server._threshold = self._threshold
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
-        self.process.loop.wall_clock, self.process.loop.choices = self._wall_clock, self._choices
+        self.process.loop.wall_clock = self._wall_clock
+        self.process.loop.choices = self._choices
         if damage and self.faults:
             with self.process.entered():
                 self.faults.damage_record(server, before, damage)
@@ -87,7 +97,8 @@ class Machine:
     def run(self, event: Callable[..., _Result], *args: Any) -> _Result:
         """Call ``event`` with the process and ``args``. If the server stops, return None."""
         process = self.process
-        process.sent, process.outbox.messages.arriving = [], None
+        process.sent = []
+        process.outbox.messages.arriving = None
         reseed(f"{self._seed} {self.node} {self._starts} {process.loop.callbacks}")
         result: Any = None
         with process.entered(), process.stopping or nullcontext():
@@ -149,11 +160,13 @@ class Machine:
         """Start after the losses, and return their notes. If the entries of the last snapshot are
         then back in the log, start again without the losses: a compaction need not be durable, but
         the checker would take the older snapshot for a lost log."""
-        before, whole_disk = self.process.state, copy.deepcopy(disk)
+        before = self.process.state
+        whole_disk = copy.deepcopy(disk)
         with self.files.copied() as put_back:
             notes = [*losing]
             start(disk)
-            after, index = self.process.first_state, before.snapshot_index
+            after = self.process.first_state
+            index = before.snapshot_index
             if after.snapshot_index >= index or after.term_at(index) != before.snapshot_term:
                 return notes
             self.process.crash()
@@ -187,7 +200,8 @@ def spare_machine(
 
 def deliver(process: Process, source: int, payload: str) -> None:
     """The event that delivers a message."""
-    message, before = Message.parse(source, payload), process.state
+    message = Message.parse(source, payload)
+    before = process.state
     process.deliver(message)
     is_polled = message.kind in process.traits.polled and process.outbox.messages.arriving
     is_unanswered = process.state is before or message in process.outbox.messages.unanswered
@@ -205,7 +219,8 @@ def finish_job(process: Process, position: int) -> None:
 def complete_write(process: Process, position: int) -> None:
     """As `finish_job`. If the server then relies on its disk while an older job is unfinished, it
     crashes, which shows whether it had to wait for that job."""
-    older, commit = process.loop.jobs[:position], process.state.commit_index
+    older = process.loop.jobs[:position]
+    commit = process.state.commit_index
     finish_job(process, position)
     relies = any(each.agrees for each in process.sent) or process.state.commit_index > commit
     if process.stopping and relies and any(each in process.loop.jobs for each in older):

@@ -46,7 +46,8 @@ class Content:
     """The known fields of a message at any depth, and the names of its type and method."""
 
     def __init__(self, body: Any, states: StateReader) -> None:
-        self.body, self._states = body, states
+        self.body = body
+        self._states = states
         self.fields: Json = {}
         self.label = ""
         self.unknown: set[type] = set()
@@ -110,10 +111,12 @@ class Content:
         if meaning not in ("", "entries", "tag"):
             value = _parsed(value)
         if meaning == "match_index" and type(value) is bool:  # as in ``{"ack": true}``
-            meaning, rank = "success", WORST_RANK
+            meaning = "success"
+            rank = WORST_RANK
         if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
             if rank < self._ranks.get(meaning, WORST_RANK + 1):
-                self.fields[meaning], self._ranks[meaning] = value, rank
+                self.fields[meaning] = value
+                self._ranks[meaning] = rank
         else:
             self._collect_other(name, value, depth)
 

@@ -10,7 +10,10 @@ from typing import Any
 from raft_ref.adapter import Json
 from raft_ref.aio.values import first
 
-VOTE, PRE_VOTE, APPEND, OTHER = "RequestVote", "raft.PreVote", "AppendEntries", "Other"
+VOTE = "RequestVote"
+PRE_VOTE = "raft.PreVote"
+APPEND = "AppendEntries"
+OTHER = "Other"
 SNAPSHOT = "raft.InstallSnapshot"
 LEADER_REQUESTS = APPEND, SNAPSHOT
 REQUESTS = VOTE, PRE_VOTE, *LEADER_REQUESTS

@@ -50,7 +50,8 @@ class MessageReader:
     """Describes the messages that one server sends."""
 
     def __init__(self, states: StateReader, traits: Traits) -> None:
-        self._states, self._traits = states, traits
+        self._states = states
+        self._traits = traits
         self.unanswered: list[Message] = []
         self.arriving: Message | None = None
         """The message that the current event delivers."""
@@ -61,7 +62,8 @@ class MessageReader:
 
     def receive(self, message: Message, channel: Hashable = None) -> None:
         """Note that a message has reached the Raft."""
-        message.channel, self.arriving = channel, message
+        message.channel = channel
+        self.arriving = message
         self.terms.add(message.fields.get("term"))
         if message.kind == APPEND:
             self._states.entry_terms.receive(message.fields)
@@ -72,7 +74,8 @@ class MessageReader:
     def describe(self, to: int, body: Any, channel: Hashable = None) -> Message:
         """The message with the content ``body``, which the server sends on ``channel``."""
         content = Content(body, self._states)
-        family, tag = content.family(), content.fields.get("tag")
+        family = content.family()
+        tag = content.fields.get("tag")
         tag = tag if isinstance(tag, int | str) else None
         if "snapshot" in content.label and content.has("term") and not self._states.has_snapshots:
             refuse("the Raft sends a snapshot: return its index and term from last_included()")
@@ -132,7 +135,8 @@ class MessageReader:
 
     def _request(self, peer: int, content: Content, channel: Hashable) -> Message | None:
         """The request that a reply most likely answers."""
-        family, tag = content.family(), content.fields.get("tag")
+        family = content.family()
+        tag = content.fields.get("tag")
         requests = [each for each in self.unanswered if each.peer == peer]
         direct = [each for each in requests if channel is not None and each.channel == channel]
         if direct or isinstance(channel, Message) or self._traits.replies_on_connection:
@@ -155,7 +159,8 @@ class MessageReader:
         return max(0, int(index + first(self._traits.offsets, (name, *similar), 0)))
 
     def _vote_request(self, content: Content) -> Json:
-        fields, state = content.fields, self._states.read()
+        fields = content.fields
+        state = self._states.read()
         if content.unknown.isdisjoint({int, float}):  # a simplified Raft may leave them out
             index = state.last_index - self._traits.offsets.get("last_log_index", 0)
             fields.setdefault("last_log_index", index)
@@ -182,7 +187,8 @@ class MessageReader:
         if entries:
             content.require(APPEND, "prev_log_index", "prev_log_term", "leader_commit")
         if self._traits.is_learning:
-            state, learn = self._states.read(), self._traits.learn_offset
+            state = self._states.read()
+            learn = self._traits.learn_offset
             if entries and content.has("leader_commit"):  # a heartbeat may have only a default
                 learn("leader_commit", state.commit_index - fields["leader_commit"])
             if entries and entries[0] in state.log and content.has("prev_log_index"):
@@ -226,7 +232,8 @@ class MessageReader:
 
     def _complete_append(self, fields: Json, entries: list[Json]) -> None:
         """Add the fields that a simplified Raft leaves out, as when it sends its whole log."""
-        state, offsets = self._states.read(), self._traits.offsets
+        state = self._states.read()
+        offsets = self._traits.offsets
         if "prev_log_term" not in fields:
             index = state.snapshot_index + (entries[0] in state.log and state.log.index(entries[0]))
             offset = first(offsets, ("prev_log_index", "last_log_index"), 0)
@@ -254,7 +261,8 @@ class MessageReader:
     def _snapshot_reply(self, content: Content, request: Message) -> Json:
         """Many replies have only a term, and look the same for each chunk. So the server's state
         shows whether one acknowledges the snapshot."""
-        state, asked = self._states.read(), request.fields
+        state = self._states.read()
+        asked = request.fields
         term = content.fields["term"] if content.has("term") else state.current_term
         verdict = first(content.fields, ["success"], default=True)
         agrees = self._agrees(APPEND, verdict) and term == asked["term"]
@@ -305,7 +313,8 @@ class MessageReader:
 
     def _has_agreed(self, request: Message) -> bool:
         """Whether the server's state shows the vote or the entries that ``request`` asks for."""
-        state, asked = self._states.read(), request.fields
+        state = self._states.read()
+        asked = request.fields
         if state.current_term != asked["term"]:
             return False
         if request.kind == APPEND and asked["entries"]:
@@ -317,7 +326,8 @@ class MessageReader:
     def _implied_verdict(self, content: Content, request: Message) -> bool | None:
         """The verdict of a reply without the usual field. A Raft that refuses by silence, or by
         its term alone, needs none: its state shows whether it has agreed."""
-        state, asked = self._states.read(), request.fields
+        state = self._states.read()
+        asked = request.fields
         term = content.fields.get("term")
         if (verdict := content.unnamed_verdict()) is not None:
             return verdict and (term or 0) <= asked["term"]

@@ -37,7 +37,8 @@ def hide_old_data(new: Machine, read: Iterable[str]) -> None:
 
 def _amount_of_state(process: Process) -> int:
     """A number that grows with a server's term, log and state machine."""
-    state, applied = process.first_state, None
+    state = process.first_state
+    applied = None
     if defines(process.server, "applied_state"):
         with suppress(Exception):  # the trial of clients reports it
             applied = process.server.applied_state()

@@ -43,7 +43,9 @@ from raft_ref.aio.threads.server import ThreadedServer
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.uncaught import Uncaught
 
-_MOST_STARTUP_TURNS, _MOST_JOBS, _MOST_JOBS_AT_ONCE = 5000, 10_000, 100
+_MOST_STARTUP_TURNS = 5000
+_MOST_JOBS = 10_000
+_MOST_JOBS_AT_ONCE = 100
 _CRASHES_PER_COLLECTION = 32
 _CONSTRUCTOR = (
     ". If a constructor never returns, write self.node = Node.__new__(Node), and then "
@@ -62,9 +64,12 @@ class Process:
     def __init__(
         self, server: Server, files: Files, traits: Traits, tokens: Counter[str], now: float
     ) -> None:
-        self.server, self.files, self.traits = server, files, traits
+        self.server = server
+        self.files = files
+        self.traits = traits
         self.member = server._member
-        self.loop, self.began = VirtualLoop(now, traits.sleeps), now
+        self.loop = VirtualLoop(now, traits.sleeps)
+        self.began = now
         self.outbox = Outbox(server, self.loop, traits, tokens, self._on_send)
         self.network = self.loop.network = Network(self.outbox)
         self.threads = self.loop.threads = Threads(self.loop, server, traits, self)
@@ -78,7 +83,8 @@ class Process:
         """The messages of the current event."""
         self.asked: set[tuple[int, int]] = set()
         """The terms and receivers of the requests for votes so far."""
-        self._uncaught, self._variables = Uncaught(self.loop), Variables()
+        self._uncaught = Uncaught(self.loop)
+        self._variables = Variables()
         self._swallowed = Swallowed(traits)
         self._request: Message | None = None
         """The request that is being delivered."""
@@ -106,9 +112,11 @@ class Process:
         Raises:
             Unsupported: if the Raft does something that the kit cannot run.
         """
-        current.loop, Files.current = self.loop, self.files
+        current.loop = self.loop
+        Files.current = self.files
         asyncio._set_running_loop(self.loop)
-        main, sys.argv = sys.modules["__main__"], self.threads.arguments
+        main = sys.modules["__main__"]
+        sys.argv = self.threads.arguments
         sys.modules.update(self.loop.modules)
         self._variables.enter()
         self._watch_log()
@@ -191,7 +199,8 @@ class Process:
         self.first_state = self.state = first
         self.steps = StepRecorder(self.member.id, first, self.outbox.messages)
         self.steps.has_threads = self.traits.uses_threads
-        self._has_started, self._uncaught.background = True, {*self.loop.tasks}
+        self._has_started = True
+        self._uncaught.background = {*self.loop.tasks}
         self.notes_on_start, self.loop.notes, self.loop.is_starting = self.loop.notes, [], False
 
     @property
@@ -293,7 +302,8 @@ class Process:
 
     def settle(self, *, on_timer: bool = False) -> None:
         """Run until every task waits, and raise any exception that nothing has caught."""
-        self._is_on_timer, streams = on_timer, self.network.streams
+        self._is_on_timer = on_timer
+        streams = self.network.streams
         self._run_ready()
         while self.traits.accepted_early and streams.accept_early():
             self._run_ready()
@@ -305,14 +315,16 @@ class Process:
         notes = self._uncaught.check() + self.threads.preemption.take_notes()
         notes += self.clients.take_notes() + self._notes_on_swallowed()
         if self._has_started:
-            notes, self.loop.notes = notes + self.loop.notes, []
+            notes = notes + self.loop.notes
+            self.loop.notes = []
         if self.faults and self._has_started:
             notes = self.faults.take_notes() + notes
         if notes and self._has_started:
             self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
 
     def _notes_on_swallowed(self) -> list[str]:
-        request, traits = self._request, self.traits
+        request = self._request
+        traits = self.traits
         is_due = request and request.kind in traits.answered - traits.polled and not self.loop.jobs
         is_unanswered = bool(is_due) and not any(each.request for each in self.sent)
         is_exempt = not request or traits.is_learning or (self.faults and self.faults.is_faulty)
@@ -338,7 +350,8 @@ class Process:
 
     def finish_jobs(self) -> None:
         """Let the executors finish all their work."""
-        traits, start = self.traits, self.loop.now
+        traits = self.traits
+        start = self.loop.now
         tries_sleeps = traits.is_learning and traits.sleeps.of_handlers
         for _ in range(_MOST_JOBS):
             self.settle()
@@ -356,7 +369,8 @@ class Process:
         except Exception as error:
             stop_if_faulty("has no state any more", "state()")
             refuse(f"{type(self.server).__name__}.state() fails with {error!r}")
-        self._halfway, self._is_hidden = None, False
+        self._halfway = None
+        self._is_hidden = False
         self._observe(state)
         self.steps.end_event(is_writing=bool(self.loop.jobs))
 
@@ -379,13 +393,15 @@ class Process:
         self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
         self.steps.end_event(is_writing=False)
         self.clients.reading.clear()
-        self.files.is_down, self._has_started = True, False
+        self.files.is_down = True
+        self._has_started = False
 
     def crash(self) -> None:
         """Stop for good. Python runs the ``finally`` blocks of every coroutine and thread that
         it frees, so they run now, while files fail and messages go nowhere."""
         self.files.crash()
-        self.files.is_down, self._has_started = True, False
+        self.files.is_down = True
+        self._has_started = False
         with suppress(Unsupported), self.entered():
             self.threads.kill()
             for task in [*self.loop.tasks]:
@@ -417,7 +433,8 @@ class Process:
             handle._run()
             return
         had_jobs = bool(self.loop.jobs)
-        task, before = self.loop.task, self.state
+        task = self.loop.task
+        before = self.state
         note = race_note(task, before) if task else None
         sent = len(self.sent)
         if self._request:
@@ -446,7 +463,8 @@ class Process:
     def _matters(self, before: Snapshot, has_sent: bool) -> bool:
         """Whether a resumed task may have used old values. A loop that wakes for the next request,
         election or heartbeat does not."""
-        arriving, state = self.outbox.messages.arriving, self.state
+        arriving = self.outbox.messages.arriving
+        state = self.state
         if not self._is_on_timer:
             return arriving is None or arriving.kind not in REQUESTS
         is_routine = state.role == "candidate" or state.role == before.role == "leader"
@@ -477,7 +495,8 @@ class Process:
 
     def _crash_if_undone(self, stopping: Stopping, state: Snapshot) -> None:
         if stopping.takes_back(self.state, state):
-            self._unobserved, self._has_started = [], False
+            self._unobserved = []
+            self._has_started = False
             stopping.stop("the server crashes as it takes back a change that it could not store")
 
     def _observe(self, state: Snapshot) -> None:

@@ -194,7 +194,8 @@ class Server(ABC):
         Raises:
             OSError: with `disk_faults`, after none of the effect, all of it, or only ``part``.
         """
-        loop, effect = running(), effect or type(None)
+        loop = running()
+        effect = effect or type(None)
         if not loop.faults:
             return effect()
         loop.threads.preemption.before_write()
@@ -218,7 +219,8 @@ class Server(ABC):
         Raises:
             OSError: with `disk_faults`.
         """
-        faults, effect = running().faults, effect or type(None)
+        faults = running().faults
+        effect = effect or type(None)
         return faults.attempt("read", "read", effect, bool) if faults else effect()
 
     def stop(self, reason: object = "its disk has failed") -> NoReturn:
@@ -244,7 +246,9 @@ class Server(ABC):
 
     def _join(self, node: int, nodes: list[int]) -> None:
         """Become the server ``node``."""
-        self.id, self.servers, self.peers = node, [*nodes], [it for it in nodes if it != node]
+        self.id = node
+        self.servers = [*nodes]
+        self.peers = [it for it in nodes if it != node]
         names = _guarded(self, "address"), _guarded(self, "node_id")
         self._member = Member(node, (*nodes,), (*self.peers,), *names)
 

@@ -121,7 +121,8 @@ class _Starter:
     """Makes the servers of an adapter."""
 
     def __init__(self, server_type: type[Server]) -> None:
-        self._type, self.fixed_servers = server_type, server_type.fixed_servers
+        self._type = server_type
+        self.fixed_servers = server_type.fixed_servers
         self._setups: dict[str, Setup] = {}
 
     def __call__(self, node: int, nodes: list[int], options: dict[str, str]) -> AsyncioAdapter:

@@ -14,13 +14,16 @@ from raft_ref.aio.errors import is_installed, is_ours
 from raft_ref.aio.machine import Setup
 from raft_ref.aio.trial import elect, exchange, spare_cluster
 
-_SLOW_SECONDS, _SAMPLE_SECONDS, _HEARTBEATS = 0.002, 0.001, 3
+_SLOW_SECONDS = 0.002
+_SAMPLE_SECONDS = 0.001
+_HEARTBEATS = 3
 _OBSERVERS = "state", "applied_state", "last_included", "entry", "decode"
 
 
 def slow_part(setup: Setup) -> str:
     """A sentence on where the time of an event goes; empty unless one part makes events slow."""
-    samples, name = Counter[str](), setup.server_type.__name__
+    samples = Counter[str]()
+    name = setup.server_type.__name__
     methods = (getattr(setup.server_type, each, None) for each in _OBSERVERS)
     observers = {getattr(each, "__code__", None) for each in methods}
 
@@ -38,7 +41,8 @@ def slow_part(setup: Setup) -> str:
     with suppress(Exception), spare_cluster(setup) as cluster:  # the check reports a failure
         if (leader := elect(cluster)) is None:
             return ""
-        before, start = signal.signal(signal.SIGPROF, sample), process_time()
+        before = signal.signal(signal.SIGPROF, sample)
+        start = process_time()
         signal.setitimer(signal.ITIMER_PROF, _SAMPLE_SECONDS, _SAMPLE_SECONDS)
         try:
             for _ in range(_HEARTBEATS):

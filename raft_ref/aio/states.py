@@ -49,7 +49,9 @@ class StateReader:
 
     def __init__(self, server: Server, traits: Traits, stored: Counter[str] | None = None) -> None:
         self.entry_terms = EntryTerms(Counter() if stored is None else stored)
-        self._server, self._state, self._traits = server, server.state, traits
+        self._server = server
+        self._state = server.state
+        self._traits = traits
         self._member = server._member
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
         self.has_snapshots = defines(server, "last_included")
@@ -80,11 +82,13 @@ class StateReader:
         """The state; the same object as before if nothing has changed. Only a thorough reading
         notices an entry that was changed in place."""
         term, vote, role, log, commit = self._state()
-        included, first_key = self._server.last_included() if self.has_snapshots else None, None
+        included = self._server.last_included() if self.has_snapshots else None
+        first_key = None
         if self._traits.is_learning:
             self._traits.shows_log |= log is not None
             self._traits.shows_commit_index |= commit is not None
-        vote, log = None if type(vote) is bool else vote, [] if log is None else log
+        vote = None if type(vote) is bool else vote
+        log = [] if log is None else log
         if type(log) is not list and isinstance(log, Mapping):
             first_key = min(map(int, log), default=None)
             log = [log[index] for index in sorted(log, key=int)]
@@ -99,11 +103,13 @@ class StateReader:
         has_our_form = raw.log and not self.term_offset and type(raw.log[0]) is dict
         is_like_ours = has_our_form and raw.log == self._last.log
         if (is_known or is_like_ours) and self._raw and included == self._raw.last_included:
-            entries, base = self._last.log, self._last.base
+            entries = self._last.log
+            base = self._last.base
         elif self.has_snapshots:
             entries, base = self._after_snapshot(raw.log, included, first_key)
         else:
-            entries, base = self._log(raw.log, int(term) + self.term_offset, role), NO_BASE
+            entries = self._log(raw.log, int(term) + self.term_offset, role)
+            base = NO_BASE
         snapshot_index, snapshot_term = base
         if commit is not None:
             # A commit index that begins as None shows its offset with the first commit. Any other
@@ -122,7 +128,8 @@ class StateReader:
             snapshot_index,
             snapshot_term,
         )
-        self._raw, self._last = raw, self._last if state == self._last else state
+        self._raw = raw
+        self._last = self._last if state == self._last else state
         return self._last
 
     def logged_commands(self) -> list[str]:
@@ -146,7 +153,8 @@ class StateReader:
         self, raw: list[Any], included: Any, first_index: int | None
     ) -> tuple[Log, Base]:
         """The entries of a log that may be compacted, and the index and term before them."""
-        entries, traits = [self._entry(each) for each in raw], self._traits
+        entries = [self._entry(each) for each in raw]
+        traits = self._traits
         index, term = (included[0], included[1] + self.term_offset) if included else (None, 0)
         if index is not None:
             traits.learn_offset("snapshot_index", -min(index, 0))
@@ -206,7 +214,8 @@ class StateReader:
         """The entries of a request, which follow the Raft's index ``previous``."""
         entries = [self._entry(each) for each in raw]
         if _lack_terms(entries):
-            state, offset = self.read(), self._traits.offsets.get("prev_log_index", 0)
+            state = self.read()
+            offset = self._traits.offsets.get("prev_log_index", 0)
             given = entries, state.log, previous + offset, state.current_term
             entries = self.entry_terms.in_request(*given)
         return _without_sentinel(entries)
@@ -229,10 +238,12 @@ class StateReader:
                 entry = json.loads(entry)
         term = command = None
         if (fields := fields_of(entry)) is not None:
-            term, command = fields.get("term"), fields.get("command")
+            term = fields.get("term")
+            command = fields.get("command")
             if term is None or command is None:
                 named = {self.name(name): value for name, value in fields.items()}
-                term, command = first(named, ENTRY_TERM), first(named, ENTRY_COMMAND)
+                term = first(named, ENTRY_TERM)
+                command = first(named, ENTRY_COMMAND)
         elif isinstance(entry, tuple | list) and len(entry) == 2:
             term, command = entry if isinstance(entry[0], int) else entry[::-1]
         if isinstance(term, str) and term.isdecimal():

@@ -89,7 +89,8 @@ class StepRecorder:
     """Collects the steps of one start of the server ``node``."""
 
     def __init__(self, node: int, state: Snapshot, messages: MessageReader) -> None:
-        self._node, self._messages = node, messages
+        self._node = node
+        self._messages = messages
         self.open = Step(state, state)
         self.finished = deque[Step]()
         self.has_threads = False
@@ -117,7 +118,8 @@ class StepRecorder:
     def _split_before_campaign(self, state: Snapshot, messages: list[Message]) -> list[Message]:
         """A thread may adopt a term, and go straight on to find that its election is overdue. Make
         a step of the adoption, and return the messages of the election."""
-        term, last = state.current_term - 1, self.open.after
+        term = state.current_term - 1
+        last = self.open.after
         campaigns = state.voted_for == self._node and state.role != "follower"
         if not campaigns or term <= self.open.before.current_term or last.current_term > term:
             return messages
@@ -181,7 +183,8 @@ class StepRecorder:
     def _is_late(self, message: Message, now: Snapshot) -> bool:
         """Whether the server has moved on from a state in which it could send ``message``. To the
         others, that is only a delay in the network."""
-        fields, kind = message.fields, message.kind
+        fields = message.fields
+        kind = message.kind
         term = fields.get("term", 0)
         if role := {APPEND: "leader", SNAPSHOT: "leader", VOTE: "candidate"}.get(kind):
             then = self._last_in_role.get((term, role))

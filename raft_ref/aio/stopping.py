@@ -49,7 +49,8 @@ class Stopping:
     would end the program is then a stop."""
 
     def __init__(self, process: _Process, faults: DiskFaults) -> None:
-        self._process, self._faults = process, faults
+        self._process = process
+        self._faults = faults
         faults.stop = self.stop
         self.disk: dict[Any, Any] | None = None
         """`Server.disk` at the stop."""
@@ -66,7 +67,8 @@ class Stopping:
     def __exit__(
         self, kind: object, error: BaseException | None, trace: TracebackType | None
     ) -> bool:
-        process, faults = self._process, self._faults
+        process = self._process
+        faults = self._faults
         if process.traits.is_learning:
             faults.traits.most_calls |= faults.counts
         if error is None or isinstance(error, Stopped):
@@ -87,9 +89,11 @@ class Stopping:
         raise Stopped
 
     def _halt(self, note: str) -> None:
-        process, faults = self._process, self._faults
+        process = self._process
+        faults = self._faults
         if not process.has_stopped:
-            had_error, self.disk = faults.has_error, copy_of_disk(process.server)
+            had_error = faults.has_error
+            self.disk = copy_of_disk(process.server)
             with using(process.files):
                 process.halt([*faults.take_notes(), note])
             self._refuses_damage = process.has_failed_to_start and not had_error
@@ -137,8 +141,10 @@ class Stopping:
 
     def view(self, state: Json) -> Json:
         """Return the protocol's ``state`` with the faults and the stop."""
-        process, faults = self._process, self._faults
-        due, offered = state.get("due", []), state.get("offered", [])
+        process = self._process
+        faults = self._faults
+        due = state.get("due", [])
+        offered = state.get("offered", [])
         if process.has_stopped:
             offered = []
             if not process.steps.finished:

@@ -16,7 +16,8 @@ from raft_ref.aio.process import Process
 from raft_ref.aio.snapshot import Snapshot
 
 _PUNCTUAL_TICKS = 4
-_PATIENCE, _HORIZON = 8, 200
+_PATIENCE = 8
+_HORIZON = 200
 """In election timeouts: the wait before open calls fail, and before an event does nothing."""
 LONGEST_WAIT = _PATIENCE + _HORIZON
 _MOST_TICKS = 50_000
@@ -29,7 +30,8 @@ def ticks(process: Process, duration: float) -> Iterator[None]:
 
     A task that keeps polling wakes up later and later, as it may on a busy machine.
     """
-    loop, start = process.loop, process.loop.now
+    loop = process.loop
+    start = process.loop.now
     for number in range(_MOST_TICKS):
         if (timer := loop.next_timer()) is None or timer.when > start + duration:
             return
@@ -42,7 +44,8 @@ def ticks(process: Process, duration: float) -> Iterator[None]:
 
 def _wait(process: Process) -> Iterator[None]:
     """As `ticks`, for as long as a server may need to act. Ends if it begins to write."""
-    timeout, jobs = process.traits.election_timeout, process.loop.jobs
+    timeout = process.traits.election_timeout
+    jobs = process.loop.jobs
     pending = len(jobs)
     for duration in _PATIENCE, _HORIZON:
         for _ in ticks(process, duration * timeout + process.loop.wall_clock_lag()):
@@ -77,10 +80,13 @@ def election_timeout(process: Process) -> None:
 
 def heartbeat_timeout(process: Process) -> None:
     """Let time pass until a leader sends, or steps down."""
-    before, loop, peers = process.state, process.loop, len(process.member.peers)
+    before = process.state
+    loop = process.loop
+    peers = len(process.member.peers)
     if before.role != "leader":
         return
-    timeout, newest = process.traits.election_timeout, next(loop.numbers)
+    timeout = process.traits.election_timeout
+    newest = next(loop.numbers)
     process.network.streams.torn.clear()
     may_send = peers and not process.traits.lacks_heartbeats
     for _ in _wait(process) if may_send else ticks(process, timeout):
@@ -133,7 +139,8 @@ def long_wait(process: Process) -> None:
 
     The time passes at once, as in a pause of the process, so that each timer fires only once.
     """
-    loop, streams = process.loop, process.network.streams
+    loop = process.loop
+    streams = process.network.streams
     stuck = streams.stuck()
     patience = process.traits.election_timeout * _PATIENCE ** (1 + streams.fruitless_waits)
     silence = min(patience, _LONGEST_SILENCE) if stuck else 0

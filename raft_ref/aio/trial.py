@@ -87,7 +87,8 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> list[Message]:
     """Deliver the messages of ``first``, and all that follow from them, to the servers of
     ``cluster``. Return those messages."""
     delivered: list[Message] = []
-    in_flight, traits = deque(_take_messages(first)), first.setup.traits
+    in_flight = deque(_take_messages(first))
+    traits = first.setup.traits
     for _ in range(_MOST_DELIVERIES):
         if not in_flight:
             break
@@ -96,7 +97,8 @@ def exchange(cluster: dict[int, Machine], first: Machine) -> list[Message]:
             continue
         delivered.append(message)
         receiver = cluster[message.peer]
-        before, traits.sleeps.begun = receiver.process.state, []
+        before = receiver.process.state
+        traits.sleeps.begun = []
         receiver.run(deliver, source, message.payload())
         sent = _take_messages(receiver)
         if message.kind in REQUESTS and not any(each.request for _, each in sent):
@@ -124,7 +126,8 @@ def _check_reply(receiver: Process, request: Message, sent: list[Message]) -> No
 def _check_entries(receiver: Process, before: Snapshot, message: Message) -> None:
     """Notice entries that have reached a follower in a form that the kit overlooks, or a log that
     ``state`` hides. The rules would take either for a bug."""
-    messages, state = receiver.outbox.messages, receiver.state
+    messages = receiver.outbox.messages
+    state = receiver.state
     if message.kind == APPEND and message.fields["entries"] and not receiver.traits.shows_log:
         raise Unsupported(
             "the leader sends entries, but state() gives None for the log: return the log and the "
@@ -143,7 +146,8 @@ def _check_entries(receiver: Process, before: Snapshot, message: Message) -> Non
 
 def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Message]]:
     """Wait for the reply to a request, and learn why it is late."""
-    traits, sent = receiver.setup.traits, []
+    traits = receiver.setup.traits
+    sent = []
     for _ in range(ROUNDS):
         if traits.sleeps.unclassified():
             raise NewSleeps
@@ -163,7 +167,8 @@ def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Messa
 
 def _time_warm_up(process: Process) -> None:
     """Notice a new server that answers only after a sleep, in which it waits for its peers."""
-    loop, traits = process.loop, process.traits
+    loop = process.loop
+    traits = process.traits
     while (timer := loop.next_timer()) and timer.when < process.began + traits.election_timeout:
         loop.advance(timer.when)
         process.finish_jobs()

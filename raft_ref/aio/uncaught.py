@@ -46,7 +46,8 @@ class Uncaught:
             return []
         of_threads = [*self._loop.threads.failures]
         self._loop.threads.failures.clear()
-        unread, self._unread = [*self._unread, *failed], []
+        unread = [*self._unread, *failed]
+        self._unread = []
         uncaught = []
         for future in unread:
             error = future._exception  # `exception()` would count as reading it
@@ -66,7 +67,8 @@ class Uncaught:
         return uncaught or [*filter(None, notes)]
 
     def _note_or_raise(self, error: BaseException) -> str:
-        error, faults = _single(error), self._loop.faults
+        error = _single(error)
+        faults = self._loop.faults
         if not (faults and faults.is_faulty):
             raise error
         note_denial(error)

@@ -54,7 +54,8 @@ class UnsyncedFiles:
         """Whether only a sync of the directory makes a name durable."""
         self.stores: set[str] = set()
         """The paths of the files that the server has written."""
-        self.journal, self.databases = Journal(self._durable), DatabaseFiles()
+        self.journal = Journal(self._durable)
+        self.databases = DatabaseFiles()
         self.relies_on_inherited = False
         """Whether the server has told a peer that it has what a killed process left unsynced.
         Until then a power loss spares that, since the checker takes a first state as durable."""
@@ -132,7 +133,8 @@ class UnsyncedFiles:
 
     def sync_database(self, database: Database) -> None:
         """Note that its library has synced a database."""
-        database.synced, self._has_synced = database.contents(), True
+        database.synced = database.contents()
+        self._has_synced = True
         self.journal.commit()
 
     def mapped(self, file: File, path: str, offset: int, writer: str) -> None:
@@ -160,7 +162,8 @@ class UnsyncedFiles:
     def move(self, source: str, target: str | None, call: Callable[[], None], writer: str) -> None:
         """Let ``call`` rename ``source``, or remove it if there is no ``target``."""
         before = {path: self.at(path) for path in filter(None, (source, target))}
-        lost, moved = target or source, before[source]
+        lost = target or source
+        moved = before[source]
         self.before_change(lost)
         status = os.lstat(lost) if before[lost] else None
         if target:
@@ -244,7 +247,8 @@ class UnsyncedFiles:
         """Lose the dropped bytes. Return their writers, and what else the crash may lose. Whatever
         a ``power`` loss does not undo at once is durable, while a kill leaves it unsynced."""
         paths = {path: self._files.get(inode) for path, inode in regular_files(self._root)}
-        contents, writers = dict[File, bytes](), []
+        contents = dict[File, bytes]()
+        writers = []
         for path, file in paths.items():
             if file and file not in contents and not self.databases.at(path):
                 contents[file] = file.on_disk(read := Path(path).read_bytes())
@@ -256,15 +260,20 @@ class UnsyncedFiles:
             for file in contents:
                 file.inherited = None
         if power is None:
-            losses, files = [], dict(self._inheritance(contents))
+            losses = []
+            files = dict(self._inheritance(contents))
         else:
             found = (
                 self._ordered(paths, contents, power) if power else self._grouped(paths, contents)
             )
-            losses, files = [*found], {}
+            losses = [*found]
+            files = {}
             self.journal.commit()
-        self._files, self._names, self.databases = files, [], DatabaseFiles()
-        self._started, self.relies_on_inherited = next_change(), False
+        self._files = files
+        self._names = []
+        self.databases = DatabaseFiles()
+        self._started = next_change()
+        self.relies_on_inherited = False
         return writers, losses
 
     def _inheritance(self, contents: dict[File, bytes]) -> Iterator[tuple[int, File]]:
@@ -272,7 +281,8 @@ class UnsyncedFiles:
         for inode, file in self._files.items():
             durable = file.synced if file.inherited is None else file.inherited
             if file in contents and durable not in (None, content := contents[file]):
-                writer, changed = file.writer, file.changed
+                writer = file.writer
+                changed = file.changed
                 yield (
                     inode,
                     File(content, len(content), inherited=durable, writer=writer, changed=changed),
@@ -286,9 +296,11 @@ class UnsyncedFiles:
         for path, file in paths.items():
             if file not in contents or file.synced is None:
                 continue
-            durable, note = file.synced, _lost_write(file)
+            durable = file.synced
+            note = _lost_write(file)
             if file.inherited is not None:
-                durable, note = file.inherited, f"{note}: {_AFTER_KILL}"
+                durable = file.inherited
+                note = f"{note}: {_AFTER_KILL}"
             if durable != contents[file]:
                 yield Loss(next_change(), note, partial(overwrite, path, durable))
         yield from self.databases.losses()

@@ -27,7 +27,8 @@ _SUPERVISOR = 3
 _DIR = "/raft-ref/data"
 _CALL_TIMEOUT = 6
 """The time after which the world's clients give up, in election timeouts."""
-_SAMPLES_PER_TIMEOUT, _SHOWN_ERRORS = 5, 3
+_SAMPLES_PER_TIMEOUT = 5
+_SHOWN_ERRORS = 3
 _METHODS = {
     "write": "write",
     "read": "read",
@@ -111,10 +112,14 @@ def _give_up(error: BaseException) -> NoReturn:
 def _started(program: type[Program], setup: dict[str, Any]) -> Program:
     """Return the adapter of this life, whose server the supervisor then starts."""
     adapter = program()
-    adapter.id, adapter.life, adapter.members = setup["ID"], setup["Life"], setup["Members"]
+    adapter.id = setup["ID"]
+    adapter.life = setup["Life"]
+    adapter.members = setup["Members"]
     adapter.hosts = {int(number): host for number, host in setup["Addresses"].items()}
-    adapter.host, adapter.dir = adapter.hosts[adapter.id], _DIR
-    adapter.options, adapter.environment = setup["Options"] or {}, dict(os.environ)
+    adapter.host = adapter.hosts[adapter.id]
+    adapter.dir = _DIR
+    adapter.options = setup["Options"] or {}
+    adapter.environment = dict(os.environ)
     adapter.election_timeout = plain(program.election_timeout)
     adapter.timeout = _CALL_TIMEOUT * adapter.election_timeout
     socket.setdefaulttimeout(adapter.timeout)
@@ -143,7 +148,8 @@ def _started(program: type[Program], setup: dict[str, Any]) -> Program:
 
 def _serve(adapter: Program, lines: Iterable[bytes]) -> None:
     """Hand each request to an idle thread, or to a new one."""
-    requests, idle = SimpleQueue[bytes](), list[None]()
+    requests = SimpleQueue[bytes]()
+    idle = list[None]()
 
     def work() -> None:
         while True:
@@ -174,7 +180,8 @@ def _attempt(call: Callable[[], str]) -> dict[str, object]:
 
 def _set_up(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
     """Repeat the adapter's step until it returns or its time is over, and return the outcome."""
-    end, errors = time.monotonic() + request["Timeout"] / 1e9, list[str]()
+    end = time.monotonic() + request["Timeout"] / 1e9
+    errors = list[str]()
     while time.monotonic() < end:
         try:
             _require_no_result(adapter, "set_up_cluster")
@@ -200,7 +207,9 @@ def _require_no_result(adapter: Program, method: str, *arguments: object) -> Non
 
 
 def _answer(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
-    kind, key, value = request["Kind"], request.get("Key", ""), request.get("Value", "")
+    kind = request["Kind"]
+    key = request.get("Key", "")
+    value = request.get("Value", "")
     arguments = {
         "write": (key, value),
         "cas": (key, value, request.get("Expected")),
@@ -228,12 +237,14 @@ def _answer(adapter: Program, request: dict[str, Any]) -> dict[str, object]:
 
 def _sample(adapter: Program) -> None:
     """Report the changes of the server's state, for ever."""
-    known, errors = dict[str, object](), set[object]()
+    known = dict[str, object]()
+    errors = set[object]()
 
     def sample() -> str:
         state = adapter.state()
         require(isinstance(state, State), f"state returns {state!r:.60}: return a State")
-        term, commit = values.number("term", state.term), values.number("commit", state.commit)
+        term = values.number("term", state.term)
+        commit = values.number("commit", state.commit)
         report({"term": term, "role": values.role(state.role), "commit": commit})
         return ""
 

@@ -75,7 +75,8 @@ def description(program: type[Program], usual_size: int) -> dict[str, object]:
         isinstance(timeout, int | float) and 0.001 <= timeout <= 60,
         f"election_timeout is {timeout!r}: give your Raft's longest one in seconds, up to 60",
     )
-    size, spares = plain(program.servers) or usual_size, plain(program.spares)
+    size = plain(program.servers) or usual_size
+    spares = plain(program.spares)
     require(
         type(size) is type(spares) is int and 0 < size <= size + spares <= _MOST_SERVERS,
         f"servers is {size!r}, and spares {spares!r}: give at most {_MOST_SERVERS} in all",

@@ -263,7 +263,8 @@ def _apart_from_fetches(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The parts of a step that sends fetches which were due, and then enters a new term."""
     if step.keeps_term:
         return ()
-    before, replies = step.before, step.sent(AppendEntriesReply)
+    before = step.before
+    replies = step.sent(AppendEntriesReply)
     due = tuple(
         Send(it)
         for it in replies

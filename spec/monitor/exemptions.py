@@ -54,7 +54,9 @@ def _may_recover_commit(step: ObservedStep) -> bool:
     If the server shows its disk, it must have been entitled to that commit as leader. The commit of
     a follower needs no exemption, since its evidence outlasts the restart.
     """
-    server, before, after = step.before, step.before.state, step.after.state
+    server = step.before
+    before = step.before.state
+    after = step.after.state
     if not (step.is_restart and storage_of(before).has_error):
         return False
     if after.commit_index > after.log.last_index:
@@ -141,7 +143,8 @@ def is_outdated(message: Message, sender: NodeState) -> bool:
 def _may_be_delayed(message: Message, sender: MonitorState) -> bool:
     """Whether ``message`` is outdated, but may have been made before a write that is retried only
     now. Its sender must have had that role."""
-    state, evidence = sender.state, sender.evidence
+    state = sender.state
+    evidence = sender.evidence
     if not is_outdated(message, state):
         return False
     if message.term != state.current_term or isinstance(message, RequestVote):

@@ -163,7 +163,8 @@ class FallbackChoice:
     def __init__(self, start: Profile, fallbacks: Fallbacks) -> None:
         self.profile = start
         """The one in force."""
-        self._start, self._fallbacks = start, fallbacks
+        self._start = start
+        self._fallbacks = fallbacks
         self._cleared: tuple[ViolatingRun, ...] = ()
 
     @property

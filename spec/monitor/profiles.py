@@ -97,7 +97,8 @@ class Profile:
 
     def extends(self, other: Profile) -> bool:
         """Whether every run that obeys ``other`` also obeys this profile."""
-        own, theirs = self.deviations, other.deviations
+        own = self.deviations
+        theirs = other.deviations
         return {*own} >= {*theirs} and _promises(self.promising) <= _promises(other.promising)
 
     def require(self, features: frozenset[str]) -> None:
@@ -236,7 +237,8 @@ def profile_named(name: str) -> Profile:
             )
         added = [*_BY_NAME[last]]
         while (parts := first.rpartition("+"))[2] in _BY_NAME:
-            first, added = parts[0], [*_BY_NAME[parts[2]], *added]
+            first = parts[0]
+            added = [*_BY_NAME[parts[2]], *added]
         if combined := extended(profile_named(first) if first else PAPER, added):
             return combined
         raise ProfileError(
@@ -308,8 +310,10 @@ def parse_profile(name: str, text: str) -> Profile:
 
 
 def _profile_in(name: str, data: dict[str, Any]) -> Profile:
-    tables, named = data.pop("departure", {}), data.pop("membership", None)
-    included, is_strict = data.pop("includes", []), data.pop("strict", False)
+    tables = data.pop("departure", {})
+    named = data.pop("membership", None)
+    included = data.pop("includes", [])
+    is_strict = data.pop("strict", False)
     if not isinstance(is_strict, bool):
         raise ValueError("strict must be true or false")
     if (

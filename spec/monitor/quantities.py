@@ -100,7 +100,8 @@ def _acks_answer_request(step: ObservedStep) -> Iterator[bool]:
 
 
 def _grants_are_due(step: ObservedStep) -> Iterator[bool]:
-    request, state = step.received(RequestVote), step.after.state
+    request = step.received(RequestVote)
+    state = step.after.state
     own = state.log.last_term, state.log.last_index
     for each in step.sent(RequestVoteReply):
         if each.vote_granted:
@@ -116,8 +117,10 @@ def _commit_is_on_half(step: ObservedStep) -> Iterator[bool]:
 
 
 def _commit_is_on_old_quorum(step: ObservedStep) -> Iterator[bool]:
-    after, index = step.after, step.after.state.commit_index
-    old, is_on_append = after.members_at(index - 1), after.evidence.effective_index is None
+    after = step.after
+    index = step.after.state.commit_index
+    old = after.members_at(index - 1)
+    is_on_append = after.evidence.effective_index is None
     is_changing = is_on_append and is_direct_change(old, after.members)
     yield is_changing and old.is_quorum(step.holders(index))
 
@@ -190,13 +193,15 @@ def _proposed_term(step: ObservedStep) -> Iterator[int]:
 
 
 def _learns_term(step: ObservedStep) -> Iterator[bool]:
-    request, own = step.received(PreVote), step.before
+    request = step.received(PreVote)
+    own = step.before
     if request and own.members.is_voter(request.source) and own.members.is_voter(own.id):
         yield step.after.state.current_term >= request.term - 1
 
 
 def _refusal_keeps_term(step: ObservedStep) -> Iterator[bool]:
-    reply, before = step.received(PreVoteReply), step.before.state
+    reply = step.received(PreVoteReply)
+    before = step.before.state
     is_refused = reply and not reply.vote_granted and reply.term == before.current_term + 1
     if is_refused and isinstance(before.role, PreCandidate):
         yield step.keeps_term

@@ -24,7 +24,8 @@ def is_half(members: Members, servers: Iterable[NodeId]) -> bool:
 
 def reads_are_on_half(step: ObservedStep) -> Iterator[bool]:
     """For each answered read, whether at least half of the servers have confirmed it."""
-    own, reads = step.after, step.after.evidence.reads
+    own = step.after
+    reads = step.after.evidence.reads
     for _, read in step.answered_reads:
         answered = reads.answered.items() if reads and step.leads else ()
         servers = [peer for peer, number in answered if number > read.round]
@@ -56,7 +57,8 @@ def reads_reflect_applied(step: ObservedStep) -> Iterator[bool]:
 def rounds_are_stale(step: ObservedStep) -> Iterator[bool]:
     """For each answer to a round, whether it has an earlier term, and goes to the leader whose
     request of the current term has just arrived."""
-    request, term = step.received(AppendEntries), step.after.state.current_term
+    request = step.received(AppendEntries)
+    term = step.after.state.current_term
     leader = request.source if request is not None and request.term == term else None
     for each in step.sent(AppendEntriesReply):
         if each.round:

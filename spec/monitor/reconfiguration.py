@@ -76,7 +76,8 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
 def _with_sent_entries(step: ObservedStep) -> Log:
     """The log after a step, with the further entries of its term that the server has sent. A leader
     may send entries while it writes them (dissertation §10.2.1), and drop them if that fails."""
-    log, term = step.after.state.log, step.after.state.current_term
+    log = step.after.state.log
+    term = step.after.state.current_term
     for request in step.sent(AppendEntries):
         if request.term == term and request.prev_log_index <= log.last_index:
             log = log.append(*request.entries[log.last_index - request.prev_log_index :])
@@ -133,7 +134,8 @@ def _disk_within(step: ObservedStep) -> AsyncDisk | None:
     Its snapshot may end beyond the log of a state within the step. Without these entries, none of
     that log would be known to be durable.
     """
-    disk, log = step.after.disk, step.after.state.log
+    disk = step.after.disk
+    log = step.after.state.log
     if disk is None:
         return None
     whole = before_compaction(log, ClientRequest(""), disk.durable.log, ())

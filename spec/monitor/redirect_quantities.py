@@ -17,6 +17,7 @@ def have_led(step: ObservedStep) -> Iterator[bool]:
 def informed(step: ObservedStep) -> Iterator[bool]:
     """For each redirect, whether the server may know a leader of its term of which the monitor has
     no name."""
-    evidence, term = step.after.evidence, step.after.state.current_term
+    evidence = step.after.evidence
+    term = step.after.state.current_term
     is_informed = term in (evidence.informed_terms or ()) and not evidence.leaders
     return (is_informed for _ in step.redirected)

@@ -77,7 +77,8 @@ class RunMonitor:
     def copy(self) -> RunMonitor:
         """A monitor that knows the same, for another continuation of the run."""
         other = shallow_copy(self)
-        other.undecided, other._servers = dict(self.undecided), dict(self._servers)
+        other.undecided = dict(self.undecided)
+        other._servers = dict(self._servers)
         other._held = dict(self._held)
         return other
 

@@ -34,7 +34,8 @@ class LogCandidates:
     """The candidates of a server that obeys the ``rules`` with these ids, within a ``scope``."""
 
     def __init__(self, scope: Scope, rules: frozenset[str]) -> None:
-        self._scope, self._rules = scope, rules
+        self._scope = scope
+        self._rules = rules
         self._all_logs = None if rules >= _RULES_OF_LOGS | _RULES_OF_SNAPSHOTS else scope.logs
 
     def logs(self, own: Log, chosen: NodeState, event: Event) -> Iterable[Log]:

@@ -50,7 +50,8 @@ class AllowedMessages:
     def messages(self, after: MonitorState) -> tuple[Message, ...]:
         """All messages that a server in this state may send, without those that another one
         subsumes."""
-        known, is_writing = after.evidence, after.durable != after.state.persistent
+        known = after.evidence
+        is_writing = after.durable != after.state.persistent
         relevant = Evidence(
             confirmed_index=known.confirmed_index,
             leader_commit=known.leader_commit if is_writing else 0,
@@ -63,7 +64,8 @@ class AllowedMessages:
 
     def replies(self, after: MonitorState, arrival: Receive) -> Iterator[Message]:
         """The replies that only the arrival of a request allows."""
-        request, peer = arrival.message, arrival.message.source
+        request = arrival.message
+        peer = arrival.message.source
         is_request = isinstance(request, RequestVote | AppendEntries | InstallSnapshot)
         if self._scope.direct_replies and is_request:
             replies = self._grants if isinstance(request, RequestVote) else self._answers
@@ -220,7 +222,8 @@ class AllowedMessages:
             places = tuple((index, log.term_at(index) or 0) for index in range(log.last_index + 1))
             entries = log.entries
         else:
-            places, entries = self._positions, self._scope.entries
+            places = self._positions
+            entries = self._scope.entries
         pieces = ((), *((entry,) for entry in entries))
         for term in self._terms("APPEND-LEADER", after):
             for (index, prev_term), piece, commit in product(places, pieces, self._indexes):
@@ -238,7 +241,8 @@ class AllowedMessages:
 def _is_subsumed_by(message: Message, other: Message) -> bool:
     """Whether ``other``, another message to the same receiver, allows the receiver everything that
     ``message`` allows it."""
-    way, other_way = (message.source, message.destination), (other.source, other.destination)
+    way = (message.source, message.destination)
+    other_way = (other.source, other.destination)
     if message == other or way != other_way or message.term != other.term:
         return False
     match message:

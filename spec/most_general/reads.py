@@ -48,7 +48,8 @@ ONE_READ = AtMost("max_reads", 1, _is_read)
 
 def read_events(scope: Scope, server: MonitorState) -> Iterator[Event]:
     """The events that can change the evidence about reads."""
-    reads, lease = server.evidence.reads, server.evidence.lease
+    reads = server.evidence.reads
+    lease = server.evidence.lease
     if reads is None:
         return
     yield ReadRequest(1)
@@ -96,7 +97,8 @@ def _of_follower_reads(
     scope: Scope, server: MonitorState, last: ReadRequestId
 ) -> Iterator[tuple[Send, ...]]:
     """The next request, to all peers; and each reply."""
-    own, peers = server.id, server.default_members.peers(server.id)
+    own = server.id
+    peers = server.default_members.peers(server.id)
     numbers = range(1, (scope.requests or 0) + 1)
     asked = [each for each in peers if each == own - 1 or not scope.relayed]
     if asked and last + 1 in numbers:

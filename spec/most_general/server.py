@@ -294,7 +294,8 @@ class MostGeneralServer:
         only when the disk stops, and which fields it still stores after that.
         """
         assert before.disk is not None
-        memory, durable = before.state.persistent, before.durable
+        memory = before.state.persistent
+        durable = before.durable
         stored = {memory: None}
         if before.disk.writes:
             votes = (durable.voted_for, memory.voted_for, None)

@@ -29,7 +29,8 @@ class _Names(dict[type, tuple[str, ...]]):
     """By class: the names of those of ``kinds`` that it is or extends, each after ``prefix``."""
 
     def __init__(self, kinds: tuple[type, ...], prefix: str = "") -> None:
-        self._kinds, self._prefix = kinds, prefix
+        self._kinds = kinds
+        self._prefix = prefix
         self.words = frozenset(prefix + each.__name__ for each in kinds)
 
     def __missing__(self, key: type) -> tuple[str, ...]:
@@ -59,7 +60,9 @@ def aspects_of(steps: Iterable[ObservedStep]) -> frozenset[str]:
 
 
 def _aspects(step: ObservedStep) -> list[str]:
-    before, after, event = step.before.state, step.after.state, step.event
+    before = step.before.state
+    after = step.after.state
+    event = step.event
     found = [*_CLASSES[type(event)]]
     if isinstance(event, Receive):
         found += _RECEIVED[type(event.message)]

@@ -212,7 +212,8 @@ class Evidence:
 
     def up_to(self, last: Index) -> Evidence:
         """The evidence once the entries after ``last`` are lost."""
-        confirmed, applied = min(self.confirmed_index, last), min(self.highest_applied, last)
+        confirmed = min(self.confirmed_index, last)
+        applied = min(self.highest_applied, last)
         unseen = min(self.applied_unseen, last)
         return replace(
             self, confirmed_index=confirmed, highest_applied=applied, applied_unseen=unseen

@@ -51,8 +51,11 @@ def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Recei
     adds_others = adds_entries and (kept < request.prev_log_index or _end(request) < log.last_index)
     if not (adds_others or _confirms_more(step, request)):
         return None
-    first, first_term, commit = 0, 0, 0
-    entries, used = list[Entry](), list[AppendEntries]()
+    first = 0
+    first_term = 0
+    commit = 0
+    entries = list[Entry]()
+    used = list[AppendEntries]()
     for each in sorted(held | {request}, key=lambda it: (it.prev_log_index, it.prev_log_term)):
         if each.prev_log_index > max(kept, first + len(entries)):
             break
@@ -60,7 +63,9 @@ def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Recei
         if each.source != request.source or not log_contains(log, part):
             continue
         if not used or part.prev_log_index > first + len(entries):  # after entries that it kept
-            first, first_term, entries = part.prev_log_index, part.prev_log_term, []
+            first = part.prev_log_index
+            first_term = part.prev_log_term
+            entries = []
         entries += part.entries[first + len(entries) - part.prev_log_index :]
         commit = max(commit, part.leader_commit)
         used.append(each)
@@ -73,7 +78,8 @@ def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Recei
 
 def _confirms_more(step: Step[NodeState, ObservedEvent, O], request: AppendEntries) -> bool:
     """Return whether ``step`` commits or acknowledges more than ``request`` alone allows."""
-    end, committed = _end(request), step.before.commit_index
+    end = _end(request)
+    committed = step.before.commit_index
     if step.after.commit_index > max(committed, min(request.leader_commit, end)):
         return True
     sent = (output.message for output in step.outputs if isinstance(output, Send))

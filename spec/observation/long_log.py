@@ -54,7 +54,8 @@ class LongLog(Log):
         """``log``, which need not search the entries that it shares with this one."""
         if type(log) is LongLog and log.snapshot_index == self.snapshot_index:
             shared = common_length(self.entries, log.entries)
-            last, known = self.snapshot_index + shared, self._configurations
+            last = self.snapshot_index + shared
+            known = self._configurations
             new = _configurations(log.entries[shared:], last + 1)
             vars(log)["_configurations"] = known[: bisect_right(known, last)] + new
         return log

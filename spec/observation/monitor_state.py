@@ -116,7 +116,8 @@ class MonitorState:
     @property
     def committable_index(self) -> Index:
         """The highest index that the evidence of this term lets it commit (§5.3, §5.4.2)."""
-        evidence, log = self.evidence, self.state.log
+        evidence = self.evidence
+        log = self.state.log
         if not isinstance(self.state.role, Leader):
             return min(evidence.confirmed_index, evidence.leader_commit)
         held = self.members.reached_by_quorum({**evidence.match_index, self.id: self.last_written})
@@ -180,7 +181,8 @@ class MonitorState:
 
 
 def _members(state: NodeState, evidence: Evidence, default: Members) -> Members:
-    log, is_on_append = state.log, evidence.effective_index is None
+    log = state.log
+    is_on_append = evidence.effective_index is None
     return (
         log.members_at(log.last_index if is_on_append else _settled_index(state, evidence))
         or default
@@ -188,7 +190,8 @@ def _members(state: NodeState, evidence: Evidence, default: Members) -> Members:
 
 
 def _settled_index(state: NodeState, evidence: Evidence) -> Index:
-    applied, committed = evidence.effective_index, state.commit_index
+    applied = evidence.effective_index
+    committed = state.commit_index
     settled = committed if applied is None else min(applied, committed)
     return max(settled, state.log.snapshot_index)
 
@@ -210,7 +213,8 @@ def updated_evidence(
     """
     is_restart = isinstance(event, Restart)
     before = before.after_crash() if is_restart else before
-    state, log = before.state, after.persistent.log
+    state = before.state
+    log = after.persistent.log
     is_same_term = state.persistent.current_term == after.persistent.current_term
     is_same_log = log is state.persistent.log
     evidence = before.evidence if is_same_term else before.evidence.in_next_term()
@@ -283,7 +287,8 @@ def _with_arrival(
         event = Receive(message)
         if evidence.leaders and evidence.leaders.isdisjoint((message.source, before.id)):
             # A follower has sent its snapshot, as a deviation allows. That is no sign of a leader.
-            event, message = Receive(replace(message, source=min(evidence.leaders))), None
+            event = Receive(replace(message, source=min(evidence.leaders)))
+            message = None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)
     election_step = elections.ElectionStep(
@@ -298,7 +303,8 @@ def _with_arrival(
 
 
 def _deferred_commit(before: MonitorState, event: ObservedEvent, after: NodeState) -> Index:
-    state, deferred = before.state, before.evidence.deferred_commit or 0
+    state = before.state
+    deferred = before.evidence.deferred_commit or 0
     if isinstance(event, Restart):
         return 0
     steps_down = isinstance(state.role, Leader) and not isinstance(after.role, Leader)
@@ -361,7 +367,8 @@ def _removes_target(before: MonitorState, after: NodeState, evidence: Evidence) 
 
 def _sent_and_applied(outputs: tuple[Output, ...]) -> tuple[list[Message], tuple[Index, ...]]:
     """The messages that a step sends, and the indexes that it applies or restores."""
-    sent, applied = [], []
+    sent = []
+    applied = []
     for output in outputs:
         if isinstance(output, Send):
             sent.append(output.message)
@@ -401,7 +408,8 @@ def _with_confirmed_earlier(
     evidence: Evidence, before: MonitorState, after: NodeState, stored: Term
 ) -> Evidence:
     """A crash may undo the terms after ``stored``, and a snapshot that has replaced the log."""
-    known, state = evidence.confirmed_earlier, before.state
+    known = evidence.confirmed_earlier
+    state = before.state
     terms = range(stored, after.current_term + (evidence.replaced_log is not None))
     if not known and state.current_term not in terms:
         return evidence

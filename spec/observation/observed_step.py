@@ -102,7 +102,8 @@ class ObservedStep:
 
     @derived
     def _maybe_leaving(self) -> list[tuple[Message, PersistentState]]:
-        released, state = self.released, self.after.state.persistent
+        released = self.released
+        state = self.after.state.persistent
         if self.after.disk is None or (released and not released.messages):
             return []
         earlier = () if self.is_restart or self.before.disk is None else self.before.disk.writes
@@ -241,7 +242,8 @@ class ObservedStep:
     @property
     def installs(self) -> bool:
         """Whether a non-leader's base advances to a snapshot just received in its current term."""
-        request, after = self.received(InstallSnapshot), self.after.state
+        request = self.received(InstallSnapshot)
+        after = self.after.state
         return (
             request is not None
             and self.advances_base
@@ -299,7 +301,8 @@ class ObservedStep:
     def counted(self) -> range:
         """The indexes, from the commit index to the end of the log, that a quorum is known to
         hold."""
-        after, members = self.after, self.committing_members
+        after = self.after
+        members = self.committing_members
         last = after.state.log.last_index
         acknowledged = {min(match, last) for _, match in after.evidence.match_index.pairs}
         held = (
@@ -368,7 +371,8 @@ def observe(
     released = None
     for place, output in enumerate(outputs):
         if isinstance(output, Released):
-            made, released = outputs[:place] + outputs[place + 1 :], output
+            made = outputs[:place] + outputs[place + 1 :]
+            released = output
     evidence = updated_evidence(before, event, state, made, disk, released)
     if state is before.state and evidence is before.evidence and disk is before.disk:
         return ObservedStep(before, event, before, made, released)

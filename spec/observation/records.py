@@ -23,7 +23,9 @@ class _Derived:
     """As `functools.cached_property`, which takes a lock in Python 3.11."""
 
     def __init__(self, compute: Callable[[Any], object]) -> None:
-        self._compute, self._name, self.__doc__ = compute, compute.__name__, compute.__doc__
+        self._compute = compute
+        self._name = compute.__name__
+        self.__doc__ = compute.__doc__
 
     def __get__(self, record: object, owner: type | None = None) -> object:
         if record is None:

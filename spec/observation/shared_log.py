@@ -58,11 +58,14 @@ class Chain:
     """A log. Within one `Chains`, logs with the same contents are the same object."""
 
     def __init__(self, chains: Chains, number: int, record: ChainRecord) -> None:
-        self._chains, self._number, self._record = chains, number, record
+        self._chains = chains
+        self._number = number
+        self._record = record
         self.last_index, self.last_term = record.last_index, record.last_term
         self.entry = record.entry
         """The last entry; None at the beginning of the log, which may be a snapshot."""
-        self.configuration_index, self.members = record.configuration_index, record.members
+        self.configuration_index = record.configuration_index
+        self.members = record.members
         """The last configuration entry; without one, 0 and the members of the beginning."""
         self._beginning = None if record.beginning is None else chains._load(record.beginning)
 

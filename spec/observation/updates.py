@@ -37,7 +37,8 @@ _EVENTS = frozenset(get_args(ObservedEvent))
 def with_reads(evidence: Evidence, step: ReadStep) -> Evidence:
     """The variables of reads and leases."""
     lease = evidence.lease and evidence.lease.updated(step)
-    before, begun = evidence.reads, evidence.begun_reads
+    before = evidence.reads
+    begun = evidence.begun_reads
     reads = before and before.updated(step, lease)
     if lease is not evidence.lease or reads is not before:
         evidence = changed(evidence, lease=lease, reads=reads)
@@ -62,7 +63,8 @@ def with_event(
 
 
 def _with_message(evidence: Evidence, message: Message, after: NodeState) -> Evidence:
-    variables, stored = _CHANGED_BY.get(type(message)), after.persistent
+    variables = _CHANGED_BY.get(type(message))
+    stored = after.persistent
     if variables is None:
         raise TypeError(f"{type(message).__name__} is no kind of message")
     if evidence.is_raised_by(message) and message.term <= stored.current_term:

@@ -11,7 +11,8 @@ from raft_ref.messages import Message
 from raft_ref.types import PersistentState
 from spec.observation.sequences import common_length
 
-_MESSAGES, _STATE = attrgetter("messages"), attrgetter("persistent")
+_MESSAGES = attrgetter("messages")
+_STATE = attrgetter("persistent")
 
 
 def no_longer_waiting(

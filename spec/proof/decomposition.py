@@ -89,7 +89,8 @@ def step_hypotheses() -> dict[str, Expr]:
 
 def substeps() -> tuple[Substep, ...]:
     """The substeps of any step, in order."""
-    before, keeps_term = ANY_STEP.before, ANY_STEP.keeps_term
+    before = ANY_STEP.before
+    keeps_term = ANY_STEP.keeps_term
     in_term = replace(
         before,
         current_term=ANY_STEP.after.current_term,
@@ -102,15 +103,18 @@ def substeps() -> tuple[Substep, ...]:
 def substeps_through(in_term: SymbolicServer) -> tuple[Substep, ...]:
     """The substeps of any step, if the first one leads to the state ``in_term``."""
     before, after = ANY_STEP.before, ANY_STEP.after
-    keeps_term, keeps_log = ANY_STEP.keeps_term, ANY_STEP.keeps_log
+    keeps_term = ANY_STEP.keeps_term
+    keeps_log = ANY_STEP.keeps_log
     ends_as_leader = Equal(after.role, LEADER)
     # The state between two substeps is named after the earlier one.
     voted = replace(in_term, has_voted=after.has_voted, voted_for=after.voted_for)
     in_role = replace(voted, role=If(ends_as_leader, voted.role, after.role))
     logged = replace(in_role, log=after.log)
     elected = replace(logged, role=after.role)
-    is_leader, of_log = Equal(in_role.role, LEADER), between(in_role, logged)
-    keeps_base, shortens = ANY_STEP.keeps_base, ANY_STEP.shortens_log
+    is_leader = Equal(in_role.role, LEADER)
+    of_log = between(in_role, logged)
+    keeps_base = ANY_STEP.keeps_base
+    shortens = ANY_STEP.shortens_log
     changes_log = And(Not(keeps_log), keeps_base)
     wins = And(ends_as_leader, Distinct(logged.role, LEADER))
     return (

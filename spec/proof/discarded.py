@@ -43,6 +43,7 @@ def _stays(step: SymbolicStep, index: Expr) -> Expr:
 def is_applied_unchanged(step: SymbolicStep) -> Expr:
     """An assumption: an entry applied at an index that an earlier step has discarded is the
     discarded one. APPLY-COMMITTED cannot compare it. Only StateMachineSafety depends on this."""
-    output, log = step.output, step.before.log
+    output = step.output
+    log = step.before.log
     is_discarded = And(output.is_apply, log.has_discarded(output.index))
     return Implies(is_discarded, Equal(output.entry, log.at(output.index)))

@@ -171,14 +171,16 @@ class Induction:
             yield from self._lemma(each, "", known)
             known[each.name] = each.formula
         for substep in self.substeps:
-            action, taken = substep.action, {**known, "is-taken": substep.is_taken}
+            action = substep.action
+            taken = {**known, "is-taken": substep.is_taken}
             for name, goal in self._assumed(
                 substep.goals, "read" if has_reads else "commit"
             ).items():
                 usable = taken | of_reads if name in READ_GUARDS else taken
                 yield from self._split("decomposition", name, action, usable, goal)
             if substep.is_skipped != FALSE:
-                skipped, goal = {**known, "is-skipped": substep.is_skipped}, substep.changes_nothing
+                skipped = {**known, "is-skipped": substep.is_skipped}
+                goal = substep.changes_nothing
                 yield from self._split("decomposition", "changes-nothing", action, skipped, goal)
 
     def _of_action(
@@ -197,7 +199,8 @@ class Induction:
         known = {layer: hypotheses(layer, lemmas) for layer in layers}
         for each in self.invariants:
             if each.layer in layers:
-                goal, old = each.formula(action.post), self.known[each.name]
+                goal = each.formula(action.post)
+                old = self.known[each.name]
                 yield from self._split(
                     "consecution", each.name, action.name, known[each.layer], goal, old
                 )

@@ -118,7 +118,9 @@ def message_symbols(undefined: Undefined, servers: frozenset[NodeId]) -> dict[st
 
 def step_symbols(step: ObservedStep, undefined: Undefined) -> dict[str, object]:
     """The symbols of `ANY_STEP`, except those of its output."""
-    before, after, evidence = step.before.state, step.after.state, step.after.evidence
+    before = step.before.state
+    after = step.after.state
+    evidence = step.after.evidence
     last_index = before.log.last_index
     entry = undefined.entry
     other = entry if undefined.number % 2 else Entry(entry.term + 1, "undefined")
@@ -185,7 +187,8 @@ def output_symbols(
 ) -> dict[str, object]:
     """The symbols of the output of `ANY_STEP`."""
     read = dict(step.answered_reads).get(output) if isinstance(output, ReadReady) else None
-    number, is_odd = undefined.number, undefined.number % 2 == 1
+    number = undefined.number
+    is_odd = undefined.number % 2 == 1
     inherited = read.inherited_index if read else None
     return {
         "is_send": isinstance(output, Send),

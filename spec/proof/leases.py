@@ -94,14 +94,17 @@ _INITIAL = replace(
 )
 
 
-HAS_RECEIVED, EARLIER_MESSAGE = constant("has_received", "Bool"), constant("earlier", "Message")
+HAS_RECEIVED = constant("has_received", "Bool")
+EARLIER_MESSAGE = constant("earlier", "Message")
 """A message that the server has received, in this step or an earlier one."""
 
 
 def lease_guards(step: SymbolicStep, is_bound: Expr, has_led: Expr) -> dict[str, Expr]:
     """What a step must obey, if the server ``is_bound`` before it, and ``has_led`` the term that
     it has afterwards."""
-    term, received, sent = step.before.current_term, step.event.message, step.output.message
+    term = step.before.current_term
+    received = step.event.message
+    sent = step.output.message
     is_released = Or(
         And(step.received(TIMEOUT_NOW), term <= message_term(received)),
         And(step.received(APPEND_ENTRIES), term < message_term(received)),
@@ -201,7 +204,8 @@ class _LeaseAction:
 
 
 def _with_ghosts(action: InductionAction) -> _LeaseAction:
-    step, sent = action.step, action.step.output.message
+    step = action.step
+    sent = action.step.output.message
     has_led = PRE.was_leader(SERVER, step.after.current_term)
     guards = lease_guards(step, GHOSTS.is_bound(SERVER), has_led)
     guards["earlier-delivery"] = Implies(HAS_RECEIVED, PRE.sent(EARLIER_MESSAGE))
@@ -246,7 +250,8 @@ def _timer_may_fire(server: Expr) -> Expr:
 
 def _timers(pre: ClusterState) -> Iterator[_LeaseAction]:
     """Each comes first in the step of its event."""
-    step, later = UNCHANGED, Max(GHOSTS.expired_round(SERVER), constant("expiring_round", "Int"))
+    step = UNCHANGED
+    later = Max(GHOSTS.expired_round(SERVER), constant("expiring_round", "Int"))
     yield _LeaseAction(
         InductionAction("time-out", step, pre, {"timer-may-fire": _timer_may_fire(SERVER)}),
         replace(GHOSTS, is_bound=updated(GHOSTS.is_bound, FALSE)),
@@ -264,9 +269,11 @@ def _check_lease(theory: Induction) -> _LeaseAction:
     basic = read.check_read(is_quorum, after=GHOSTS.expired_round(SERVER))
     known = {**basic.hypotheses(), "no-transfer": Not(GHOSTS.has_transferred(SERVER))}
     post = extended_state.extended_post(basic.post) if is_extended else basic.post
-    confirmers, electors = basic.skolem_constants["confirmers"], GHOSTS.electors(_TERM)
+    confirmers = basic.skolem_constants["confirmers"]
+    electors = GHOSTS.electors(_TERM)
     (quorum,) = confirmers.constants
-    confirms, is_superseded = confirmers.condition(quorum), GHOSTS.is_superseded(_TERM)
+    confirms = confirmers.condition(quorum)
+    is_superseded = GHOSTS.is_superseded(_TERM)
     known |= {"may-count": UNCHANGED.may_count} if is_extended else {}
     has_voters = leader_has_voters.proof().shows
     lemmas = {
@@ -331,14 +338,16 @@ def lease_obligations(*, with_changes: bool) -> Iterator[Obligation]:
 
 
 def _of_action(theory: Induction, action: _LeaseAction, *, is_added: bool) -> Iterator[Obligation]:
-    name, before = action.own.name, _invariants(theory.pre, GHOSTS)
+    name = action.own.name
+    before = _invariants(theory.pre, GHOSTS)
     given = {**before, **action.own.known}
     for about, goal in action.lemmas:
         yield theory.obligation("lemma", about, name, goal, given, _NEEDED[about].split())
         given[about] = goal
     after = _invariants(action.own.post, action.ghosts)
     for each in theory.invariants if is_added else ():
-        before[each.name], after[each.name] = theory.known[each.name], each.formula(action.own.post)
+        before[each.name] = theory.known[each.name]
+        after[each.name] = each.formula(action.own.post)
     for about, goal in after.items():
         if not is_alpha_equivalent(goal, before[about]):
             needed = about, *_NEEDED.get(about, "unconfirmed-read").split()

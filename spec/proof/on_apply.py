@@ -29,7 +29,8 @@ from spec.proof.vocabulary import (
 )
 
 GUARD = "a-request-commits-earlier-configurations"
-_INVARIANT, _FACT = "requests-commit-earlier-configurations", "request-commits-configurations"
+_INVARIANT = "requests-commit-earlier-configurations"
+_FACT = "request-commits-configurations"
 _OF_REQUESTS = (
     *(_INVARIANT, "append-entries-are-from-leaders", "append-entries-match-leader-log"),
     "leaders-have-reached-term",
@@ -58,7 +59,8 @@ def _commits_earlier(when: Expr, request: Expr, is_needed: Callable[[Expr], Expr
 
 def of_sent_request(step: SymbolicStep) -> Expr:
     """The `GUARD`. A discarded entry may have been a configuration."""
-    log, output = step.after.log, step.output
+    log = step.after.log
+    output = step.output
     return _commits_earlier(
         output.is_send, output.message, lambda i: Or(i <= log.base, is_configuration(log.at(i)))
     )
@@ -66,7 +68,8 @@ def of_sent_request(step: SymbolicStep) -> Expr:
 
 def of_received_request(server: SymbolicServer, event: SymbolicEvent) -> Expr:
     """The fact that the proof of the core assumes, about the log that a request would leave."""
-    log, request = server.log, event.message
+    log = server.log
+    request = event.message
     previous = prev_log_index(request)
 
     def names_members(i: Expr) -> Expr:

@@ -23,7 +23,9 @@ from spec.proof.vocabulary import (
     source,
 )
 
-_SENDER, _TERM, _PREVIOUS = source(MESSAGE), message_term(MESSAGE), prev_log_index(MESSAGE)
+_SENDER = source(MESSAGE)
+_TERM = message_term(MESSAGE)
+_PREVIOUS = prev_log_index(MESSAGE)
 _IS_ACKNOWLEDGED = And(
     Equal(PRE.current_term(_SENDER), _TERM),
     _PREVIOUS >= 1,

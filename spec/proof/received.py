@@ -45,12 +45,14 @@ _NEEDED = {
 
 def of_received(server: SymbolicServer, event: SymbolicEvent) -> dict[str, Expr]:
     """The facts, by name, for a server in this state that has this event."""
-    request, log = event.message, server.log
+    request = event.message
+    log = server.log
     is_request = And(event.is_receipt, Equal(kind(request), APPEND_ENTRIES))
 
     def matches(i: Expr) -> Expr:
         """Log Matching: an entry with the index and term of one in the log is that entry."""
-        own, sent = log.at(i), sent_entry(request, i)
+        own = log.at(i)
+        sent = sent_entry(request, i)
         is_alike = And(log.covers(i), Equal(entry_term(own), entry_term(sent)))
         return Implies(And(has_entry_for(request, i), is_alike), Equal(own, sent))
 

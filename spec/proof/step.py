@@ -284,7 +284,8 @@ class SymbolicStep:
     @property
     def installs(self) -> Expr:
         """Whether a non-leader's base advances to a snapshot just received in its current term."""
-        request, after = self.event.message, self.after
+        request = self.event.message
+        after = self.after
         return And(
             self.received(INSTALL_SNAPSHOT),
             self.advances_base,

@@ -24,7 +24,9 @@ from spec.proof.logic.formulas import (
     expr_of,
 )
 
-FOLLOWER, CANDIDATE, LEADER = expr_of(0), expr_of(1), expr_of(2)
+FOLLOWER = expr_of(0)
+CANDIDATE = expr_of(1)
+LEADER = expr_of(2)
 """A pre-candidate is a follower here: no rule of safety tells them apart."""
 
 KINDS: tuple[type, ...] = (

@@ -94,7 +94,8 @@ class StateMachineOrder(StepProperty[NodeState, Event, Output]):
 
     def violation(self, step: RaftStep) -> str | None:
         is_restart = isinstance(step.event, Restart)
-        last, snapshot = step.before.last_applied, step.after.log.snapshot_index
+        last = step.before.last_applied
+        snapshot = step.after.log.snapshot_index
         earliest, latest = (1 if is_restart else last + 1), max(last, snapshot) + 1
         now = None if is_restart else last
         for output in step.outputs:

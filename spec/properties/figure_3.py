@@ -206,10 +206,11 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
     def violation(self, memory: Applied) -> str | None:
         applied: dict[Index, Entry] = {}
         for index, entry in sorted(memory):
-            if applied.setdefault(index, entry) != entry:
+            first = applied.setdefault(index, entry)
+            if first != entry:
                 return (
                     f"two different entries were applied at index {index}: "
-                    f"{entry_text(applied[index])} and {entry_text(entry)}"
+                    f"{entry_text(first)} and {entry_text(entry)}"
                 )
         return None
 

@@ -81,7 +81,8 @@ def _news(
 ) -> tuple[list[CommittedEntry], list[CommittedEntry]]:
     """The items to add to ``known``, by index, and those to remove: only the earliest term of an
     entry is kept."""
-    added, removed = [], []
+    added = []
+    removed = []
     for new in _COMMITTED.in_order(committed):
         same = [each for each in _COMMITTED.at(known, new.index) if each.entry == new.entry]
         if not same or new.term < same[0].term:
@@ -92,7 +93,8 @@ def _news(
 
 def _has_all(leader: ElectedLeader, committed: Sequence[CommittedEntry]) -> bool:
     """Whether a leader has the entries of earlier terms among these, which ascend by index."""
-    log, index_of = leader.log, _COMMITTED.key
+    log = leader.log
+    index_of = _COMMITTED.key
     due = tuple(compress(committed, map(leader.term.__gt__, map(term_of, committed))))
     entries = tuple(map(attrgetter("entry"), due))
     base = bisect_left(due, log.snapshot_index, key=index_of)

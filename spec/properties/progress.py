@@ -80,7 +80,8 @@ class ReplicatedEntryCommitted(StepProperty[NodeState, Event, Output]):
     of the new voters holds (Figure 2, Leaders)."""
 
     def violation(self, step: RaftStep) -> str | None:
-        state, log = step.after, step.after.log
+        state = step.after
+        log = step.after.log
         members = log.members_at(log.last_index)
         is_pending = log.configuration_index(log.last_index) > state.last_applied
         if not isinstance(state.role, Leader) or members is None or is_pending:

@@ -64,14 +64,16 @@ class LinearizableReads(HistoryProperty[NodeState, Event, Output, ReadFact, Read
         return ReadFact(step.node, event, before, after, answers)
 
     def remember(self, memory: ReadHistory, fact: ReadFact) -> ReadHistory:
-        pending, server = memory.pending, fact.server
+        pending = memory.pending
+        server = fact.server
         committed = max(memory.committed, fact.committed_before)
         if isinstance(fact.event, Restart):
             lost = _PENDING.between(pending, (server,), (server + 1,))
             pending = _PENDING.updated(pending, (), lost)
         elif fact.event is not None and not _PENDING.at(pending, (server, fact.event.id)):
             pending = _PENDING.updated(pending, [(server, fact.event.id, committed)])
-        committed, problem = max(committed, fact.committed_after), memory.problem
+        committed = max(committed, fact.committed_after)
+        problem = memory.problem
         ended = {each for it in fact.answers for each in _PENDING.at(pending, (server, it.id))}
         own = {read: least for _, read, least in ended}
         for answer in fact.answers:

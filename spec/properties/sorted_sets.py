@@ -58,7 +58,8 @@ class SetKey(Generic[_T]):
 
     def between(self, items: Set[_T], low: Any, high: Any) -> Sequence[_T]:
         """The items with a key from ``low`` to ``high``."""
-        ordered, key = self.in_order(items), self.key
+        ordered = self.in_order(items)
+        key = self.key
         return ordered[bisect_left(ordered, low, key=key) : bisect_right(ordered, high, key=key)]
 
     def at(self, items: Set[_T], key: object) -> Sequence[_T]:
@@ -77,7 +78,9 @@ class SetKey(Generic[_T]):
             return items
         if len(items) + len(added) - len(removed) <= SMALL:
             return frozenset(items).difference(removed).union(added)
-        ordered, keys, key = [*self.in_order(items)], self._count(items), self.key
+        ordered = [*self.in_order(items)]
+        keys = self._count(items)
+        key = self.key
         for item in removed:
             del ordered[ordered.index(item, bisect_left(ordered, key(item), key=key))]
             keys -= not self._has(ordered, key(item))

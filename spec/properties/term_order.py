@@ -22,7 +22,8 @@ class LogTermOrder(StepProperty[NodeState, Event, Output]):
     observes = frozenset({"log"})
 
     def violation(self, step: RaftStep) -> str | None:
-        log, first = step.after.log, _first_unchecked(step)
+        log = step.after.log
+        first = _first_unchecked(step)
         terms = [log.term_at(first - 1) or 0, *map(term_of, log.between(first - 1, log.last_index))]
         for place in compress(count(), map(gt, terms, terms[1:])):
             return (
@@ -35,7 +36,8 @@ class LogTermOrder(StepProperty[NodeState, Event, Output]):
 def _first_unchecked(step: RaftStep) -> Index:
     """An index before which earlier steps have checked the log. A restart may bring any log from
     the disk, and a short log is cheaper to check whole."""
-    before, log = step.before.log, step.after.log
+    before = step.before.log
+    log = step.after.log
     is_long = isinstance(log, SharedLog) or len(log.entries) > LONG
     if is_long and before.base == log.base and not isinstance(step.event, Restart):
         return first_possible_difference(before, log)

@@ -122,7 +122,9 @@ def _wrong_snapshot(step: ObservedStep, restored: Restore, last: Index) -> Misma
     It may be another one than the log's: a thread may load it when a later one had arrived before,
     and a log may keep entries that it covers.
     """
-    index, term, log = restored.index, restored.term, step.after.state.log
+    index = restored.index
+    term = restored.term
+    log = step.after.state.log
     found = f"up to index {index} of term {term}"
     if index < last:
         return Mismatch(

@@ -39,7 +39,8 @@ def commit_monotonic(step: ObservedStep) -> Mismatch | None:
 def commit_quorum(step: ObservedStep) -> Mismatch | None:
     """A leader commits an entry only if a majority holds it: the leader itself, once the entry is
     durable there, and servers that have acknowledged it in the current term."""
-    index, last = step.after.state.commit_index, step.after.state.log.last_index
+    index = step.after.state.commit_index
+    last = step.after.state.log.last_index
     if not step.commits_as_leader or step.counted:
         return None
     if index > last:

@@ -82,7 +82,8 @@ def log_source(step: ObservedStep) -> Mismatch | None:
 )
 def follower_current_term(step: ObservedStep) -> Mismatch | None:
     """A non-leader changes its log only on an AppendEntries of its current term."""
-    request, after = step.appended_by, step.after.state
+    request = step.appended_by
+    after = step.after.state
     if request is None or request.term == after.current_term:
         return None
     return Mismatch(
@@ -104,7 +105,9 @@ def follower_current_term(step: ObservedStep) -> Mismatch | None:
 def follower_prev_match(step: ObservedStep) -> Mismatch | None:
     """A non-leader adds entries to its log only if the log contains an entry at prevLogIndex whose
     term is prevLogTerm."""
-    request, before, after = step.appended_by, step.before.state.log, step.after.state.log
+    request = step.appended_by
+    before = step.before.state.log
+    after = step.after.state.log
     if request is None or not any(additions(before, after)):
         return None
     index = request.prev_log_index
@@ -130,7 +133,9 @@ def follower_prev_match(step: ObservedStep) -> Mismatch | None:
 def follower_splice_source(step: ObservedStep) -> Mismatch | None:
     """A non-leader adds an entry to its log only if the AppendEntries has the same entry at the
     same index."""
-    request, before, after = step.appended_by, step.before.state.log, step.after.state.log
+    request = step.appended_by
+    before = step.before.state.log
+    after = step.after.state.log
     if request is None:
         return None
     for index in additions(before, after):
@@ -158,7 +163,9 @@ def follower_splice_conflict(step: ObservedStep) -> Mismatch | None:
     """A non-leader that changes its log deletes the first entry that conflicts with the
     AppendEntries and all that follow it, and no others. After a FetchDiverged or a mismatch of
     prevLogTerm, it may delete only entries that the message proves the leader lacks."""
-    request, before, after = step.appended_by, step.before.state.log, step.after.state.log
+    request = step.appended_by
+    before = step.before.state.log
+    after = step.after.state.log
     if request is None:
         return None
     if isinstance(request, FetchDiverged):

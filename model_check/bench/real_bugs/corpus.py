@@ -128,5 +128,6 @@ def apply_edits(files: Files, edits: Sequence[LineEdit]) -> Files:
             )
         padding = max(last - first - edit.new.count("\n"), 0)
         lines[first - 1 : last] = [edit.new.encode() + b"\n" * (1 + padding)]
-        edited[edit.file], unedited_lines[edit.file] = b"".join(lines), first - 1
+        edited[edit.file] = b"".join(lines)
+        unedited_lines[edit.file] = first - 1
     return edited

@@ -97,7 +97,8 @@ def _check_bug(
         BenchFailed: if the check writes no report.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    files, saved = files_with_bug(library, bug), folder / "report.json"
+    files = files_with_bug(library, bug)
+    saved = folder / "report.json"
     choice = choose(library, folder / "source")
     outputs = "--json", str(saved), "--save-schedule", f"{folder / 'runs'}/"
     command = *THIS, "conform", "--stop-at-first", *options, *outputs

@@ -54,7 +54,8 @@ class OwnAdapter:
         project = read_project(directory / PROJECT_FILE)
         if project is None or project.table.adapter is None:
             raise TargetError(f"{directory / PROJECT_FILE} names no adapter: add it to [conform]")
-        self._files, self._table = read_files(directory), project.table
+        self._files = read_files(directory)
+        self._table = project.table
         self._written: dict[Path, Files] = {}
 
     def checkout(self, library: Files, target: Path) -> Project:
@@ -65,7 +66,8 @@ class OwnAdapter:
         """
         if common := sorted(self._files.keys() & library.keys()):
             raise TargetError(f"the library has {common[0]} too: keep only the adapter's files")
-        files, earlier = {**library, **self._files}, self._written.get(target, {})
+        files = {**library, **self._files}
+        earlier = self._written.get(target, {})
         for name in earlier.keys() - files.keys():
             (target / name).unlink()
         for name, content in files.items() - earlier.items():
@@ -117,7 +119,8 @@ class _Meter:
         adapter = Adapter(command=tuple(command), servers=3, step_timeout=STEP_TIMEOUT)
         self._servers = AdapterServers(AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds())))
         self._processes = {*psutil.Process().children(recursive=True)}.difference(others)
-        self._requests, self._chance = SimulationRequests(), Random(0)  # noqa: S311
+        self._requests = SimulationRequests()
+        self._chance = Random(0)  # noqa: S311
         self._steps = self._memory = 0
         self._seconds = 0.0
 

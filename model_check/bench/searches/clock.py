@@ -14,7 +14,8 @@ class ProcessorClock:
     """A stopwatch that starts when it is created. The time spent reading it does not count."""
 
     def __init__(self) -> None:
-        self._children_origin, self._own_origin = _children_seconds(), time.process_time()
+        self._children_origin = _children_seconds()
+        self._own_origin = time.process_time()
         self._is_paused = False
 
     def adapter_seconds(self) -> float:
@@ -34,7 +35,9 @@ class ProcessorClock:
         if self._is_paused:
             yield
             return
-        self._is_paused, own, children = True, time.process_time(), _children_seconds()
+        self._is_paused = True
+        own = time.process_time()
+        children = _children_seconds()
         try:
             yield
         finally:

@@ -78,7 +78,8 @@ class SearchTrial:
     """
 
     def __init__(self, target: BenchTarget, declared: Sequence[SettingPart], limit: float) -> None:
-        self._target, self._limit = target, limit
+        self._target = target
+        self._limit = limit
         self._known = [bug for bug in target.known if is_drawn(bug, declared)]
         self._names = [target.bug.commit] if target.bug else [bug.name for bug in self._known]
         self._found: dict[str, float] = {}
@@ -115,7 +116,8 @@ class SearchTrial:
 
     @without_garbage_collection()  # as in a check
     def _search(self, search: ContinuingSearch[Any], steps: int, strata: Sequence[Stratum]) -> None:
-        coverage, before = search.coverage, self.clock.adapter_seconds()
+        coverage = search.coverage
+        before = self.clock.adapter_seconds()
         signatures = coverage.variants.signatures
         search.on_violation = partial(self._notice, signatures)
         try:
@@ -133,7 +135,8 @@ class SearchTrial:
         if self._target.bug:
             self._credit(self._target.bug.commit, run.label)
             return
-        found, checker = {*broken}, cast(ContinuingChecker, run.checker)
+        found = {*broken}
+        checker = cast(ContinuingChecker, run.checker)
         if (ending := run.ending) and not checker.is_corrupted:
             found.add(ending)
         if run.label in PROPERTY_NAMES and not checker.broken:
@@ -144,7 +147,8 @@ class SearchTrial:
 
     def _credit(self, name: str, violation: str) -> None:
         if name not in self._found and (seconds := self.clock.seconds()) < self._limit:
-            self._found[name], self._violations[name] = seconds, violation
+            self._found[name] = seconds
+            self._violations[name] = violation
             self._next_poll = 0
 
     def result(self, seed: int, *, simulates: bool) -> TrialResult:

@@ -72,8 +72,10 @@ class PartitionActor:
 
     def begin(self, owner: int, budget: Budget, sharing: int) -> None:
         """Create the partition. By default, it gets one of ``sharing`` parts of the memory."""
-        memory, setup = budget.max_memory or memory_limit(None) // sharing, self._setup
-        self._owner, self._room = owner, StorageBudget(replace(budget, max_memory=memory))
+        memory = budget.max_memory or memory_limit(None) // sharing
+        setup = self._setup
+        self._owner = owner
+        self._room = StorageBudget(replace(budget, max_memory=memory))
         (self._partition,) = self._room.partitions(setup.group.nodes + 1, 1, setup.owners)
 
     def call(self, method: Callable[..., T], *arguments: object) -> T:
@@ -84,7 +86,9 @@ class PartitionActor:
     def expand(self, increment: TableIncrement, batch: range | Int64s) -> tuple[object, ...]:
         """Returns an `ExpandedBatch`, then by owner a `Parcel`; None for this actor itself."""
         self._replica.apply(increment)
-        tables, buffers, started = self._replica.tables(), self._buffers, time.thread_time()
+        tables = self._replica.tables()
+        buffers = self._buffers
+        started = time.thread_time()
         places = np.arange(batch.start, batch.stop) if isinstance(batch, range) else batch.copy()
         result = expand_batch(self._setup, tables, buffers, self._partition, self._owner, places)
         self._expanding = time.thread_time() - started
@@ -98,21 +102,27 @@ class PartitionActor:
     def predecessors(self, increment: TableIncrement, places: range, targets: TargetRows) -> Int32s:
         """See `predecessors_in`."""
         self._replica.apply(increment)
-        tables, writable = self._replica.tables(), deepcopy(targets)
+        tables = self._replica.tables()
+        writable = deepcopy(targets)
         return predecessors_in(
             self._setup, tables, self._buffers, self._partition, places, writable
         )
 
     def store(self, parcels: list[Any], widths: Sequence[int], limit: int) -> StoredBatch:
         """Store the rows of the parcels with these references, up to ``limit`` rows in total."""
-        partition, renamings = self._partition, self._setup.group.renamings
+        partition = self._partition
+        renamings = self._setup.group.renamings
         ray.wait(parcels, num_returns=len(parcels), timeout=0)  # begins to fetch all of them
-        before, seconds, received = partition.states, 0.0, 0
+        before = partition.states
+        seconds = 0.0
+        received = 0
         fits = partition.widen(widths)
         for sender, reference in enumerate(parcels):
-            buffers, place = self._buffers, sender
+            buffers = self._buffers
+            place = sender
             if sender != self._owner:
-                buffers, place = self._inbox, 0
+                buffers = self._inbox
+                place = 0
                 received += self._receive(ray.get(reference))
             started = time.thread_time()
             fits = fits and partition.insert(buffers, place, limit, renamings)

@@ -39,7 +39,9 @@ class RemotePartition(StoredStates):
 
     def __init__(self, actor: Any, width: int) -> None:
         self._actor = actor
-        self.width, self.stored, self.states = width, 0, 0
+        self.width = width
+        self.stored = 0
+        self.states = 0
         self.last: StoredBatch | None = None
 
     @property
@@ -77,10 +79,13 @@ class ActorWorkers:
     def __init__(
         self, setup: WorkerSetup, tables: AnyTables, budget: Budget, found: Figures
     ) -> None:
-        self._setup, self._counters, self._deadline = setup, found.kernels, budget.begun()[1]
+        self._setup = setup
+        self._counters = found.kernels
+        self._deadline = budget.begun()[1]
         self._most = budget.max_states or HIGHEST_NUMBER
         self._room = StorageBudget(replace(budget, spill=None))  # for the tables
-        self._tables, self._publisher = tables, TablePublisher()
+        self._tables = tables
+        self._publisher = TablePublisher()
         self._misses: Int64s | None = np.empty((0, 3), np.int64)
         """The table misses of the last superstep; None if the actors' tables are up to date."""
         self._storing: dict[int, Any] = {}
@@ -117,7 +122,9 @@ class ActorWorkers:
         answers(begun, check)
 
     def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
-        owners, widths, increment = self._setup.owners, self._tables.widths, self._publish()
+        owners = self._setup.owners
+        widths = self._tables.widths
+        increment = self._publish()
         calls = [
             actor.expand.options(num_returns=1 + owners).remote(increment, _compact(batch))
             for actor, batch in zip(self._actors, batches, strict=True)
@@ -144,7 +151,8 @@ class ActorWorkers:
         return results
 
     def predecessors(self, places: Sequence[range], targets: TargetRows) -> list[Int32s]:
-        increment, shared = self._publish(), ray.put(targets)
+        increment = self._publish()
+        shared = ray.put(targets)
         calls = [
             actor.predecessors.remote(increment, own, shared)
             for actor, own in zip(self._actors, places, strict=True)
@@ -155,7 +163,9 @@ class ActorWorkers:
         """A Ray reference to the table changes since the last call; empty if nothing was missed."""
         if self._misses is None:
             return {}
-        tables, misses, self._misses = self._tables, distinct_misses(self._misses), None
+        tables = self._tables
+        misses = distinct_misses(self._misses)
+        self._misses = None
         increment = self._publisher.increment(tables.kernel_tables(), tables.rows_used(), misses)
         parts = (each for change in increment.values() for each in change)
         self._counters.table_bytes += sum(getattr(each, "nbytes", 0) for each in parts)
@@ -168,7 +178,8 @@ class ActorWorkers:
         reports: list[StoredBatch] = answers(list(self._storing.values()), self._deadline.check)
         for owner, report in zip(self._storing, reports, strict=True):
             partition = self.partitions[owner]
-            partition.last, partition.stored = report, report.stored
+            partition.last = report
+            partition.stored = report.stored
             partition.states += report.new_states
             self._counters.expanding += report.expanding
             self._counters.storing += report.storing

@@ -59,7 +59,8 @@ class ActorExecutor(Executor):
     def __init__(self, actors: Sequence[Any]) -> None:
         self.count = len(actors)
         self._actors = actors
-        self._waiting, self._closed = ThreadPoolExecutor(self.count), Event()
+        self._waiting = ThreadPoolExecutor(self.count)
+        self._closed = Event()
         self._idle: SimpleQueue[Any] = SimpleQueue()
         for actor in actors:
             self._idle.put(actor)

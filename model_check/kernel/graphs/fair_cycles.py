@@ -82,7 +82,8 @@ class CycleFinder:
         may make new requests, so this is repeated.
         """
         cycle: list[int] = []
-        state, marks = start, 0
+        state = start
+        marks = 0
         while True:
             missing = 0
             for each in self._conditions:
@@ -91,11 +92,13 @@ class CycleFinder:
                 return cycle
             for edge in self._path(state, missing, None if missing else start):
                 cycle.append(edge)
-                state, marks = self._targets[edge], marks | self._marks[edge]
+                state = self._targets[edge]
+                marks = marks | self._marks[edge]
 
     def _path(self, start: int, marks: int, goal: int | None) -> list[int]:
         """A shortest path whose last edge has one of ``marks`` or leads to ``goal``."""
-        parents, queue = {start: -1}, deque([start])
+        parents = {start: -1}
+        queue = deque([start])
         while True:
             state = queue.popleft()
             for edge in range(self._offsets[state], self._offsets[state + 1]):

@@ -98,7 +98,8 @@ def explore_graph(
     budget, deadline = budget.begun()
     states: Numbering[V] = Numbering()
     source = states.number(initial)
-    edges, parents = array("q"), array("q", [-1])
+    edges = array("q")
+    parents = array("q", [-1])
     stopped_by: str | None = None
     try:
         while source < len(states):

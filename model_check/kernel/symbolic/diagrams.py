@@ -97,7 +97,8 @@ class DecisionDiagrams:
 
     def in_use(self, roots: Iterable[Vectors]) -> set[Vectors]:
         """The vertices of these diagrams."""
-        found, new = {NO_VECTORS, ALL_IDLE}, set(roots)
+        found = {NO_VECTORS, ALL_IDLE}
+        new = set(roots)
         while new := new - found:
             found |= new
             new = {target for each in new for target, _ in self._vertices[each][1]}
@@ -127,7 +128,8 @@ class DecisionDiagrams:
         arcs = tuple(sorted(labels.items()))
         if len(arcs) == 1 and arcs[0][1] == IDLE:
             return arcs[0][0]
-        vertex, new = (level, arcs), len(self._vertices)
+        vertex = (level, arcs)
+        new = len(self._vertices)
         number = self._numbers.setdefault(vertex, new)
         if number == new:
             self._vertices.append(vertex)
@@ -202,13 +204,15 @@ class DecisionDiagrams:
             return vectors
         level, arcs = self._seen_from(first, vectors)
         if level < first:
-            here, later = [], relations
+            here = []
+            later = relations
         labels: dict[Vectors, ContentSet] = {}
         for target, label in arcs:
             closed = self.closure(later, target)
             labels[closed] = labels.get(closed, 0) | label
         # All targets are closed under the later relations, and so is a union of them.
-        images, done = self.links[level].images, dict[Vectors, ContentSet]()
+        images = self.links[level].images
+        done = dict[Vectors, ContentSet]()
         while new := [(to, rest) for to, its in labels.items() if (rest := its & ~done.get(to, 0))]:
             done = labels
             for relation in here:

@@ -73,7 +73,8 @@ class LinkContents:
 
     def _changed(self, change: LinkChange, content: int) -> Iterator[int]:
         """The contents after ``change``; none if its delivery is not enabled."""
-        network, rests = self._network, [self._contents[content]]
+        network = self._network
+        rests = [self._contents[content]]
         if change.delivered is not None:
             deliveries = network.deliveries(self._contents[content])
             rests = [rest for each, rest in deliveries if each.message == change.delivered]

@@ -137,7 +137,8 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         return found
 
     def _search(self) -> None:
-        graph, diagrams = self._graph, self._diagrams
+        graph = self._graph
+        diagrams = self._diagrams
         self._add(graph.initial, diagrams.image(graph.initial_relation, ALL_IDLE), None)
         while self._pending and self._found.violation is None:
             self._expand(self._pending.popleft())
@@ -196,8 +197,10 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
                 return steps
 
     def _count(self, stored: _StoredControl, steps: list[ControlStep]) -> None:
-        found, diagrams = self._found, self._diagrams
-        states, enabled = diagrams.sizes[stored.vectors], diagrams.actions[stored.vectors]
+        found = self._found
+        diagrams = self._diagrams
+        states = diagrams.sizes[stored.vectors]
+        enabled = diagrams.actions[stored.vectors]
         transitions = enabled.get(LOSS, 0)
         for step in steps:
             action = step.action
@@ -206,7 +209,8 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
                 found.reached.setdefault(milestone, stored.depth + 1)
         found.states += states - stored.states
         found.transitions += transitions - stored.transitions
-        stored.states, stored.transitions = states, transitions
+        stored.states = states
+        stored.transitions = transitions
 
     def _collect(self) -> None:
         kept = self._diagrams.collect([each.vectors for each in self._stored.values()])
@@ -218,12 +222,14 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
 
     def _report(self, control: ControlState, violation: Violation, last: ControlStep) -> None:
         """Record a violation with a run to it. Without a run, it does not count."""
-        found, deadline = self._found, self._deadline
+        found = self._found
+        deadline = self._deadline
         found.notes.append(f"{violation.property} is violated, but no run to that was built")
         with deadline.finishing(REPLAY_GRACE), deadline.phase("reconstructing the run"):
             runs = (run_within(self._graph, each, control, last) for each in self._regions(control))
             found.actions = [self._system.original(each) for each in next(filter(None, runs))]
-        found.violation, found.depth = violation, len(found.actions)
+        found.violation = violation
+        found.depth = len(found.actions)
         found.notes.pop()
 
     def _regions(self, end: ControlState) -> Iterator[dict[ControlState, Vectors]]:
@@ -233,7 +239,8 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         The second has all control states that contributed to its vectors, and always suffices.
         """
         for most_sources in (1, None):
-            region, queue = {}, [end]
+            region = {}
+            queue = [end]
             for control in queue:
                 if control not in region:
                     region[control] = self._stored[control].vectors

@@ -53,10 +53,12 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
         InputError: if an invocation or a completion is missing, or they do not match.
     """
     calls: list[JepsenCall] = []
-    failed, remarks = [], 0
+    failed = []
+    remarks = 0
     waiting: dict[Any, JepsenCall] = {}
     for time, event in enumerate(events):
-        process, kind = event.process, event.kind
+        process = event.process
+        kind = event.kind
         if type(process) is not int:
             process = as_text(process)
             if process == NEMESIS:
@@ -70,7 +72,8 @@ def paired(events: Iterable[JepsenEvent]) -> PairedEvents:
                 raise _unpaired(event, begun.invocation if begun else None)
             remarks += 1
         elif kind == "ok":
-            begun.ok, begun.responded = event, time
+            begun.ok = event
+            begun.responded = time
             calls.append(begun)
         elif kind == "info":
             calls.append(begun)

@@ -90,7 +90,8 @@ _ATOM = r'[^\s,"();\[\]{}#\\]++'
 _STRING = r'"(?:[^"\\]++|\\.)*+"'
 _VECTOR = rf'\[(?:[^"();\[\]{{}}#\\]++|{_STRING}|%s)*+\]'
 _VALUE = f"{_ATOM}|{_STRING}|" + _VECTOR % (_VECTOR % (_VECTOR % "(?!)"))
-_MOST_LAYOUTS, _MOST_KNOWN = 6, 4096
+_MOST_LAYOUTS = 6
+_MOST_KNOWN = 4096
 _LEARNT_AFTER = 4
 """This many maps with the same keys are parsed before a pattern is made for them."""
 
@@ -136,12 +137,16 @@ def edn_events(  # noqa: C901 - for speed
     Raises:
         InputError: if they have anything else, or end in the middle of a form.
     """
-    parser, values = EdnParser(is_wrapped=True), _Values({None: None})  # type: ignore[dict-item]
+    parser = EdnParser(is_wrapped=True)
+    values = _Values({None: None})  # type: ignore[dict-item]
     layouts: list[_Layout] = []
     seen: Counter[tuple[str, ...]] = Counter()
     known: dict[bytes, tuple[Any, str, Any, Any, Any, Any, InputFile]] = {}
     """Lines without a time, many of which come again."""
-    number, parsed, line, is_between = 0, 0, b"", True
+    number = 0
+    parsed = 0
+    line = b""
+    is_between = True
     try:
         for number, line in lines:
             if known and line in known and is_between:
@@ -329,7 +334,9 @@ def column_events(source: InputFile, skipped: SkippedLines) -> Iterator[JepsenEv
     Raises:
         InputError: if a line seems to have one, but is damaged.
     """
-    values, search, has_any = _Values(), _COLUMNS.search, False
+    values = _Values()
+    search = _COLUMNS.search
+    has_any = False
     for number, raw in source.lines():
         line = _message(raw) if raw[0] == _BRACE or _ESCAPE in raw or 0 in raw else raw
         if (found := search(line)) is None:

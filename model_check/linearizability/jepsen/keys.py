@@ -37,7 +37,9 @@ def has_independent_keys(invocations: Sequence[JepsenEvent]) -> bool | None:
         return True  # so a value without its key is an error, and changes no other
     has_keyless_read = has_keyed_swap = has_others = False
     for event in invocations:
-        name, key, value = function_of(event.f), event.key, event.value
+        name = function_of(event.f)
+        key = event.key
+        value = event.value
         if key is None and name == "read" and value is None:
             has_keyless_read = True
         elif key is not None or not is_pair(value) or is_transaction(value):
@@ -148,11 +150,14 @@ def _has_bare_answers(
 
     forms: dict[tuple[bool, bool], JepsenEvent] = {}  # by whether it may be bare, and keyed
     for call in calls:
-        f, asked, ok = call.invocation.f, call.invocation.value, call.ok
+        f = call.invocation.f
+        asked = call.invocation.value
+        ok = call.ok
         if ok and None not in (asked, ok.value) and function_of(f) == "read" and not split(asked):
             key, pair = _bare_key(asked, spell), split(ok.value)
             forms.setdefault((is_stored(as_text(key), ok.value), bool(pair) and pair[0] == key), ok)
-    is_bare, is_keyed = (True, False) in forms, (False, True) in forms
+    is_bare = (True, False) in forms
+    is_keyed = (False, True) in forms
     if (True, True) in forms and is_bare == is_keyed:
         raise event_error(
             forms[True, True],
@@ -231,7 +236,8 @@ def _is_collection(value: Any) -> bool:
 
 def _has_argument(call: JepsenCall) -> bool:
     """Whether a call is a read that was invoked with something other than nil or its answer."""
-    asked, ok = call.invocation, call.ok
+    asked = call.invocation
+    ok = call.ok
     is_given = (
         asked.key is None and ok is not None and asked.value is not None and asked.value != ok.value
     )
@@ -291,9 +297,13 @@ def _as_pair(
     ``spell`` gives a bare key the form that it has as the key of a map. ``is_bare`` is the result
     of `_has_bare_answers`.
     """
-    invocation, ok = call.invocation, call.ok
-    name, value, answer = function_of(invocation.f), invocation.value, ok and ok.value
-    asked, answered = split(value), split(answer)
+    invocation = call.invocation
+    ok = call.ok
+    name = function_of(invocation.f)
+    value = invocation.value
+    answer = ok and ok.value
+    asked = split(value)
+    answered = split(answer)
     if asked is None:
         if name not in ("read", "delete") or type(value) is dict:
             return None

@@ -90,9 +90,14 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
     is_set = "add" in names.values() and _is_set(calls, read, is_independent)
     lines = []
     for call in calls:
-        invocation, ok = call.invocation, call.ok
-        client, f, key, value = invocation.process, invocation.f, invocation.key, invocation.value
-        name, answer = names[f] if type(f) is str else None, ok and ok.value
+        invocation = call.invocation
+        ok = call.ok
+        client = invocation.process
+        f = invocation.f
+        key = invocation.key
+        value = invocation.value
+        name = names[f] if type(f) is str else None
+        answer = ok and ok.value
         try:
             if is_independent:
                 key, value, answer = _without_key(name, value, answer)

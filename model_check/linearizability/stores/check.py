@@ -90,7 +90,8 @@ def check_lines(
     Raises:
         WitnessError: if the search has a bug.
     """
-    budget, started = budget or SearchBudget(), time.monotonic()
+    budget = budget or SearchBudget()
+    started = time.monotonic()
     parts = lines_by_key(lines)
     orders: dict[Hashable, Sequence[AnyOperationLine]] = dict.fromkeys(parts, ())
     undecided: dict[Hashable, Resource] = {}
@@ -102,9 +103,11 @@ def check_lines(
     end = None if budget.max_seconds is None else started + budget.max_seconds
     # The smallest keys first: the time that they leave goes to the larger ones.
     for key, part in sorted(parts.items(), key=lambda item: len(item[1])):
-        checker, now = _LinesOfKey(part, initial, budget.max_states), time.monotonic()
+        checker = _LinesOfKey(part, initial, budget.max_states)
+        now = time.monotonic()
         found = checker.search(None if end is None else now + (end - now) / (len(parts) - keys))
-        keys, operations = keys + 1, operations + len(part)
+        keys = keys + 1
+        operations = operations + len(part)
         configurations += checker.configurations
         if isinstance(found, DeadEnd):
             impasse, is_furthest = checker.impasse(found, end)
@@ -159,20 +162,25 @@ class _LinesOfKey:
         responded = [each.responded for each in lines]
         if len(lines) < len(part):
             lines += (each for each in part if each.responded is None and not is_read(each))
-        self._lines, self._initial, self._max_states = lines, initial, max_states
-        self._responded, self._kinds = responded, set(map(type, lines))
+        self._lines = lines
+        self._initial = initial
+        self._max_states = max_states
+        self._responded = responded
+        self._kinds = set(map(type, lines))
         self.configurations = 0
         self._verified: Sequence[int] | None = None
 
     @cached_property
     def _problem(self) -> KeyProblem:
         lines = self._lines
-        invoked, steps = [each.invoked for each in lines], steps_of(lines, self._initial)
+        invoked = [each.invoked for each in lines]
+        steps = steps_of(lines, self._initial)
         return KeyProblem(steps, invoked, self._responded, range(len(lines)))
 
     def _explains(self, order: list[int]) -> bool:
         if order_error(self._lines, len(order), order, self._initial) is None:
-            self._verified, self.configurations = order, 1
+            self._verified = order
+            self.configurations = 1
         return self._verified is order
 
     def search(
@@ -216,7 +224,8 @@ class _LinesOfKey:
 
     def verified(self, order: Sequence[int]) -> list[AnyOperationLine]:
         """The lines of an order that explains all responses."""
-        lines, completed = self._lines, len(self._responded)
+        lines = self._lines
+        completed = len(self._responded)
         is_new = completed and order is not self._verified
         if is_new and (reason := order_error(lines, completed, order, self._initial)):
             raise WitnessError(f"a bug in the search: {reason}")
@@ -228,7 +237,8 @@ class _LinesOfKey:
         A search that looks ahead fails before the answer that is wrong. That answer ends the
         shortest prefix that has no order, which is mostly the one that the search has refuted.
         """
-        responded, order = self._responded, found.order
+        responded = self._responded
+        order = found.order
         explained = bisect_left(responded, found.reached)
         refuted = bisect_right(responded, found.refuted)
         is_halving = False
@@ -244,7 +254,8 @@ class _LinesOfKey:
             if isinstance(result, DeadEnd):
                 refuted = min(count, bisect_right(responded, result.refuted))
             else:
-                explained, order = count, result
+                explained = count
+                order = result
         impasse = impasse_after(self._lines, len(responded), order, self._initial)
         if impasse is None:
             raise WitnessError("a bug in the search: it has missed an order")

@@ -19,9 +19,11 @@ from model_check.linearizability.format import unanswered
 from model_check.linearizability.search import Exhausted
 from model_check.linearizability.stores.search import DeadEnd
 
-PATIENCE, LOOK_BACK = 2000, (2, 8, 32)
+PATIENCE = 2000
+LOOK_BACK = (2, 8, 32)
 """After this many steps without progress, the search starts anew this many observations back."""
-_UNKNOWN_COST, _REPEAT_COST = 6, 100
+_UNKNOWN_COST = 6
+_REPEAT_COST = 100
 """A state is set back by this many responses for each addition of unknown outcome that it has
 used, and for each earlier state that differs only in these additions."""
 
@@ -30,7 +32,9 @@ class CounterSearch:
     """Explains the first ``count`` responses. ``lines`` are sorted by response, unknown last."""
 
     def __init__(self, lines: Sequence[Any], count: int, initial: Any) -> None:
-        self._lines, self._count, self._initial = lines, count, initial
+        self._lines = lines
+        self._count = count
+        self._initial = initial
         self._ends = [line.responded for line in lines if line.responded is not None]
         self._amounts = amounts = [getattr(line, "value", 0) for line in lines]
         self._is_rising = all(amount >= 0 for amount in amounts)
@@ -45,23 +49,28 @@ class CounterSearch:
         unknown.sort(key=lambda number: (-abs(amounts[number]), amounts[number]))
         pools = ((amount, [*it]) for amount, it in groupby(unknown, amounts.__getitem__) if amount)
         self._pools = [(a, it, sum(1 << n - len(self._ends) for n in it)) for a, it in pools]
-        self.configurations, self._furthest, self._trail = 0, 0, list[Any]()
+        self.configurations = 0
+        self._furthest = 0
+        self._trail = list[Any]()
 
     def run(self, most: int | None, deadline: float | None) -> list[int] | DeadEnd | Exhausted:
         """Search until there is a verdict, or the budget is exhausted."""
-        patience, wrong = PATIENCE, []
+        patience = PATIENCE
+        wrong = []
         for stalled in self._steps():
             is_spent = most is not None and self.configurations > most
             is_late = deadline is not None and time.monotonic() > deadline
             if stalled == patience and any(self._fails_from(it, patience) for it in LOOK_BACK):
                 break
             if stalled == patience or is_spent or is_late:
-                harms, patience = counter_harms(self._lines, self._initial), 4 * patience
+                harms = counter_harms(self._lines, self._initial)
+                patience = 4 * patience
                 if wrong := [number for number, _ in harms if number < self._count]:
                     break
                 if is_spent or is_late:
                     return Exhausted("states" if is_spent else "seconds")
-        order, trail = list[int](), self._trail
+        order = list[int]()
+        trail = self._trail
         while trail:
             trail, move = trail
             order += reversed(move)
@@ -77,7 +86,8 @@ class CounterSearch:
         """Whether no order gets from an observation past the furthest point, whatever preceded."""
         if not (earlier := [number for number in self._needs if number < self._furthest]):
             return False
-        start, last = self._lines[earlier[-back:][0]], self._last_open()
+        start = self._lines[earlier[-back:][0]]
+        last = self._last_open()
         due = [line for line in self._lines[: last + 1] if line.invoked > start.responded]
         unsure = [x for x in self._lines[: last + 1] if x.invoked <= start.responded]
         unsure = [x for x in unsure if x.responded >= start.invoked] + [*self._lines[last + 1 :]]
@@ -88,7 +98,10 @@ class CounterSearch:
     def _steps(self) -> Iterator[int]:
         """Search best first, and yield the number of steps since the last progress. A state has
         the first unplaced response, and bits for the placed later ones and unknown outcomes."""
-        answered, visited, alike, stalled = len(self._ends), set(), Counter[object](), 0
+        answered = len(self._ends)
+        visited = set()
+        alike = Counter[object]()
+        stalled = 0
         heap: list[Any] = [(0, 0, iter([[]]), 0, 0, 0, self._initial, [])]
         while heap and self._furthest < self._count:
             yield (stalled := stalled + 1)
@@ -109,11 +122,14 @@ class CounterSearch:
                 frame = self._moves(*state, value), *state, value, [trail, move]
                 heappush(heap, (rank - state[0], -len(visited), *frame))
                 if state[0] > self._furthest:
-                    self._furthest, self._trail, stalled = state[0], frame[-1], 0
+                    self._furthest = state[0]
+                    self._trail = frame[-1]
+                    stalled = 0
 
     def _moves(self, first: int, window: int, used: int, value: int) -> Iterator[list[int]]:
         """Yield the operations to place next, at first without those of unknown outcome."""
-        needs, ready = self._needs, [n for n in self._open[first] if not window >> (n - first) & 1]
+        needs = self._needs
+        ready = [n for n in self._open[first] if not window >> (n - first) & 1]
         seen = [number for number in ready if number in needs]
         if reads := [n for n in seen if needs[n] == value and not self._amounts[n]]:
             yield reads
@@ -122,10 +138,12 @@ class CounterSearch:
             if min(due) < value:
                 return
             seen = [number for number in seen if needs[number] <= min(due)]
-        ready, ends = [number for number in ready if number not in needs], self._ends
+        ready = [number for number in ready if number not in needs]
+        ends = self._ends
         yield from (move for n in seen for move in self._sums(ready, needs[n] - value, n))
         yield [first] * (first not in needs)
-        unused, gap = list[int](), max((needs[number] - value for number in seen), default=0)
+        unused = list[int]()
+        gap = max((needs[number] - value for number in seen), default=0)
         for amount, pool, mask in self._pools:
             count = bisect_right(pool, ends[first], key=lambda n: self._lines[n].invoked)
             left = pool[(used & mask).bit_count() : count]
@@ -140,7 +158,8 @@ class CounterSearch:
         groups = [(amount, group) for (amount, _), group in by_kind.items() if amount]
         least = [*accumulate((min(a * len(g), 0) for a, g in groups[::-1]), initial=0)][::-1]
         most = [*accumulate((max(a * len(g), 0) for a, g in groups[::-1]), initial=0)][::-1]
-        stack, fruitless = [(0, gap, list[int]())], set[tuple[int, int]]()
+        stack = [(0, gap, list[int]())]
+        fruitless = set[tuple[int, int]]()
         while stack:
             place, rest, taken = stack.pop()
             if not least[place] <= rest <= most[place] or (place, rest) in fruitless:
@@ -162,14 +181,18 @@ def counter_harms(lines: Sequence[Any], initial: Any) -> Iterator[tuple[int, str
     """Yield the number of each line whose answer is out of bounds, with the reason."""
     events = [(line.invoked, False, number) for number, line in enumerate(lines)]
     events += ((x.responded, True, n) for n, x in enumerate(lines) if x.responded is not None)
-    sums, before, highest = Counter[tuple[bool, bool]](), {}, initial  # by response, and by sign
+    sums = Counter[tuple[bool, bool]]()  # by response, and by sign
+    before = {}
+    highest = initial
     for _, is_response, number in sorted(events):
-        amount, value = getattr(lines[number], "value", 0), lines[number].result
+        amount = getattr(lines[number], "value", 0)
+        value = lines[number].result
         sums[is_response, amount > 0] += amount
         if not is_response:
             before[number] = initial + sums[True, True], initial + sums[True, False], highest
         elif type(value) is int:
-            (least, most, earlier), highest = before[number], max(highest, value)
+            (least, most, earlier) = before[number]
+            highest = max(highest, value)
             said = f"{'an addition' if amount else 'a read'} returns {value}"
             if value > (most := most + sums[False, True] + min(amount, 0)):
                 harm = "" if sums[False, False] else ", as if an addition took effect twice"

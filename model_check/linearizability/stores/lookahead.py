@@ -62,7 +62,8 @@ class RegisterLookahead:
         needs, puts, _, _, has_unequal = self._problem.steps
         if has_unequal:
             return []
-        invoked, last_reader = self._problem.invoked, self._last_reader
+        invoked = self._problem.invoked
+        last_reader = self._last_reader
         return [
             each
             for each in changers

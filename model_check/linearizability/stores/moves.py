@@ -83,7 +83,8 @@ class MoveChooser:
     def __init__(self, problem: KeyProblem, *, is_hasty: bool = False) -> None:
         """If it ``is_hasty``, an optional transaction follows another only if it brings the state
         closer to what the first one needs. That may miss an order."""
-        self._problem, self._is_hasty = problem, is_hasty
+        self._problem = problem
+        self._is_hasty = is_hasty
         self._needs, self._puts, _, self._kind, self._has_unequal = problem.steps
         self._general: list[EqualSteps] = []
         """The optional operations that are possible in many states."""
@@ -103,8 +104,11 @@ class MoveChooser:
 
     def moves(self, at: ChoicePoint) -> Iterator[Placement]:
         """The moves from a point."""
-        first, state, ahead = at.first, at.state, self.lookahead
-        need, put = self._needs[first], self._puts[first]
+        first = at.first
+        state = at.state
+        ahead = self.lookahead
+        need = self._needs[first]
+        put = self._puts[first]
         after = REFUSED
         if put is not KEEP and not (at.trail and need is ANY):
             after = state_after(need, put, state)
@@ -137,7 +141,9 @@ class MoveChooser:
 
     def _early(self, at: ChoicePoint) -> Iterator[Placement]:
         """The moves of operations other than the first."""
-        needs, changers, optional = self._needs, at.changers, self._general
+        needs = self._needs
+        changers = at.changers
+        optional = self._general
         if self._kind == "transactions":
             changers, optional = self._conflicting(at)
         wanted = {needs[each] for each in at.reads + changers}
@@ -162,9 +168,11 @@ class MoveChooser:
     def _required(
         self, at: ChoicePoint, changers: list[int], wanted: set[Code] | None
     ) -> list[Placement]:
-        moves, tried = [], set()
+        moves = []
+        tried = set()
         for each in changers:
-            need, put = self._needs[each], self._puts[each]
+            need = self._needs[each]
+            put = self._puts[each]
             is_excused = type(need) is Suffix and self._problem.invoked[each] <= at.overwritten
             if (need, put, is_excused) in tried or (at.trail and need is ANY):
                 continue
@@ -179,7 +187,8 @@ class MoveChooser:
     def _optional(
         self, at: ChoicePoint, groups: list[EqualSteps], wanted: set[Code] | None
     ) -> list[Placement]:
-        invoked, now = self._problem.invoked, self._problem.responded[at.first]
+        invoked = self._problem.invoked
+        now = self._problem.responded[at.first]
         moves = []
         for need, put, members, mask in groups:
             if invoked[members[0]] > now or (at.trail and need is ANY):
@@ -217,7 +226,8 @@ class MoveChooser:
 
     def _conflicting(self, at: ChoicePoint) -> tuple[list[int], list[EqualSteps]]:
         """The transactions that are connected with the first one by conflicts."""
-        needs, invoked = self._needs, self._problem.invoked
+        needs = self._needs
+        invoked = self._problem.invoked
         now = self._problem.responded[at.first]
         optional = [
             each
@@ -225,11 +235,14 @@ class MoveChooser:
             if each.need.last_reader >= at.first and invoked[each.members[0]] <= now
         ]
         apart = {needs[each] for each in at.reads + at.changers} | {each.need for each in optional}
-        joined, read, written = [needs[at.first]], 0, 0
+        joined = [needs[at.first]]
+        read = 0
+        written = 0
         while joined:
             apart.difference_update(joined)
             for need in joined:
-                read, written = read | need.read, written | need.written
+                read = read | need.read
+                written = written | need.written
             joined = [need for need in apart if need.conflicts_with(read, written)]
         changers = [each for each in at.changers if needs[each] not in apart]
         return changers, [each for each in optional if each.need not in apart]

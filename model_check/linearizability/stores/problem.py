@@ -34,7 +34,10 @@ class KeyProblem:
     ) -> None:
         """``responded`` has a time for each required operation. ``origins`` has the number that
         the caller knows each operation by."""
-        self.steps, self.invoked, self.responded, self.origins = steps, invoked, responded, origins
+        self.steps = steps
+        self.invoked = invoked
+        self.responded = responded
+        self.origins = origins
         self.required = len(responded)
         self.begins = [*sorted(invoked[: self.required]), float("inf")]
         """The invocations of the required operations, sorted."""
@@ -47,7 +50,8 @@ class KeyProblem:
         """The later operations that were invoked by the time of the response of ``first``."""
         found = self._open.get(first)
         if found is None:
-            invoked, now = self.invoked, self.responded[first]
+            invoked = self.invoked
+            now = self.responded[first]
             count = bisect_right(self.begins, now, first + 1) - first - 1
             near = min(first + 2 * count + 1, self.required)
             found = [each for each in range(first + 1, near) if invoked[each] <= now]
@@ -97,7 +101,8 @@ class KeyProblem:
             return self
         optional.sort(key=self.invoked.__getitem__)
         readers = self._first_readers(count, optional) if optional and kind == "register" else {}
-        numbers, responded = list(range(count)), self.responded[:count]
+        numbers = list(range(count))
+        responded = self.responded[:count]
         if readers:
             numbers = sorted([*readers, *numbers], key=lambda each: readers.get(each, each))
             responded = [responded[readers.get(each, each)] for each in numbers]

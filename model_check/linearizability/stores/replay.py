@@ -47,7 +47,8 @@ def order_error(
 
     It has numbers of lines. The first ``completed`` lines were answered.
     """
-    state, latest = _start(lines, initial), float("-inf")
+    state = _start(lines, initial)
+    latest = float("-inf")
     for number in order:
         line = lines[number]
         state, result = line.apply(state)
@@ -73,7 +74,9 @@ def impasse_after(
 
     The first ``completed`` lines were answered, in this order. Returns None if all can be placed.
     """
-    state, order, placed = _start(lines, initial), list(begun), set(begun)
+    state = _start(lines, initial)
+    order = list(begun)
+    placed = set(begun)
     for number in order:
         state, _ = lines[number].apply(state)
     left = [each for each in reversed(range(completed)) if each not in placed]

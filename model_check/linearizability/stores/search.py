@@ -64,14 +64,16 @@ class StoreSearch:
 
     def __init__(self, problem: KeyProblem, *, is_hasty: bool = False) -> None:
         self._problem = problem
-        self._needs, self._puts = problem.steps.needs, problem.steps.puts
+        self._needs = problem.steps.needs
+        self._puts = problem.steps.puts
         self._chooser = MoveChooser(problem, is_hasty=is_hasty)
         self._stack: list[tuple[ChoicePoint, Iterator[Placement] | None, int]] = []
         """Each point, its other moves once they are chosen, and ``lacked`` before it."""
         self._failed: dict[int, dict[object, list[int]]] = {}
         self._furthest: tuple[int, Placed] = 0, None
         repeats = min(len(self._puts) / len(set(self._puts)), 256)
-        self._patience, self._dead_ends = int(PATIENCE * problem.required * repeats), 0
+        self._patience = int(PATIENCE * problem.required * repeats)
+        self._dead_ends = 0
         self._order: Placed = None
         self.configurations = 1
         """The points with a choice that were visited. One with many operations in progress counts
@@ -81,7 +83,8 @@ class StoreSearch:
         self, max_states: int | None = None, deadline: float | None = None
     ) -> list[int] | DeadEnd | Exhausted:
         """Search until there is a result, or for ``max_states``, or until ``deadline``."""
-        stack, chooser = self._stack, self._chooser
+        stack = self._stack
+        chooser = self._chooser
         if self._problem.is_crowded and self._problem.steps.kind == "register":
             chooser.lookahead = RegisterLookahead(self._problem)
         at = self._advance(0, 0, self._problem.steps.start, 0, float("-inf"), (), None)
@@ -122,14 +125,20 @@ class StoreSearch:
 
         Returns None if all required operations are placed.
         """
-        problem, chooser, needs, puts = self._problem, self._chooser, self._needs, self._puts
-        begins, invoked, responded = problem.begins, problem.invoked, problem.responded
+        problem = self._problem
+        chooser = self._chooser
+        needs = self._needs
+        puts = self._puts
+        begins = problem.begins
+        invoked = problem.invoked
+        responded = problem.responded
         stride = 0 if chooser.lookahead else _STRIDE
         for first in range(begun, problem.required):
             if early and early & 1:
                 early >>= 1
                 continue
-            need, put = needs[first], puts[first]
+            need = needs[first]
+            put = puts[first]
             if need == state or need is ANY:
                 after = state if put is KEEP else put
             else:
@@ -153,7 +162,9 @@ class StoreSearch:
                     elif state_after(needs[each], KEEP, state) is REFUSED:
                         reads.append(each)
                     else:
-                        early, order, trail = early | 1 << (each - first), (each, order), ()
+                        early = early | 1 << (each - first)
+                        order = (each, order)
+                        trail = ()
                 at = ChoicePoint(
                     first, early, state, used, overwritten, trail, order, reads, changers
                 )
@@ -172,15 +183,20 @@ class StoreSearch:
                 chooser.lacked = 0
                 if need is ANY:
                     overwritten = responded[first]
-            state, order = after, (first, order)
+            state = after
+            order = (first, order)
             early >>= 1
         self._order = order
         return None
 
     def _place(self, at: ChoicePoint, number: int, state: Code) -> ChoicePoint | None:
         """Make a move, and go on to the next choice."""
-        first, early, used, order = at.first, at.early, at.used, at.order
-        overwritten, required = at.overwritten, self._problem.required
+        first = at.first
+        early = at.early
+        used = at.used
+        order = at.order
+        overwritten = at.overwritten
+        required = self._problem.required
         trail: tuple[Code, ...] = ()
         if number < 0:
             return self._advance(first, early | 1, state, used, overwritten, (), (number, order))
@@ -202,7 +218,8 @@ class StoreSearch:
         self, at: ChoicePoint, write: int, ahead: RegisterLookahead
     ) -> tuple[int, Placed]:
         """Place the settled writes and their reads, before ``write``."""
-        early, order = at.early, at.order
+        early = at.early
+        order = at.order
         others = [each for each in at.changers if each not in (write, at.first)]
         if settled := ahead.settled(others, self._problem.responded[at.first]):
             reads: dict[Code, list[int]] = {}
@@ -210,12 +227,14 @@ class StoreSearch:
                 reads.setdefault(self._needs[each], []).append(each)
             for other in settled:
                 for each in (other, *reads.pop(self._puts[other], ())):
-                    early, order = early | 1 << (each - at.first), (each, order)
+                    early = early | 1 << (each - at.first)
+                    order = (each, order)
         return early, order
 
     def _key(self, at: ChoicePoint) -> object:
         """All that the future of a point depends on, besides its first operation and ``used``."""
-        invoked, overwritten = self._problem.invoked, at.overwritten
+        invoked = self._problem.invoked
+        overwritten = at.overwritten
         excused = len([each for each in at.changers if invoked[each] <= overwritten])
         return at.early, at.state, excused, at.trail
 
@@ -244,13 +263,15 @@ class StoreSearch:
 
     def _dead_end(self) -> DeadEnd:
         first, order = self._furthest
-        reached, ahead = self._problem.responded[first], self._chooser.lookahead
+        reached = self._problem.responded[first]
+        ahead = self._chooser.lookahead
         refuted = max(reached, ahead.relied_on) if ahead else reached
         return DeadEnd(self._unrolled(order), reached, refuted)
 
     def _unrolled(self, placed: Placed) -> list[int]:
         """An order as a list, in which each skipped operation is before the write that hides it."""
-        order, skipped = [], []
+        order = []
+        skipped = []
         needs = self._needs
         while placed is not None:
             number, placed = placed

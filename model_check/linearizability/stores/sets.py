@@ -17,12 +17,14 @@ def set_order(lines: Sequence[Any], count: int) -> list[int] | DeadEnd:
     Reads come in the order of their sizes, each after the first insertions of its new elements.
     Every operation takes effect as early as that allows.
     """
-    end, early = lines[count - 1].responded, float("-inf")
+    end = lines[count - 1].responded
+    early = float("-inf")
     inserts = [n for n, x in enumerate(lines) if type(x) is InsertLine and x.invoked <= end]
     first = {lines[n].value: n for n in sorted(inserts, key=lambda n: -lines[n].invoked)}
     reads = (number for number in range(count) if type(lines[number]) is MembersLine)
     absent: dict[object, tuple[float, int]] = {}  # the time and rank of the last read without each
-    moments, latest = {}, (early, 0)
+    moments = {}
+    latest = (early, 0)
     for rank, read in enumerate(sorted(reads, key=lambda n: (len(lines[n].result), n)), start=1):
         new = (elements := {*lines[read].result}).difference(absent)
         absent |= dict.fromkeys(new, latest)

@@ -84,21 +84,29 @@ def steps_of(lines: Sequence[Any], initial: StoredValue) -> KeySteps:  # noqa: C
     for line in lines:
         kind = type(line)
         if kind is GetLine:
-            need, put = line.result, KEEP
+            need = line.result
+            put = KEEP
         elif kind is SetLine:
-            need, put = ANY, line.value
+            need = ANY
+            put = line.value
         elif kind is CompareAndSetLine:
             if line.result == 0:
-                need, put = unequal(line.expected), KEEP
+                need = unequal(line.expected)
+                put = KEEP
             else:
-                need, put = line.expected, KEEP if line.value == line.expected else line.value
+                need = line.expected
+                put = KEEP if line.value == line.expected else line.value
         elif kind is DeleteLine:
             if line.result == 0:
-                need, put = None, KEEP
+                need = None
+                put = KEEP
             else:
-                need, put = ANY if line.responded is None else unequal(None), None
+                need = ANY if line.responded is None else unequal(None)
+                put = None
         elif kind is AppendLine:
-            need, put, has_appends = line, COMPUTED, True
+            need = line
+            put = COMPUTED
+            has_appends = True
         else:
             need, put = (None, HELD) if kind is AcquireLine else (HELD, None)
         needs.append(need)
@@ -138,7 +146,8 @@ class Suffix:
     __slots__ = ("_observed", "_text")
 
     def __init__(self, text: str, observed: Sequence[str]) -> None:
-        self._text, self._observed = text, observed
+        self._text = text
+        self._observed = observed
 
     def after(self, state: Code) -> Code:
         """The state after the append."""
@@ -172,8 +181,10 @@ def _text_steps(steps: KeySteps) -> KeySteps:
             return suffix(each.value)
         return unequal(coded(each.state)) if kind is Unequal else each
 
-    suffix, unequal = cache(lambda text: Suffix(text, observed)), cache(Unequal)
-    needs, puts = list(map(coded, steps.needs)), list(map(coded, steps.puts))
+    suffix = cache(lambda text: Suffix(text, observed))
+    unequal = cache(Unequal)
+    needs = list(map(coded, steps.needs))
+    puts = list(map(coded, steps.puts))
     return steps._replace(needs=needs, puts=puts, start=coded(steps.start))
 
 
@@ -186,7 +197,10 @@ class Transaction:
     __slots__ = ("expected", "last_reader", "read", "values", "written")
 
     def __init__(self, read: int, expected: int, written: int, values: int) -> None:
-        self.read, self.expected, self.written, self.values = read, expected, written, values
+        self.read = read
+        self.expected = expected
+        self.written = written
+        self.values = values
         self.last_reader = -1
         """The number of the last operation that reads one of the values that this one writes."""
 
@@ -225,22 +239,27 @@ class _Fields:
 
 
 def _transaction_steps(lines: Sequence[Any], initial: StoredValue) -> KeySteps:
-    fields, transaction = _Fields(lines), cache(Transaction)
+    fields = _Fields(lines)
+    transaction = cache(Transaction)
     needs = []
     for line in lines:
         read = expected = written = values = 0
-        is_possible, last_reader = True, -1
+        is_possible = True
+        last_reader = -1
         for kind, register, value in line.value:
-            mask, code = fields.masks[register], fields.codes.get((register, value), 0)
+            mask = fields.masks[register]
+            code = fields.codes.get((register, value), 0)
             if kind == "w":
-                written, values = written | mask, values & ~mask | code
+                written = written | mask
+                values = values & ~mask | code
                 last_reader = max(last_reader, fields.last_readers.get((register, value), -1))
             elif line.responded is None:
                 continue
             elif mask & (written | read):
                 is_possible &= code == mask & (values if mask & written else expected)
             else:
-                read, expected = read | mask, expected | code
+                read = read | mask
+                expected = expected | code
         need = transaction(read, expected if is_possible else -1, written, values)
         need.last_reader = max(need.last_reader, last_reader)
         needs.append(need)

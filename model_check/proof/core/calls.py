@@ -34,7 +34,8 @@ from model_check.proof.interpreter.values import (
 from raft_ref import MalformedEvent
 
 _REFUSED = object()
-_ORDERS, _SMALL = 12, 24
+_ORDERS = 12
+_SMALL = 24
 
 _Put: TypeAlias = Callable[[Sym, tuple[int, ...], object], None]
 

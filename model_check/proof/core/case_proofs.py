@@ -97,13 +97,16 @@ def prove_case(
     if contracts is None and case.stage:
         contracts = proved_contracts(subject, case.features, solvers, seed).keys()
     interpret = partial(interpreted, case, subject, contracts=contracts or () if case.stage else ())
-    start, step = monotonic(), interpret()
+    start = monotonic()
+    step = interpret()
     if only_if_mutated and step.machine.called.isdisjoint(subject.replacements):
         return None
-    goals, first = CaseGoals(step), GoalQueries(solvers[0], seed, step.config.id)
+    goals = CaseGoals(step)
+    first = GoalQueries(solvers[0], seed, step.config.id)
     if not (is_trivial(goals.of_types) or first.hold([goals.of_types])):
         goals = CaseGoals(step := interpret(aligns=False))
-    every, count = goals.all(), first.count
+    every = goals.all()
+    count = first.count
     open_goals: list[OpenGoal] = []
     breach = None
     for solver in solvers:
@@ -113,7 +116,8 @@ def prove_case(
             count += queries.count
     check = CrossCheck(0) if open_goals else _cross_check(subject, step, seed)
     open_goals += _differences(check, solvers[0], is_step=True)
-    asked, seconds = sum(not is_trivial(each) for each in every), round(monotonic() - start, 3)
+    asked = sum(not is_trivial(each) for each in every)
+    seconds = round(monotonic() - start, 3)
     functions = names_of(step.machine.called)
     return CaseResult(
         case.name,
@@ -170,7 +174,8 @@ def _settled(
     subject: ProofSubject, goals: CaseGoals, queries: GoalQueries, asked: list[CoreGoal]
 ) -> tuple[list[OpenGoal], RuleBreach | None]:
     """The goals that stay open, and a run that breaks a rule if one is found."""
-    unproved, case = queries.open_goals(queries.open_batches(asked)), goals.step.case
+    unproved = queries.open_goals(queries.open_batches(asked))
+    case = goals.step.case
     if (first := next(unproved, None)) is None:
         return [], None
     if sooner := _settled_sooner(
@@ -217,7 +222,8 @@ def _prove_side_case(
     *,
     only_if_mutated: bool = False,
 ) -> CaseResult | None:
-    start, (goals, called, call) = monotonic(), case.goals(subject, case.features)
+    start = monotonic()
+    (goals, called, call) = case.goals(subject, case.features)
     if only_if_mutated and called.isdisjoint(subject.replacements):
         return None
     queries = [GoalQueries(each, seed, ZERO, persists=True) for each in solvers]
@@ -226,13 +232,15 @@ def _prove_side_case(
         for own in queries
         for it in own.open_goals(own.open_batches(goals))
     )
-    first, asked = tuple(islice(found, 1)), sum(not is_trivial(each) for each in goals)
+    first = tuple(islice(found, 1))
+    asked = sum(not is_trivial(each) for each in goals)
     check = CrossCheck(0)
     if call is not None and not first:
         with subject.in_force():
             check = cross_checked(call, lambda: goals[-1].assumed, (), is_small=True)
         first = tuple(_differences(check, solvers[0], is_step=False))
-    count, seconds = sum(it.count for it in queries), round(monotonic() - start, 3)
+    count = sum(it.count for it in queries)
+    seconds = round(monotonic() - start, 3)
     return CaseResult(
         case.name,
         len(goals),

@@ -207,7 +207,9 @@ class _CaseCall:
     def __init__(
         self, case: ProofCase, machine: SymbolicMachine, config: ConfigView, state: SymValue
     ) -> None:
-        self._case, self._machine, self._config = case, machine, config
+        self._case = case
+        self._machine = machine
+        self._config = config
         self._given = {"config": config.value, "state": state}
         self.promises: dict[str, Sym] = {}
 
@@ -217,7 +219,9 @@ class _CaseCall:
 
     def step(self, function: object, event: SymObject) -> SymValue:
         """The result of the whole step, or of its head."""
-        machine, config, state = self._machine, self._given["config"], self._given["state"]
+        machine = self._machine
+        config = self._given["config"]
+        state = self._given["state"]
         if self._case.stage != HEAD:
             return machine.call(lifted(function), config, state, event)
         chain = StageChain(machine, self._config, state, event)
@@ -228,7 +232,8 @@ class _CaseCall:
 
     def stage(self, earlier: SymValue, event: SymValue) -> SymValue:
         """The result of a stage, without the outputs that it was given."""
-        stage, made = STAGES[self._case.stage], opaque_outputs("an earlier output of the step")
+        stage = STAGES[self._case.stage]
+        made = opaque_outputs("an earlier output of the step")
         fields = {"state": self._given["state"], "outputs": SymSequence((made,))}
         given = {**self._given, "earlier": earlier, "event": event}
         given["transition"] = SymObject(Transition, fields)

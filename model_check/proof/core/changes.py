@@ -82,7 +82,8 @@ def step_translation(
         _STEP.members_after(_ANY_INDEX).head: cache(partial(members_in, config, after.log)),
         **({} if is_exact else {SAME_ENTRIES: are_same_entries}),
     }
-    step, stored = of_step(config, before, event, after, meanings), _STEP.after
+    step = of_step(config, before, event, after, meanings)
+    stored = _STEP.after
     vote = stored.has_voted, stored.voted_for
     whole = SymbolicWrite(formulas.TRUE, _STEP.before, stored.current_term, *vote, formulas.TRUE)
     return step.extended({**step.paired(_STEP.durable, stored), **step.paired(_STEP.write, whole)})

@@ -42,13 +42,16 @@ def _answers_once(step: InterpretedCase) -> Sym:
 
 
 def _names_its_entry(step: InterpretedCase) -> Sym:
-    before, after, request = step.before, step.after, step.event.fields
+    before = step.before
+    after = step.after
+    request = step.event.fields
     is_change = step.event.kind is events.ChangeRequest
 
     def holds(answer: SymObject) -> Sym:
         if step.event.kind not in _WRITES:
             return FALSE
-        index, own = term(answer, "index"), term(answer, "term")
+        index = term(answer, "index")
+        own = term(answer, "term")
         entry = after.entry(index)
         is_new = is_a(after.role, Leader) & (before.last < index) & after.covers(index)
         has_command = equal(part(entry, "payload"), None if is_change else request["command"])
@@ -61,7 +64,9 @@ def _names_its_entry(step: InterpretedCase) -> Sym:
 def _appends_what_it_names(step: InterpretedCase) -> Sym:
     """A leader may append a no-op by itself, and with auto-leave end a joint configuration. The
     rules say that no other server appends what it has not received."""
-    config, before, after = step.config, step.before, step.after
+    config = step.config
+    before = step.before
+    after = step.after
     may_leave = config.has("auto_leave")
     if config.may_change:
         may_leave &= is_joint(members_in(config, before.log, before.last))
@@ -81,11 +86,14 @@ def _appends_what_it_names(step: InterpretedCase) -> Sym:
 def _follows_snapshots(step: InterpretedCase) -> Sym:
     """The core never sees the data of a snapshot. So the base may move only to a snapshot that the
     driver has stored or received, and only that one may be loaded or sent."""
-    before, after, message = step.before, step.after, step.message
+    before = step.before
+    after = step.after
+    message = step.message
     is_received = message is not None and message.kind is InstallSnapshot
     given = [term(message, "last_included_index")] if is_received else []
     given += [term(step.event, "index")] if step.event.kind is events.Compact else []
-    stays, is_given = after.base.equals(before.base), disjunction(map(after.base.equals, given))
+    stays = after.base.equals(before.base)
+    is_given = disjunction(map(after.base.equals, given))
 
     def holds(output: SymObject) -> Sym:
         if output.kind is events.Restore:
@@ -102,7 +110,8 @@ def wrong_answer(before: NodeState, event: object, taken: events.Transition) -> 
     """How a real step misleads its client; None if it does not. No proof depends on this."""
     if not isinstance(event, _WRITES):
         return None
-    log, last = taken.state.log, before.log.last_index
+    log = taken.state.log
+    last = before.log.last_index
     is_change = isinstance(event, events.ChangeRequest)
     asked = (None, event.members) if is_change else (event.command, None)  # type: ignore[union-attr]
 

@@ -72,16 +72,21 @@ def last_configuration(log: SymValue, until: Sym) -> tuple[Sym, SymValue]:
     and solvers need not show that two searches, or two counts of voters, have the same result.
     """
     base = term(log, "snapshot_index")
-    index, named = base, part(log, "snapshot_members")
+    index = base
+    named = part(log, "snapshot_members")
     for offset, each in placed(items(log, "entries")):
-        own, entry = base + 1 + offset, each.value
+        own = base + 1 + offset
+        entry = each.value
         is_found = each.when & is_configuration(entry)
         if isinstance(each, Stretch) and each.span is not None:
-            (low, high), key = each.span, each.key
-            own, last = own + key - low, own + high - low - 1
+            (low, high) = each.span
+            key = each.key
+            last = own + high - low - 1
+            own = own + key - low
             holds = each.guard & is_found & (TRUE if _is_natural(until - last) else own <= until)
             latest = {key: earliest(key, holds, -key)}
-            is_found, own = substitute(holds, latest), substitute(own, latest)
+            is_found = substitute(holds, latest)
+            own = substitute(own, latest)
             entry = substituted(entry, latest)
         else:
             is_found &= own <= until

@@ -18,7 +18,8 @@ from model_check.proof.interpreter.machine import BranchPoint
 from model_check.proof.interpreter.terms import Sym
 from model_check.proof.solvers import missing
 
-_LARGEST, _MILLISECONDS = 2**130, 500
+_LARGEST = 2**130
+_MILLISECONDS = 500
 
 
 class CrossCheck(NamedTuple):
@@ -38,7 +39,8 @@ def cross_checked(
 ) -> CrossCheck:
     """Compare a call on some ``steps``, and on further inputs with the ``assumed`` formula. If
     the code ``is_small``, these are sought for the branches of the core, too."""
-    compared, steps = 0, [*filter(call.takes, steps)]
+    compared = 0
+    steps = [*filter(call.takes, steps)]
     for arguments in (*steps, *_further_inputs(call, assumed, steps, is_small=is_small)):
         if not call.agrees(arguments):
             return CrossCheck(compared, arguments)
@@ -63,7 +65,8 @@ def _further_inputs(
     if (steps and not missed) or missing(("z3",)):
         return
     search = WitnessSearch(call, assumed(), _LARGEST, milliseconds=_MILLISECONDS)
-    flags, small = [*map(search.flag, missed)], search.small_numbers()
+    flags = [*map(search.flag, missed)]
+    small = search.small_numbers()
     with suppress(WitnessSearchGivenUp):
         while True:
             if flags:

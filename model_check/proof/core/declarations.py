@@ -117,7 +117,8 @@ def unmodelled(features: frozenset[str]) -> str | None:
 
 def _of_classes(declared: list[type]) -> Iterator[str]:
     for kind in declared:
-        name, own = kind.__name__, {each.name for each in fields(kind)}
+        name = kind.__name__
+        own = {each.name for each in fields(kind)}
         is_usual = is_generated(kind, "__eq__") and not overrides(kind, "__ne__")
         if not (is_usual and all(each.compare for each in fields(kind))):
             yield f"the proof compares values field by field, and == of {name} does not"

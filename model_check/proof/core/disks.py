@@ -47,7 +47,8 @@ from model_check.proof.interpreter.terms import TRUE, ZERO, Sym, conjunction
 from model_check.proof.interpreter.values import Stretch, SymSequence, SymValue, lifted, tuple_of
 from raft_ref import Config, Message, NodeState, PersistentState, Restart, disk, schema
 
-_DISK, _MESSAGES = schema.Record(disk.AsyncDisk), schema.shape_of(tuple[Message, ...])
+_DISK = schema.Record(disk.AsyncDisk)
+_MESSAGES = schema.shape_of(tuple[Message, ...])
 _NO_WRITE = lifted(disk.Write(PersistentState()))
 
 
@@ -55,7 +56,8 @@ class _DiskView:
     """An `AsyncDisk`."""
 
     def __init__(self, value: SymValue) -> None:
-        self.value, self.durable = value, part(value, "durable")
+        self.value = value
+        self.durable = part(value, "durable")
         self._writes = items(value, "writes")
         self.size = length(self._writes)
 
@@ -93,7 +95,8 @@ def _are_among(some: SymSequence, messages: SymSequence) -> Sym:
 def submit_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
     """The goals of `raft_ref.disk.submit`, for any disk, state and messages."""
     arbitrary = ArbitraryValues(features)
-    old, made = _DiskView(arbitrary.of(_DISK, "disk")), items(arbitrary.of(_MESSAGES, "messages"))
+    old = _DiskView(arbitrary.of(_DISK, "disk"))
+    made = items(arbitrary.of(_MESSAGES, "messages"))
     state = arbitrary.record(PersistentState, "persistent")
 
     def promises(new: _DiskView, left: SymSequence) -> Iterator[tuple[str, Sym]]:
@@ -103,7 +106,8 @@ def submit_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
             return has_waited | (is_own & _has(made, message))
 
         are_kept = old.for_writes(lambda it: equal(new.state(it), old.state(it)))
-        empty, first = _DiskView(lifted(disk.AsyncDisk())), lifted(NodeState().persistent)
+        empty = _DiskView(lifted(disk.AsyncDisk()))
+        first = lifted(NodeState().persistent)
         yield (
             "a new disk has a new server's state",
             empty.size.equals(0) & equal(empty.durable, first),
@@ -148,14 +152,16 @@ def _goals(
     promises: Callable[[_DiskView, SymSequence], Iterator[tuple[str, Sym]]],
 ) -> SideGoals:
     """The goals of a call that returns a disk, and the messages that leave."""
-    machine, check = new_machine(), TypeCheck(arbitrary.features)
+    machine = new_machine()
+    check = TypeCheck(arbitrary.features)
     machine.held = sum(arbitrary.lengths, ZERO)
     assumed = conjunction((given, *(each >= 0 for each in arbitrary.lengths)))
 
     def checked(result: SymValue) -> Iterator[tuple[str, Sym]]:
         pair = fixed(result.parts) if isinstance(result, SymSequence) else None
         new, left = pair if pair and len(pair) == 2 else (None, None)
-        (is_disk, new), (are_messages, left) = check.of(new, _DISK), check.of(left, _MESSAGES)
+        (is_disk, new) = check.of(new, _DISK)
+        (are_messages, left) = check.of(left, _MESSAGES)
         yield "the result is a disk and some messages", is_disk & are_messages
         yield from promises(_DiskView(new), items(left))
 
@@ -165,7 +171,8 @@ def _goals(
 
 def restart_goals(subject: ProofSubject, features: frozenset[str]) -> SideGoals:
     """The goal that a restart has the same result, whatever volatile state a crash has left."""
-    arbitrary, machine = ArbitraryValues(features), new_machine()
+    arbitrary = ArbitraryValues(features)
+    machine = new_machine()
     config, is_config, _ = any_config(arbitrary)
     own = ServerView(arbitrary.record(NodeState, "state"))
     machine.held = sum(arbitrary.lengths, ZERO)
@@ -208,7 +215,8 @@ def _collected(
 ) -> SideGoals:
     """The goals for the result of ``run``; and that it has no mishap, even while they are
     stated."""
-    machine, promises = call.machine, list[tuple[str, Sym]]()
+    machine = call.machine
+    promises = list[tuple[str, Sym]]()
     machine.statements = []
 
     def whole() -> SymValue:

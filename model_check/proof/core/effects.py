@@ -87,7 +87,8 @@ def _result(
 
 def _steps(step: StepFunction, configs: list[Config]) -> Iterator[tuple[Config, NodeState, Event]]:
     """The steps of a cluster that loses some messages. Most other events happen at a leader."""
-    chance, states = random.Random(0), dict.fromkeys(_SERVERS, NodeState())  # noqa: S311
+    chance = random.Random(0)  # noqa: S311
+    states = dict.fromkeys(_SERVERS, NodeState())
     local = [each for each in members_of(Event) if each is not events.Receive]
     network: list[events.Receive] = []
     for _ in range(MOST_STEPS):

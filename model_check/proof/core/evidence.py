@@ -182,14 +182,17 @@ class StepEvidence:
         at_start: Callable[[OwnEvidence], OwnEvidence],
     ) -> None:
         """``at_start`` takes further actions once a read has begun, before the server changes."""
-        self._step, self._event = step, event
+        self._step = step
+        self._event = event
         self.definitions: list[Sym] = []
         """The formulas that define values which the actions choose. Such values always exist."""
-        evidence, server = before, ANY_STEP.before
+        evidence = before
+        server = ANY_STEP.before
         self.for_guards = before
         """The evidence as `SymbolicEvidence` means it."""
         for action in _actions(with_changes=step.config.may_change):
-            name, substep = action.own.name, action.substep
+            name = action.own.name
+            substep = action.substep
             server = substep.step.before if substep else server
             if name == "enter-term":
                 self.at_start = evidence = at_start(evidence)
@@ -235,7 +238,8 @@ class StepEvidence:
         new = dict(old)
         for name, function in functions.items():
             given = tuple(map(variable, _DOMAINS[name]))
-            initial, result = old[name](*given), following[name](*given)
+            initial = old[name](*given)
+            result = following[name](*given)
             function.recurrence = SymRecurrence(
                 part.key, part.guard, part.rank, given, initial, result
             )
@@ -264,13 +268,15 @@ class StepEvidence:
         when: Sym,
         output: SymObject | None,
     ) -> OwnEvidence:
-        step, substep = self._step.extended(of_output(output)), action.substep
+        step = self._step.extended(of_output(output))
+        substep = action.substep
         when &= (
             step.of(substep.is_taken) if substep else self._is_called_for(action.own.name, output)
         )
         if when is FALSE:
             return old
-        symbols, any_step = action.own.step, ANY_EXTENDED_STEP
+        symbols = action.own.step
+        any_step = ANY_EXTENDED_STEP
         is_old = server.log == any_step.before.log
         meanings = {
             **step.paired(symbols.output, ANY_STEP.output),

@@ -81,10 +81,12 @@ def at_start(step: StepView, evidence: OwnEvidence) -> OwnEvidence:
     """The evidence once the step's read has begun, or its message has arrived."""
     if step.event is None or "last_request" not in evidence:
         return evidence
-    event, message = step.event, step.event.fields.get("message")
+    event = step.event
+    message = step.event.fields.get("message")
     last, has_index, index = (evidence[f"read_{it}"] for it in ("request", "has_index", "given"))
     if event.kind is events.ReadRequest:
-        is_own, was_led = term(event, "id").equals, evidence["read_began_at_leader"]
+        is_own = term(event, "id").equals
+        was_led = evidence["read_began_at_leader"]
         leads = is_a(step.before.role, Leader)
         return {
             **evidence,
@@ -93,7 +95,8 @@ def at_start(step: StepView, evidence: OwnEvidence) -> OwnEvidence:
             "read_began_at_leader": cache(lambda it: ite(is_own(it), leads, was_led(it))),
         }
     if isinstance(message, SymObject) and message.kind is ReadIndexReply:
-        number, given = term(message, "id"), term(message, "index")
+        number = term(message, "id")
+        given = term(message, "index")
 
         def lowest(read: Sym) -> Sym:
             new = ite(has_index(read), minimum(index(read), given), given)
@@ -125,7 +128,8 @@ def at_end(step: StepView, evidence: OwnEvidence) -> OwnEvidence:
     leader's further read."""
     if "last_request" not in evidence:
         return evidence
-    config, last = step.config, evidence["last_request"]()
+    config = step.config
+    last = evidence["last_request"]()
     for each in step.outputs.parts:
         for when, output in kinds_of(each.value):
             sent = output.fields.get("message")
@@ -134,7 +138,8 @@ def at_end(step: StepView, evidence: OwnEvidence) -> OwnEvidence:
                     raise OutsideSubset("a step that sends any number of ReadIndex")
                 last = ite(each.when & when, maximum(last, term(sent, "id")), last)
     is_pending = evidence["asked_is_pending"]() & step.leads
-    old, acknowledged = evidence["asked_round"](), evidence["acknowledged_round"]
+    old = evidence["asked_round"]()
+    acknowledged = evidence["acknowledged_round"]
     confirms = has_quorum(
         config, step.counting, lambda it: it.equals(config.id) | (old < acknowledged(it))
     )
@@ -186,10 +191,12 @@ def forwarding_invariant(
     config: ConfigView, server: ServerView, evidence: OwnEvidence
 ) -> Iterator[tuple[str, Sym]]:
     """The parts of the local invariant for follower reads, but that their ids are distinct."""
-    own, sent = part(server.value, "forwarding"), evidence["last_request"]()
+    own = part(server.value, "forwarding")
+    sent = evidence["last_request"]()
 
     def is_pending(read: SymValue) -> Sym:
-        name, number = term(read, "id"), term(read, "request")
+        name = term(read, "id")
+        number = term(read, "request")
         has_index, index = optional(part(read, "index"))
         is_given = evidence["read_has_index"](name) & (evidence["read_given"](name) <= index)
         is_later = (evidence["read_request"](name) < number) & (number >= 1)
@@ -225,8 +232,10 @@ def _began_at_leader(server: ServerView, evidence: OwnEvidence) -> Sym:
 def _have_arrived(
     config: ConfigView, _: ServerView, evidence: OwnEvidence, leader: SymObject
 ) -> Sym:
-    last, confirmed = term(leader, "reads", "round"), term(leader, "reads", "confirmed")
-    is_pending, is_confirmed = evidence["asked_is_pending"](), evidence["asked_is_confirmed"]()
+    last = term(leader, "reads", "round")
+    confirmed = term(leader, "reads", "confirmed")
+    is_pending = evidence["asked_is_pending"]()
+    is_confirmed = evidence["asked_is_confirmed"]()
     began = evidence["asked_round"]()
 
     def waits(asked: SymValue) -> Sym:

@@ -44,7 +44,8 @@ def applies_in_order(step: InterpretedCase) -> Sym:
     starts_anew = term_of(step.event.kind is events.Restart) & (
         step.config.on_apply | ~after.applied.equals(before.applied)
     )
-    last, checks = ite(starts_anew, before.base, before.applied), []
+    last = ite(starts_anew, before.base, before.applied)
+    checks = []
     for each in step.outputs.parts:
         alone = SymSequence((each,))
         if isinstance(each, Stretch) and _is_run_of_applies(each):
@@ -88,7 +89,9 @@ def _applied(output: SymObject, last: Sym, after: ServerView) -> tuple[Sym, Sym]
 def redirects_to_leader(step: InterpretedCase) -> Sym:
     """Whether a follower keeps its known leader, or learns a leader from a request of its term; and
     whether clients are redirected only to that leader, or by a leader to itself."""
-    message, before, after = step.message, step.before, step.after
+    message = step.message
+    before = step.before
+    after = step.after
 
     def is_known(named: SymValue) -> Sym:
         is_some, server = optional(named)

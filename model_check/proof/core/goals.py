@@ -101,7 +101,8 @@ _OF_ANSWERS = "only-pending-reads-are-answered"
 _AT_LEADER = ("READ-LEADER", "READ-OWN-TERM", "READ-INDEX", "READ-CONFIRMED")
 """The rules that do not bind the answer to a read that `forwarding.is_forwarded`."""
 _OF_CAMPAIGNS = (events.ElectionTimeout, PreVoteReply, TimeoutNow)
-_IS_BOUND, _HAS_LED = constant("was_bound", "Bool"), constant("has_led_new_term", "Bool")
+_IS_BOUND = constant("was_bound", "Bool")
+_HAS_LED = constant("has_led_new_term", "Bool")
 _OF_LEASES = lease_guards(ANY_STEP, _IS_BOUND, _HAS_LED)
 
 
@@ -155,7 +156,8 @@ def _hypotheses(*, with_changes: bool = False) -> dict[str, tuple[Expr, bool]]:
 def initial_goals(features: frozenset[str]) -> list[CoreGoal]:
     """That each configuration is that of some cases, and that a new server has the local
     invariant. If members change, its log may name the first."""
-    arbitrary, new = ArbitraryValues(features), lifted(NodeState())
+    arbitrary = ArbitraryValues(features)
+    new = lifted(NodeState())
     config, is_config, refusals = any_config(arbitrary)
     of_config = [CoreGoal("subset", it.what, TRUE, ~it.when, it.line) for it in refusals]
     has_cases = config.has(*CHANGE_FEATURES).implies(config.changes)
@@ -182,7 +184,8 @@ class CaseGoals:
     def __init__(self, step: InterpretedCase, *, is_exact: bool = False) -> None:
         """For ``is_exact``, see `step_translation`."""
         self._translation = partial(step_translation, step.config, is_exact=is_exact)
-        self.step, self.evidence = step, any_evidence(step.case.features)
+        self.step = step
+        self.evidence = any_evidence(step.case.features)
         invariant = self._invariant(step.before, self.evidence, is_after=False)
         self.is_state = conjunction((step.is_input, *invariant.values()))
         self.is_state &= (
@@ -215,7 +218,8 @@ class CaseGoals:
         return parts
 
     def _of_event(self) -> Sym:
-        step, message = self.step, self.step.message
+        step = self.step
+        message = self.step.message
         if step.event.kind is events.ReadRequest and "read_is_pending" in self.evidence:
             return ~self.evidence["read_is_pending"](term(step.event, "id"))
         if message is None:
@@ -242,7 +246,8 @@ class CaseGoals:
         """Besides this, it is well-formed, and its types are right."""
         entries = items(message, "entries") if message.kind is AppendEntries else EMPTY
         have_terms = for_each(entries, lambda each: term(each, "term") >= 1)
-        config, is_snapshot = self.step.config, message.kind is InstallSnapshot
+        config = self.step.config
+        is_snapshot = message.kind is InstallSnapshot
         needs_members = config.changes if is_snapshot else FALSE
         has_members = needs_members.implies(is_a(message.fields.get("members"), Members))
         is_numbered = term(message, "id") >= 1 if issubclass(message.kind, ReadMessage) else TRUE
@@ -253,7 +258,8 @@ class CaseGoals:
     def all(self) -> list[CoreGoal]:
         """All goals, even those that hold as they are written."""
         step = self.step
-        goals, assumed = mishap_goals(step.machine, self.is_state), self.of_types.assumed
+        goals = mishap_goals(step.machine, self.is_state)
+        assumed = self.of_types.assumed
         goals.append(self.of_types)
         goals += [CoreGoal(kind, name, assumed, each) for kind, name, each in self._of_results()]
         # A leader that is elected and appends its no-op takes two steps of the rules.
@@ -279,7 +285,8 @@ class CaseGoals:
     def _of_steps(self, assumed: Sym, *servers: ServerView) -> Iterator[CoreGoal]:
         """The goals of steps from each state to the next. The first has the event, the last the
         outputs."""
-        step, evidence = self.step, self.evidence
+        step = self.step
+        evidence = self.evidence
         for number, after in enumerate(servers[1:]):
             event = step.event if number == 0 else None
             outputs = step.outputs if after is servers[-1] else EMPTY
@@ -311,7 +318,8 @@ class CaseGoals:
 
     def _invariant_after(self, after: ServerView, evidence: OwnEvidence) -> dict[str, Sym]:
         """The local invariant after the step, with two laws on quorums that solvers miss."""
-        step, invariant = self.step, self._invariant(after, evidence, is_after=True)
+        step = self.step
+        invariant = self._invariant(after, evidence, is_after=True)
         if step.case.stage and step.case.role is PreCandidate:
             invariant[NO_QUORUM] |= keeps_pre_votes(step.config, step.before, after)
         if leases.HAS_QUORUM in invariant:

@@ -41,7 +41,10 @@ def _within_reach(count: int) -> range:
 def led_to(run: MonitoredServerRun, wanted: NodeState) -> MonitoredServerRun:
     """The run of a new server, continued to a state that is as close to ``wanted`` as it gets."""
     driver = _Peers(run, wanted)
-    driver.lead() if run.config.peers else driver.lead_alone()
+    if run.config.peers:
+        driver.lead()
+    else:
+        driver.lead_alone()
     return driver.run
 
 
@@ -66,7 +69,8 @@ def _last_request(run: MonitoredServerRun) -> int:
 
 def has_orderly_changes(config: Config, state: NodeState, event: Event) -> bool:
     """Whether the configurations that a server holds and receives may follow each other."""
-    logs, message = [state.log], event.message if isinstance(event, Receive) else None
+    logs = [state.log]
+    message = event.message if isinstance(event, Receive) else None
     if isinstance(message, messages.AppendEntries):
         logs.append(state.log.truncate_from(message.prev_log_index + 1).append(*message.entries))
     for log in logs:
@@ -85,7 +89,8 @@ def _is_valid(members: Members) -> bool:
 def breach_soon_after(run: MonitoredServerRun, depth: int) -> RuleBreach | None:
     """A broken rule within a few more events. A step that only breaks the local invariant shows
     its consequence later."""
-    frontier, seen = [run], {run.state}
+    frontier = [run]
+    seen = {run.state}
     for _ in range(depth):
         later = []
         for each in (
@@ -107,7 +112,9 @@ def _received(
 
 
 def _probes(run: MonitoredServerRun) -> Iterator[Event]:
-    state, log, term = run.state, run.state.log, run.state.current_term
+    state = run.state
+    log = run.state.log
+    term = run.state.current_term
     yield from (events.HeartbeatTimeout(), events.ClientRequest("x"), events.ElectionTimeout())
     yield from (events.Restart(), events.Compact(state.last_applied), events.ReadRequest(10**6))
     position = {"last_log_index": log.last_index, "last_log_term": log.last_term}
@@ -143,8 +150,10 @@ class _Peers:
     """The environment of one server, which wants it in a certain state."""
 
     def __init__(self, run: MonitoredServerRun, wanted: NodeState) -> None:
-        self.run, self._wanted = run, wanted
-        self._term, self._peers = wanted.current_term, run.config.peers
+        self.run = run
+        self._wanted = wanted
+        self._term = wanted.current_term
+        self._peers = run.config.peers
 
     def _take(self, event: Event) -> None:
         self.run = self.run.after(event) if may_arrive(self.run, event) else self.run
@@ -161,7 +170,9 @@ class _Peers:
                 self._take(events.Restart())
 
     def lead(self) -> None:
-        wanted, log, role = self._wanted, self._wanted.log, self._wanted.role
+        wanted = self._wanted
+        log = self._wanted.log
+        role = self._wanted.role
         if log.snapshot_term < self._term:
             earlier = log.truncate_from(log.last_index_of(self._term - 1) + 1)
             self._replicate(self._peers[-1], earlier.last_term, earlier)
@@ -192,7 +203,8 @@ class _Peers:
             self._take(_entries(self.run, leader, term, log, self._wanted.commit_index))
 
     def _enter_and_vote(self) -> None:
-        vote, log = self._wanted.voted_for, self.run.state.log
+        vote = self._wanted.voted_for
+        log = self.run.state.log
         term = self._term - (vote == self.run.config.id)
         if vote in self._peers:
             self._lose_contact()
@@ -225,7 +237,8 @@ class _Peers:
             self._lose_contact()
 
     def _forward(self) -> None:
-        own, leader = self._wanted.forwarding, getattr(self.run.state.role, "leader", None)
+        own = self._wanted.forwarding
+        leader = getattr(self.run.state.role, "leader", None)
         for read in own.waiting[:MOST_REPETITIONS] if own and leader is not None else ():
             self._take(events.ReadRequest(read.id))
             if read.index is not None:

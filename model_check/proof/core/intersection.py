@@ -26,7 +26,9 @@ from model_check.proof.interpreter.values import OutsideSubset
 from model_check.proof.solvers import SolverName
 from raft_ref import ClientRequest, ElectionTimeout, Event, Leader, NodeState, Receive, Send
 
-ALL_SETS, MOST_SERVERS, MOST_EVENTS = 7, 50, 2_000
+ALL_SETS = 7
+MOST_SERVERS = 50
+MOST_EVENTS = 2_000
 """The limits of the search for a run. Beyond `ALL_SETS` servers, it tries one set of each size."""
 _ONE, _OTHER = (SymFunction(it, True, (SERVERS,)) for it in ("is in one", "is in the other"))
 _OTHER_SERVER = ConfigView(with_fields(ANY_SERVER.value, id=SymFunction("other server")()))
@@ -91,7 +93,8 @@ def _harm(
     subject: ProofSubject, kind: str, first: int, rest: frozenset[int], some: frozenset[int]
 ) -> tuple[RuleBreach, str] | None:
     """The run in which ``first`` is elected or commits with the ``rest``, before ``some`` elect."""
-    configs, late = {it.id: it for it in configs_with(frozenset(), some | rest)}, min(some)
+    configs = {it.id: it for it in configs_with(frozenset(), some | rest)}
+    late = min(some)
     states = dict.fromkeys(configs, NodeState())
     runs = {it: MonitoredServerRun.start(subject, configs[it]) for it in (first, late)}
 
@@ -107,7 +110,9 @@ def _harm(
     among(rest if kind == "elect" else some | rest, first, ElectionTimeout())
     among(rest, first, ClientRequest("a"))
     among(some, late, ElectionTimeout())
-    old, new, breach = states[first], states[late], runs[first].breach or runs[late].breach
+    old = states[first]
+    new = states[late]
+    breach = runs[first].breach or runs[late].breach
     one, other = ("+".join(f"S{it}" for it in sorted(each)) for each in (rest, some))
     if isinstance(old.role, Leader) and old.current_term == new.current_term:
         harm = f"ElectionSafety: S{first} is elected by {one}, and in the same term"

@@ -87,13 +87,16 @@ def keeps_pre_votes(config: ConfigView, before: ServerView, after: ServerView) -
 
 class _LocalInvariant:
     def __init__(self, config: ConfigView, server: ServerView, evidence: OwnEvidence) -> None:
-        self.config, self.server, self.evidence = config, server, evidence
+        self.config = config
+        self.server = server
+        self.evidence = evidence
 
     def _of(self, role: type, holds: Callable[[SymObject], Sym]) -> Sym:
         return if_a(self.server.role, role, holds)
 
     def of_figure_2(self) -> Iterator[tuple[str, Sym]]:
-        config, server = self.config, self.server
+        config = self.config
+        server = self.server
         has_no_base = server.base.equals(0) & server.base_term.equals(0)
         has_base = (server.base >= 1) & (server.base_term >= 1)
         yield "the base is 0 or an entry", has_no_base | has_base
@@ -149,7 +152,8 @@ class _LocalInvariant:
 
     def _votes_have_arrived(self, candidate: SymObject) -> Sym:
         has_arrived = self.evidence["votes_granted"]
-        votes, own = members(candidate, "votes_granted"), self.config.id
+        votes = members(candidate, "votes_granted")
+        own = self.config.id
 
         def is_vote(voter: Sym) -> Sym:
             return self.config.is_server(voter) & (voter.equals(own) | has_arrived(voter))
@@ -160,11 +164,13 @@ class _LocalInvariant:
         return ~has_quorum(self.config, self.server, members(role, "votes_granted").has)
 
     def _indexes_are_in_log(self, leader: SymObject) -> Sym:
-        nexts, matches = table(leader, "next_index"), table(leader, "match_index")
+        nexts = table(leader, "next_index")
+        matches = table(leader, "match_index")
 
         def holds(server: Sym) -> Sym:
             is_peer = self.config.is_peer(server)
-            match, following = term(matches.at(server)), term(nexts.at(server))
+            match = term(matches.at(server))
+            following = term(nexts.at(server))
             is_in_log = (match >= 0) & (match < following) & (following <= self.server.last + 1)
             has_both = nexts.has(server).equals(is_peer) & matches.has(server).equals(is_peer)
             return has_both & is_peer.implies(is_in_log)
@@ -198,7 +204,8 @@ class _LocalInvariant:
     # --- reads by index --------------------------------------------------------------------------
 
     def of_reads(self) -> Iterator[tuple[str, Sym]]:
-        server, evidence = self.server, self.evidence
+        server = self.server
+        evidence = self.evidence
         yield "no negative round was received", evidence["received_round"]() >= 0
         has_led = evidence["was_leader"]
         is_reached = for_all("term", lambda it: has_led(it).implies(it <= server.term))
@@ -218,7 +225,8 @@ class _LocalInvariant:
         yield "a leader's reads have distinct ids", are_distinct
 
     def _has_inherited(self, _: SymObject) -> Sym:
-        server, last = self.server, self.evidence["inherited_index"]()
+        server = self.server
+        last = self.evidence["inherited_index"]()
 
         def is_earlier(index: Sym) -> Sym:
             is_inherited = server.covers(index) & (index <= last)
@@ -229,7 +237,8 @@ class _LocalInvariant:
         return (last <= server.last) & of_base & has_committed & for_all(INDEXES, is_earlier)
 
     def _rounds_are_shown(self, leader: SymObject) -> Sym:
-        last, confirmed = term(leader, "reads", "round"), term(leader, "reads", "confirmed")
+        last = term(leader, "reads", "round")
+        confirmed = term(leader, "reads", "confirmed")
         answered = table(leader, "reads", "answered")
 
         def was_answered(server: Sym) -> Sym:

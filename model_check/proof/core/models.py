@@ -62,7 +62,8 @@ class ModelSearch:
         self, step: InterpretedCase, formula: Sym, universe: Sequence[Sym], watched: Iterable[Sym]
     ) -> None:
         """``watched`` must include every formula that is later used as a wish, or asked about."""
-        self._step, self._universe = step, universe
+        self._step = step
+        self._universe = universe
         self._unknowns = [*_unknowns(step.inputs, universe)]
         ascend = (one < other for one, other in pairwise(universe))
         are_short = (TEXT_LENGTH(each.number) <= LONGEST_TEXT for each in self._texts())
@@ -70,7 +71,8 @@ class ModelSearch:
         terms = [it if isinstance(it, Sym) else it.number for it in self._unknowns]
         laws = Laws([formula], 0, step.config.id, universe, [*watched, *terms])
         self._inputs = laws.inputs
-        self._writer, self._flags = ScriptWriter(), dict[Sym, str]()
+        self._writer = ScriptWriter()
+        self._flags = dict[Sym, str]()
         self._session = SolverSession("z3", _ATTEMPT, for_models=True)
         self._writer.assert_all(laws.facts)
         for each in (*watched, *universe, *self._inputs):

@@ -182,7 +182,8 @@ class ModuleNames:
     ) -> Iterator[tuple[ast.AST, frozenset[str]]]:
         """Yield the nodes that Python may evaluate, each with the local names that it sees."""
         yield node, local
-        outer, own = outer_parts(node) if isinstance(node, _SCOPES) else [], local
+        outer = outer_parts(node) if isinstance(node, _SCOPES) else []
+        own = local
         if isinstance(node, Definition):
             own |= local_names(node)
         for clause in node.generators if isinstance(node, COMPREHENSIONS) else ():

@@ -111,7 +111,8 @@ def staged_questions(features: frozenset[str]) -> Iterator[PathQuestion]:
 def call_of(step: InterpretedCase, function: StepFunction | None = None) -> InterpretedCall:
     """A case beside the real step ``function``, by default the core's. A stage may have further
     inputs: the earlier state and event."""
-    name, whole = step.case.stage, function or raft_ref.step
+    name = step.case.stage
+    whole = function or raft_ref.step
     head = partial(head_of, whole, step.case.features)
     inputs = (*step.inputs, *filter(None, [step.earlier, step.first_event]))
     real = partial(_stage, name) if name in STAGES else head if name else whole

@@ -163,7 +163,10 @@ class _PathListing:
     def __init__(
         self, question: PathQuestion, call: InterpretedCall, assumed: Sym, pivot: Sym, large: int
     ) -> None:
-        self._question, self._call, self._assumed, self._pivot = question, call, assumed, pivot
+        self._question = question
+        self._call = call
+        self._assumed = assumed
+        self._pivot = pivot
         added = 2 if question.part == "staged step" else 1
         self._search = search = WitnessSearch(call, assumed, (large << 21) - 1_000, added)
         self._is_of_paths = question.cover == "paths"
@@ -199,7 +202,8 @@ class _PathListing:
         with suppress(WitnessSearchGivenUp):
             self._run()
             is_listed = True
-        found, steps = tuple(filter(None, self._witnesses)), tuple(filter(None, self._steps))
+        found = tuple(filter(None, self._witnesses))
+        steps = tuple(filter(None, self._steps))
         wrong = tuple(it for several in found for it in several if not self._call.agrees(it))
         lacking = len(self._witnesses) - len(found) + (not is_listed)
         is_whole = not lacking and self._question.part != "staged step" and self._is_whole()
@@ -216,7 +220,8 @@ class _PathListing:
 
     def _take(self, needed: list[str], styles: list[list[str]]) -> list[str]:
         """Note the path of the last model with its witnesses. Returns its flags."""
-        search, ways = self._search, self._search.truths(self._flags)
+        search = self._search
+        ways = self._search.truths(self._flags)
         path = [it if way else opposite(it) for it, way in zip(self._flags, ways, strict=True)]
         found = [search.inputs() for each in styles if search.solve([*path, *needed], each)]
         taking = (it for it in found or [search.inputs()] if it and self._takes(it, ways))

@@ -151,7 +151,8 @@ def prove_core(
     Raises:
         ValueError: if the subject cannot be loaded.
     """
-    start, deadline = monotonic(), deadline or Deadline()
+    start = monotonic()
+    deadline = deadline or Deadline()
     obstacle = subject.obstacle(features, is_asynchronous=is_asynchronous)
     refusal = varying_global(subject.modules)
     obstacle = refusal.reason if refusal else unmodelled(features) or obstacle
@@ -179,7 +180,8 @@ def prove_core(
     except KeyboardInterrupt as interrupt:
         stopped_by = deadline.interrupted(interrupt)
         run.proof = replace(run.proof, obstacle=f"stopped by {stopped_by}", stopped_by=stopped_by)
-    cases, left_out = (*run.proof.cases, *run.results.values()), run.total - len(run.results)
+    cases = (*run.proof.cases, *run.results.values())
+    left_out = run.total - len(run.results)
     return replace(run.proof, cases=cases, left_out=left_out, seconds=monotonic() - start)
 
 
@@ -205,8 +207,12 @@ class _ProofRun:
         seed: int,
         on_progress: Callable[[int, int], None],
     ) -> None:
-        self.proof, self._jobs, self._deadline, self._seed = proof, jobs, deadline, seed
-        features, self._on_progress = proof.features, on_progress
+        self.proof = proof
+        self._jobs = jobs
+        self._deadline = deadline
+        self._seed = seed
+        features = proof.features
+        self._on_progress = on_progress
         self._of_disk = [*(disk_cases if proof.is_asynchronous else crash_cases)(features)]
         self._with_changes = [*cases_with_changes(features)]
         self._on_apply = [each for each in self._with_changes if each.is_on_apply]
@@ -231,7 +237,8 @@ class _ProofRun:
 
     def prove(self) -> None:
         """Settle all cases, unless one decides the verdict."""
-        proof, subject = self.proof, self.proof.subject
+        proof = self.proof
+        subject = self.proof.subject
         if proof.obstacle:
             if proof.refusal and subject.modules:
                 self._test(is_asynchronous=subject.is_of_disk, runs=FEW_RUNS)
@@ -268,7 +275,8 @@ class _ProofRun:
     def _settle(self, *, only_if_mutated: bool) -> bool:
         """Settle the cases, and return whether no goal is open. An open goal ends the proof after
         its group."""
-        proof, rest = self.proof, [each for each in self._groups if each not in self.results]
+        proof = self.proof
+        rest = [each for each in self._groups if each not in self.results]
         run = partial(prove_case, subject=proof.subject, solvers=proof.solvers, seed=self._seed)
         run = partial(run, only_if_mutated=only_if_mutated, contracts=tuple(self._contracts))
         failed: AnyCase | None = None
@@ -303,7 +311,8 @@ class _ProofRun:
         return is_refused and self.proof.subject == ProofSubject()
 
     def _test(self, *, is_asynchronous: bool, on_apply: bool = False, runs: int = RUNS) -> None:
-        subject, features = self.proof.subject, self.proof.features
+        subject = self.proof.subject
+        features = self.proof.features
         with enforced(self._deadline):
             found = breach_in_cluster(
                 subject, features, is_asynchronous=is_asynchronous, on_apply=on_apply, runs=runs
@@ -313,7 +322,8 @@ class _ProofRun:
 
     def _begin(self) -> None:
         """Add the base of the induction, the facts from the invariants, and the last checks."""
-        proof, seed = self.proof, self._seed
+        proof = self.proof
+        seed = self._seed
         obligations = [*received_obligations()]
         obligations += client_obligations(with_changes=has_changes(proof.features))
         if "lease_reads" in proof.features:

@@ -52,14 +52,18 @@ class GoalQueries:
         self, solver: SolverName, seed: int, pivot: Sym, *, persists: bool = False
     ) -> None:
         """With ``persists``, a single goal gets more instances before it is called open."""
-        self.solver, self._seed, self._pivot, self._persists = solver, seed, pivot, persists
+        self.solver = solver
+        self._seed = seed
+        self._pivot = pivot
+        self._persists = persists
         self._unsettled: dict[CoreGoal, Sym] = {}
         self._flags: dict[Sym, str] = {}
         self.count = 0
 
     def hold(self, goals: list[CoreGoal], effort: Effort = FIRST_EFFORT) -> bool:
         """Whether the solver proves these ``goals``, which have the same assumptions."""
-        assumed, claim = goals[0].assumed, conjunction(map(self._rest_of, goals))
+        assumed = goals[0].assumed
+        claim = conjunction(map(self._rest_of, goals))
         parts = _batches((each, assumed, each) for each in conjuncts(claim))
         retries = effort is FIRST_EFFORT and len(goals) == 1
         return all(self._follows(assumed, conjunction(it), effort, retries=retries) for it in parts)

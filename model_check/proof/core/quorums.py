@@ -22,7 +22,8 @@ from model_check.proof.interpreter.values import OutsideSubset, SymObject, SymVa
 from raft_ref import AppendEntriesReply, Config, MalformedEvent, Receive, RequestVoteReply
 from raft_ref.types import Candidate, Entry, IndexMap, Leader, Log, NodeState, PersistentState
 
-_OWN, _SENDER = SymFunction("counting server")(), SymFunction("sender")()
+_OWN = SymFunction("counting server")()
+_SENDER = SymFunction("sender")()
 _IS_SERVER, _IS_COUNTED = (SymFunction(it, True, (SERVERS,)) for it in ("is server", "is counted"))
 _PLAIN = lifted(Config(id=1, servers=frozenset({1})))
 ANY_SERVER = ConfigView(with_fields(_PLAIN, id=_OWN, servers=set_of(_IS_SERVER)))
@@ -66,7 +67,8 @@ def read_quorums(subject: ProofSubject) -> dict[str, QuorumFormula]:
         persistent = with_fields(lifted(PersistentState(current_term=1, log=log)), voted_for=_OWN)
         state = with_fields(lifted(NodeState()), persistent=persistent, role=role)
         message = with_fields(lifted(reply), source=_SENDER, destination=_OWN)
-        machine, event = new_machine((MalformedEvent,)), SymObject(Receive, {"message": message})
+        machine = new_machine((MalformedEvent,))
+        event = SymObject(Receive, {"message": message})
         with subject.in_force() as step:
             end = machine.attempt(
                 partial(machine.call, lifted(step), ANY_SERVER.value, state, event)

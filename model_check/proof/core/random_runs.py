@@ -31,7 +31,8 @@ from raft_ref.features import EXCLUSIVE, MEMBERSHIP, supported
 from raft_ref.messages import LeaderRequest, TimeoutNow
 from spec.monitor.profiles import ON_APPLY
 
-RUNS, STEPS = 250, 160
+RUNS = 250
+STEPS = 160
 LONGER = 3
 """Every third run is followed by runs of many and of few terms, which are three times as long."""
 _LONGEST_EXCHANGE = 40
@@ -80,7 +81,8 @@ def _combinable(features: frozenset[str], needed: frozenset[str]) -> frozenset[s
 def _new_servers(
     subject: ProofSubject, features: frozenset[str], size: int, chance: random.Random, disk: RunDisk
 ) -> MonitoredServers:
-    ids, first = frozenset(range(1, size + 1)), None
+    ids = frozenset(range(1, size + 1))
+    first = None
     if has_changes(features):
         first = Members(
             frozenset(chance.sample(sorted(ids), chance.choice([2, 3, *[len(ids)] * 3])))
@@ -102,8 +104,11 @@ class _Outages(_RandomChooser):
     def moves(self) -> Iterator[RunMove[Message]]:
         """Mostly, messages arrive and writes complete soon. But for a while, one server is cut off,
         often a leader that has just appended; and one disk stalls, often until a crash."""
-        run, chance = self.run, self.chance
-        ids, cut_off, stalled = run.nodes, 0, 0
+        run = self.run
+        chance = self.chance
+        ids = run.nodes
+        cut_off = 0
+        stalled = 0
         while True:
             cut_off = chance.choice([0, 0, *ids]) if chance.random() < 0.06 else cut_off
             stalled = chance.choice([0, *ids]) if chance.random() < 0.06 else stalled
@@ -132,8 +137,10 @@ class _ManyTerms(_RandomChooser):
     def moves(self) -> Iterator[RunMove[Message]]:
         """One server after the other stands, and often one that has stood before. As leader, it
         mostly reaches only a minority. So entries are overwritten, and leaders return."""
-        run, chance = self.run, self.chance
-        ids, earlier = run.nodes, list[NodeId]()
+        run = self.run
+        chance = self.chance
+        ids = run.nodes
+        earlier = list[NodeId]()
         while True:
             own = chance.choice(earlier if earlier and chance.random() < 0.6 else ids)
             peers = [it for it in ids if it != own]
@@ -181,7 +188,8 @@ class _FewTerms(_ManyTerms):
     def moves(self) -> Iterator[RunMove[Message]]:
         """A leader reaches all servers, and keeps its term as long as it can. So several changes,
         leases and abandoned transfers follow each other."""
-        run, chance = self.run, self.chance
+        run = self.run
+        chance = self.chance
         while True:
             own = chance.choice(run.nodes)
             yield from self._election(own, [it for it in run.nodes if it != own])
@@ -199,7 +207,8 @@ def _is_not_of_leader(sending: SentMessage[Message]) -> bool:
 
 
 def _local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentEvent:
-    config, state = run.config, run.state
+    config = run.config
+    state = run.state
     choices: list[EnvironmentEvent] = [events.Restart(), events.ContactLost()]
     choices += [events.Compact(state.last_applied)] * (3 * config.snapshots)
     choices += [events.ReadRequest(len(run.events))] * (6 * config.follower_reads)
@@ -220,7 +229,8 @@ def _local_event(run: MonitoredServerRun, chance: random.Random) -> EnvironmentE
 def _changed(run: MonitoredServerRun, chance: random.Random) -> Members:
     """Other members, with at least two voters: under the monitor, a sole voter with an asynchronous
     disk breaks a rule by a commit that it has not shown to anybody yet."""
-    old, ids = run.monitor.members, sorted(run.config.servers)
+    old = run.monitor.members
+    ids = sorted(run.config.servers)
     if old.outgoing and chance.random() < 0.8:
         return replace(old, outgoing=frozenset())
     voters = frozenset(chance.sample(ids, chance.randint(2, len(ids))))

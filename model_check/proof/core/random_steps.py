@@ -66,11 +66,13 @@ def _config(
 
 def _change(chance: random.Random, config: Config, state: NodeState) -> Members:
     """Mostly one that may follow the present members."""
-    old, servers = members(config, state), sorted(config.servers)
+    old = members(config, state)
+    servers = sorted(config.servers)
     one = frozenset({chance.choice(servers)})
     some = frozenset(chance.sample([*servers, *servers, 99], chance.randint(0, len(servers))))
     learners = (one if chance.random() < 0.5 else frozenset()) - old.voters
-    joint, left = Members(some, old.voters), replace(old, outgoing=frozenset())
+    joint = Members(some, old.voters)
+    left = replace(old, outgoing=frozenset())
     promoted = Members(old.voters | frozenset(sorted(old.learners)[:1]))
     single = Members(old.voters ^ one)
     return chance.choice([single, Members(old.voters, learners=learners), joint, left, promoted])
@@ -150,14 +152,16 @@ def random_steps(
             each: _config(chance, each, frozenset(servers), changes, features) for each in servers
         }
         first = raft_ref.PersistentState(chance.choice([0, 0, min(large, 65_535), large]))
-        states, network = dict.fromkeys(servers, NodeState(first)), list[Message]()
+        states = dict.fromkeys(servers, NodeState(first))
+        network = list[Message]()
         by_role: dict[int, dict[type, NodeState]] = {each: {} for each in servers}
         for _ in range(STEPS_OF_A_RUN if len(servers) > 1 else 20):
             event: Event
             if network and chance.random() < 0.8:
                 place = chance.randrange(len(network))
                 message = network[place] if chance.random() < 0.1 else network.pop(place)
-                server, event = message.destination, Receive(message)
+                server = message.destination
+                event = Receive(message)
                 if isinstance(message, raft_ref.ReadIndexReply):  # at a server that never asked
                     yield StepInputs(configs[server], NodeState(states[server].persistent), event)
                 if chance.random() < 0.15:

@@ -24,7 +24,8 @@ from model_check.raft.system import StepFunction
 from raft_ref import ApplyTurn, Config, Event, NodeState, Receive, Restart, Transition
 from spec.monitor.profiles import ON_APPLY
 
-STEPS, STEPS_WITH_FEATURES = 1_200, 2_000
+STEPS = 1_200
+STEPS_WITH_FEATURES = 2_000
 LEAST_KEPT = 6
 """Arcs do not show the branches within a line, so a case has these steps anyway."""
 KEPT_FOR_OWN_ARC = 24
@@ -67,7 +68,8 @@ class _TracedStep:
     def __init__(self, features: frozenset[str], config: Config, event: Event) -> None:
         self.stages: list[_StageCall] = []
         self.arcs: set[_Arc] = set()
-        self._current, self._left = self.arcs, MOST_LINES
+        self._current = self.arcs
+        self._left = MOST_LINES
         self._names = {
             getattr(getattr(stage.module, name, None), "__code__", None): name
             for name, stage in (STAGES if config.changes_members else {}).items()
@@ -83,7 +85,9 @@ class _TracedStep:
             sys.settrace(earlier)
 
     def _called(self, frame: FrameType, kind: str, _: object) -> Callable[..., Any]:
-        code, last, stage = frame.f_code, 0, None
+        code = frame.f_code
+        last = 0
+        stage = None
         if self._current is self.arcs and (name := self._names.get(code)):
             given = [frame.f_locals[each] for each in code.co_varnames[: code.co_argcount]]
             if len(given) == len(STAGES[name].parameters):
@@ -98,7 +102,8 @@ class _TracedStep:
             if self._left < 0:
                 raise _Endless
             if stage and kind == "return":
-                stage.result, self._current = result, self.arcs
+                stage.result = result
+                self._current = self.arcs
             return trace
 
         return trace
@@ -131,7 +136,8 @@ def covering_steps(
     with subject.in_force() as step, suppress(Exception, _Endless):
         while True:  # until the steps raise StopIteration
             config, state, event = steps.send(result)
-            traced, result = _TracedStep(features, config, event), None
+            traced = _TracedStep(features, config, event)
+            result = None
             with suppress(Exception):
                 result = traced.run(step, config, state, event)
             for case, inputs, arcs in _parts(features, traced, config, state, event):

@@ -92,7 +92,8 @@ def _has_refusal(subject: ProofSubject, case: ProofCase) -> bool:
 
 
 def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
-    step, consequences = goals.step, list(_consequences(goals.step))
+    step = goals.step
+    consequences = list(_consequences(goals.step))
     fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
     with suppress(WitnessSearchGivenUp):
         yield from _small_candidates(step, fails, consequences)
@@ -125,10 +126,8 @@ def _small_candidates(
 
 def _sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:
     """A large universe is costly, so it is tried only if it is the first that can have a model."""
-    queries, servers = (
-        GoalQueries("z3", 0, step.config.id),
-        step.config.count(step.config.is_server),
-    )
+    queries = GoalQueries("z3", 0, step.config.id)
+    servers = step.config.count(step.config.is_server)
     yield UNIVERSES[0]
     for size in UNIVERSES[1:]:
         if not queries.hold([CoreGoal("invariant", "servers", fails, servers > size)]):
@@ -138,7 +137,8 @@ def _sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:
 
 def _consequences(step: InterpretedCase) -> Iterator[Sym]:
     """The smallest example may be one in which a slip is harmless. Others are tried then."""
-    before, reads = step.before, step.config.has("read_index")
+    before = step.before
+    reads = step.config.has("read_index")
     yield TRUE
     yield reads
     yield reads & (before.term > 0) & before.term_at(before.commit).equals(before.term)

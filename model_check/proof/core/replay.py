@@ -133,7 +133,8 @@ class MonitoredServerRun:
         own = self.monitor.disk
         if self.breach or (isinstance(event, WriteCompleted) and not (own and own.writes)):
             return self
-        events, lines = (*self.events, event), dict[tuple[str, int], None]()
+        events = (*self.events, event)
+        lines = dict[tuple[str, int], None]()
 
         def breached(rule: str | None, why: str, result: Transition | None) -> MonitoredServerRun:
             path = tuple(map(SourceLine._make, lines))
@@ -171,7 +172,9 @@ class MonitoredServerRun:
 
     def _taken(self, event: ServerEvent, step: StepFunction) -> _TakenStep:
         """The step and the disk, composed as a driver does."""
-        state, own, mutant = self.state, self.monitor.disk, self.subject.record
+        state = self.state
+        own = self.monitor.disk
+        mutant = self.subject.record
         left: tuple[Message, ...] = ()
         if isinstance(event, WriteCompleted):
             assert own is not None
@@ -183,7 +186,8 @@ class MonitoredServerRun:
             if isinstance(event, Restart):
                 state = replace(state, persistent=own.durable if own else self.written)
                 own = own and AsyncDisk(own.durable)
-            taken, early = step(self.config, state, event), ()
+            taken = step(self.config, state, event)
+            early = ()
         try:
             sent = (each.message for each in taken.outputs if isinstance(each, Send))
             messages = tuple(each for each in sent if each not in early)
@@ -194,7 +198,8 @@ class MonitoredServerRun:
         return _TakenStep(taken, own, (*left, *early, *messages))
 
     def _written(self, event: ServerEvent, after: PersistentState) -> PersistentState:
-        before, mutant = self.state.persistent, self.subject.record
+        before = self.state.persistent
+        mutant = self.subject.record
         if not (mutant and mutant.crash_leaves) or isinstance(event, Restart | WriteCompleted):
             return after
         return self.written if before == after else mutant.crash_leaves(event, before, after)

@@ -124,7 +124,8 @@ class TypeCheck:
     def __init__(self, features: frozenset[str], *, aligns: bool = False) -> None:
         """With ``aligns``, also check that each entry keeps the index that it has in the inputs.
         That spares solvers much arithmetic later, but correct code need not do so."""
-        self._features, self._aligns = features, aligns
+        self._features = features
+        self._aligns = aligns
 
     def of(self, value: SymValue, shape: Shape) -> tuple[Sym, SymValue]:
         """Return whether ``value`` has ``shape``, and a value of that shape that equals it if
@@ -161,7 +162,8 @@ class TypeCheck:
                 return None
 
     def _record(self, value: SymObject) -> tuple[Sym, SymValue]:
-        checks, values = [], {}
+        checks = []
+        values = {}
         for each in fields_of(value.kind):
             fits, values[each.name] = self.of(value.fields[each.name], each.shape)
             checks.append(fits)
@@ -176,7 +178,8 @@ class TypeCheck:
         return conjunction(checks), SymObject(value.kind, values)
 
     def _elements(self, elements: SymSequence, shape: Shape) -> tuple[Sym, SymValue]:
-        checks, parts = [], []
+        checks = []
+        parts = []
         for part in elements.parts:
             alone = SymSequence((part,))
             if shape == schema.Record(Entry) and isinstance(part, Stretch) and not part.is_dense:
@@ -190,10 +193,12 @@ class TypeCheck:
 
 def _aligned(entries: SymSequence, before: Sym) -> tuple[Sym, SymSequence]:
     """Whether the key of each entry is its index; and the same entries, if it is."""
-    checks, parts = [], []
+    checks = []
+    parts = []
     for offset, part in placed(entries):
         if isinstance(part, Stretch) and part.span is not None:
-            (low, high), first = part.span, before + 1 + offset
+            (low, high) = part.span
+            first = before + 1 + offset
             checks.append((part.when & (low < high)).implies(low.equals(first)))
             part = replace(part, span=(first, first + high - low))
         parts.append(part)

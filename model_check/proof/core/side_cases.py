@@ -56,7 +56,8 @@ def _constructor_goals(features: frozenset[str]) -> Iterator[CoreGoal]:
     """The goals for the constructors of events and configurations, which only a driver calls. A
     constructor within the supported subset stores its arguments or raises."""
     for kind in declared_classes():
-        arbitrary, machine = ArbitraryValues(features), new_machine(expected=(Exception,))
+        arbitrary = ArbitraryValues(features)
+        machine = new_machine(expected=(Exception,))
         shape = schema.shape_of(kind)
         given = arbitrary.of(shape, kind.__name__)
         assert isinstance(given, SymObject)
@@ -87,13 +88,18 @@ def contract_case(name: str, features: frozenset[str]) -> SideCase:
 
 
 def _contract_goals(name: str, subject: ProofSubject, features: frozenset[str]) -> SideGoals:
-    arbitrary, contract, machine = ArbitraryValues(features), CONTRACTS[name], new_machine()
+    arbitrary = ArbitraryValues(features)
+    contract = CONTRACTS[name]
+    machine = new_machine()
     config, is_config, _ = any_config(arbitrary)
-    log, index = arbitrary.record(Log, "log"), SymFunction("index")()
+    log = arbitrary.record(Log, "log")
+    index = SymFunction("index")()
     (machine.held,) = arbitrary.lengths
     assumed = conjunction((is_config, config.changes, machine.held >= 0))
-    given, expected = (config.value, log, index), contract.result(config, log, index)
-    machine.statements, skipped = [], not contract.takes_config
+    given = (config.value, log, index)
+    expected = contract.result(config, log, index)
+    machine.statements = []
+    skipped = not contract.takes_config
 
     def run() -> Sym:
         result = machine.call(lifted(own), *given[skipped:])

@@ -98,7 +98,8 @@ HEAD = "head"
 def opaque_outputs(name: str) -> Stretch:
     """Any number of outputs, which may be passed on and not inspected. Each depends on its position
     in an unknown way, so that none can pass for another."""
-    key, size = variable(name), maximum(SymFunction(f"len({name})")(), ZERO)
+    key = variable(name)
+    size = maximum(SymFunction(f"len({name})")(), ZERO)
     is_one = SymFunction(name, is_bool=True, domains=(name,))(key)
     return Stretch(key, TRUE, merge(is_one, SymOpaque(name), SymOpaque(name)), (ZERO, size))
 
@@ -150,12 +151,14 @@ class StageChain:
         self, machine: SymbolicMachine, config: ConfigView, start: SymValue, event: SymObject
     ) -> None:
         """The step has these arguments."""
-        self._machine, self._event = machine, event
+        self._machine = machine
+        self._event = event
         self._given = {"config": config.value, "earlier": start, "event": event}
         self._has = config.has
         self._calls: list[_Call] = []
         self._checks: list[Sym] = []
-        self._latest, self._head = StoreCell(), StoreCell()
+        self._latest = StoreCell()
+        self._head = StoreCell()
         """The cells for the result of the last stage, and for the state after the head."""
         machine.put(self._latest, None)
         machine.put(self._head, None)
@@ -178,7 +181,8 @@ class StageChain:
         return partial(self._call, name, dict(zip(parameters, given, strict=True)))
 
     def _call(self, name: str, given: dict[str, SymValue]) -> SymValue:
-        machine, stage = self._machine, STAGES[name]
+        machine = self._machine
+        stage = STAGES[name]
         if machine.keys:
             raise OutsideSubset(f"a call of {name} in a loop")
         for parameter in given.keys() & self._given.keys():
@@ -211,7 +215,8 @@ class StageChain:
     def _pass_on(self, state: SymValue, *, needs_leader: bool) -> None:
         """A state is given to a stage, or is the result of the step."""
         machine = self._machine
-        latest, head = machine.get(self._latest), machine.get(self._head)
+        latest = machine.get(self._latest)
+        head = machine.get(self._head)
         for (when, each), (also, last) in product(options_of(state), options_of(latest)):
             if last is not None:
                 (stage,) = (it.stage for it in self._calls if it.state is last)

@@ -127,7 +127,8 @@ FIGURE_2 = ProofSubject(core="raft_ref.figure_2:step")
 
 
 def _loaded(name: str) -> Iterator[LoadedModule]:
-    namespace, place = globals_for(name), name.rpartition(":")[0]
+    namespace = globals_for(name)
+    place = name.rpartition(":")[0]
     if place.endswith(".py"):
         yield LoadedModule("", place, namespace)
         return

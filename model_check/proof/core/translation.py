@@ -68,7 +68,8 @@ class StepTranslation:
     """Gives expressions their values."""
 
     def __init__(self, config: ConfigView, meanings: Meanings) -> None:
-        self.config, self.meanings = config, meanings
+        self.config = config
+        self.meanings = meanings
 
     def extended(self, meanings: Meanings) -> StepTranslation:
         """This translation, with more symbols or other meanings."""
@@ -116,7 +117,8 @@ class StepTranslation:
         return lambda holds: is_quorum(self.of(kind.arguments[1], bound), holds)
 
     def _quantified(self, expr: Expr, bound: Mapping[str, Any]) -> Sym:
-        (body,), (own, *others) = expr.arguments, expr.bound
+        (body,) = expr.arguments
+        (own, *others) = expr.bound
         if others:
             body = Expr("Bool", expr.head, (body,), tuple(others))
         if own.sort == "Quorum":
@@ -237,12 +239,14 @@ def _sent_entry(message: SymObject | None, index: Sym) -> SymValue:
 
 
 def _names_other_members(config: ConfigView, message: SymObject) -> Sym:
-    own, named = all_voting(config), message.fields.get("members")
+    own = all_voting(config)
+    named = message.fields.get("members")
     return ~by_cases(named, lambda each: TRUE if each is None else equal(each, own))
 
 
 def _of_server(symbols: SymbolicServer, server: ServerView) -> Meanings:
-    leads, stands = is_a(server.role, types.Leader), is_a(server.role, types.Candidate)
+    leads = is_a(server.role, types.Leader)
+    stands = is_a(server.role, types.Candidate)
     follower, candidate, leader = (
         term_of(int(each.head))
         for each in (vocabulary.FOLLOWER, vocabulary.CANDIDATE, vocabulary.LEADER)
@@ -273,7 +277,8 @@ def of_step(
     further: Meanings,
 ) -> StepTranslation:
     """The symbols of `ANY_STEP`, but for its evidence and its output; and ``further`` ones."""
-    kind, symbols = event and event.kind, ANY_STEP.event
+    kind = event and event.kind
+    symbols = ANY_STEP.event
     values = {
         ANY_STEP.server: config.id,
         symbols.is_timeout: term_of(kind is events.ElectionTimeout),
@@ -311,7 +316,9 @@ def _first_removed(translation: StepTranslation, before: ServerView) -> Sym:
 
 def of_output(output: SymObject | None) -> Meanings:
     """The symbols of the output of `ANY_STEP`. The message of a `Send` is of one kind."""
-    kind, symbols, given = output and output.kind, ANY_STEP.output, output.fields if output else {}
+    kind = output and output.kind
+    symbols = ANY_STEP.output
+    given = output.fields if output else {}
     return constants(
         {
             symbols.is_send: term_of(kind is events.Send),

@@ -33,7 +33,8 @@ def has_effect(case: ProofCase | SideCase) -> bool:
 
 
 def _case(path: int, inputs: StepInputs) -> PathCase:
-    taken, (config, pre, event) = node.step(*inputs), map(encode, inputs)
+    taken = node.step(*inputs)
+    (config, pre, event) = map(encode, inputs)
     data = {"config": config, "pre": pre, "event": event, "post": encode(taken.state)}
     outputs = [encode(each) for each in taken.outputs]
     return part_of(

@@ -196,17 +196,17 @@ class ServerView:
     """A `NodeState`."""
 
     def __init__(self, value: SymValue) -> None:
-        self.value, self.role = value, part(value, "role")
+        self.value = value
+        self.role = part(value, "role")
         self.term = term(value, "persistent", "current_term")
         self.has_voted, self.vote = optional(part(value, "persistent", "voted_for"))
         self.log = part(value, "persistent", "log")
         self.entries = items(self.log, "entries")
-        self.base, self.base_term = (
-            term(self.log, "snapshot_index"),
-            term(self.log, "snapshot_term"),
-        )
+        self.base = term(self.log, "snapshot_index")
+        self.base_term = term(self.log, "snapshot_term")
         self.last = self.base + length(self.entries)
-        self.commit, self.applied = term(value, "commit_index"), term(value, "last_applied")
+        self.commit = term(value, "commit_index")
+        self.applied = term(value, "last_applied")
 
     def covers(self, index: Sym) -> Sym:
         """Whether the log has an entry at an index."""

@@ -80,7 +80,8 @@ class _Watching(ast.NodeTransformer):
     """Passes the value of each expression through `_WATCH`."""
 
     def __init__(self, file: str, tree: ast.Module) -> None:
-        self._file, self._unevaluated = file, set[object]()
+        self._file = file
+        self._unevaluated = set[object]()
         imports = (each for each in tree.body if isinstance(each, ast.ImportFrom))
         futures = (it.name for each in imports if each.module == "__future__" for it in each.names)
         if "annotations" in futures:

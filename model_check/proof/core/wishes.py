@@ -48,14 +48,17 @@ def is_plausible(step: InterpretedCase) -> Sym:
 
     The proof does not assume this, but a counterexample must not need an impossible message.
     """
-    message, before = step.message, step.before
+    message = step.message
+    before = step.before
     if message is None:
         return TRUE
-    kind, own = message.kind, term(message, "term")
+    kind = message.kind
+    own = term(message, "term")
     leads = is_a(before.role, types.Leader) & own.equals(before.term)
     if kind in (messages.AppendEntries, messages.InstallSnapshot):
         name = "prev_log" if kind is messages.AppendEntries else "last_included"
-        index, its_term = term(message, f"{name}_index"), term(message, f"{name}_term")
+        index = term(message, f"{name}_index")
+        its_term = term(message, f"{name}_term")
         is_committed = (before.base <= index) & (index <= before.commit)
         fits = is_committed.implies(before.term_at(index).equals(its_term))
         fits &= (index < before.base).implies(its_term <= before.base_term)
@@ -90,7 +93,8 @@ def _is_sorted(entries: SymSequence) -> Sym:
 
 def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
     """The wishes for a state that `history` can reach, the most important first."""
-    config, before = step.config, step.before
+    config = step.config
+    before = step.before
     for most in (5_000, 1_200, 200):
         yield conjunction(each <= most for each in step.lengths)
     yield config.count(config.is_server) >= 2
@@ -121,7 +125,8 @@ def of_a_run(step: InterpretedCase) -> Iterator[Sym]:
 
 def holds_lease(step: InterpretedCase) -> Sym:
     """Whether a leader, whose peers have its whole log, may answer a read at once."""
-    before, reads = step.before, part(step.before.role, "reads")
+    before = step.before
+    reads = part(step.before.role, "reads")
     runs = conjunction(term(reads, it) < term(reads, "confirmed") for it in ("expired", "revoked"))
     matches = table(before.role, "match_index")
     are_ready = for_all(
@@ -132,7 +137,8 @@ def holds_lease(step: InterpretedCase) -> Sym:
 
 def has_one_leader(step: InterpretedCase) -> Sym:
     """Whether a request of a follower's term comes from the leader that it knows, if any."""
-    message, before = step.message, step.before
+    message = step.message
+    before = step.before
     is_follower = step.case.role is types.Follower
     if message is None or not is_follower or not issubclass(message.kind, LeaderRequest):
         return TRUE
@@ -142,7 +148,8 @@ def has_one_leader(step: InterpretedCase) -> Sym:
 
 
 def _is_valid(named: SymValue) -> Sym:
-    voters, learners = members(named, "voters"), members(named, "learners")
+    voters = members(named, "voters")
+    learners = members(named, "learners")
     are_apart = for_all(SERVERS, lambda it: ~(voters.has(it) & learners.has(it)))
     return exists(voters.key, voters.member) & are_apart
 
@@ -154,7 +161,9 @@ def _for_configurations(
 ) -> Iterator[Sym]:
     """The formulas for the configurations of snapshots and of the first entries, in the log and in
     the message."""
-    config, before, message = step.config, step.before, step.message
+    config = step.config
+    before = step.before
+    message = step.message
 
     def follow(old: SymValue, entries: SymSequence) -> Iterator[Sym]:
         for number in range(3):
@@ -177,7 +186,8 @@ def _for_configurations(
 def has_legal_members(step: InterpretedCase) -> Sym:
     """Whether a server with at most three entries, which changes members as all others do, may
     hold and receive these configurations; and, as leader, has done all that they call for."""
-    config, before = step.config, step.before
+    config = step.config
+    before = step.before
 
     def is_offered(named: SymValue) -> Sym:
         return _is_valid(named) & is_joint(named).implies(config.has("joint_consensus"))
@@ -202,8 +212,10 @@ def has_legal_members(step: InterpretedCase) -> Sym:
 
 def _is_at_rest(step: InterpretedCase) -> Iterator[Sym]:
     """A leader has nothing to commit, no joint configuration to leave, and need not step down."""
-    config, before = step.config, step.before
-    index, last = last_configuration(before.log, before.last)[0], before.last
+    config = step.config
+    before = step.before
+    index = last_configuration(before.log, before.last)[0]
+    last = before.last
     present, previous = (members_in(config, before.log, each) for each in (last, index - 1))
     for each in (before.base + number for number in (1, 2, 3)):
         is_own = (before.commit < each) & (each <= last) & before.term_at(each).equals(before.term)
@@ -218,7 +230,8 @@ def _votes(named: SymValue, server: Sym) -> Sym:
 
 
 def _is_held(step: InterpretedCase, index: Sym) -> Sym:
-    config, matches = step.config, table(step.before.role, "match_index")
+    config = step.config
+    matches = table(step.before.role, "match_index")
     return has_quorum(
         config, step.before, lambda it: it.equals(config.id) | (term(matches.at(it)) >= index)
     )
@@ -226,7 +239,9 @@ def _is_held(step: InterpretedCase, index: Sym) -> Sym:
 
 def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
     """The first configurations are valid and follow each other, and give the server a vote."""
-    config, before, message = step.config, step.before, step.message
+    config = step.config
+    before = step.before
+    message = step.message
     last = members_in(config, before.log, before.last)
     yield from _for_configurations(step, _is_valid, partial(by_rule, are_adjacent))
     yield from (each <= 3 for each in step.lengths)
@@ -242,9 +257,12 @@ def _of_changes(step: InterpretedCase) -> Iterator[Sym]:
 
 
 def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
-    config, reads = step.config, part(before.role, "reads")
-    matches, nexts = table(before.role, "match_index"), table(before.role, "next_index")
-    is_quorum, is_held = partial(has_quorum, config, before), partial(_is_held, step)
+    config = step.config
+    reads = part(before.role, "reads")
+    matches = table(before.role, "match_index")
+    nexts = table(before.role, "next_index")
+    is_quorum = partial(has_quorum, config, before)
+    is_held = partial(_is_held, step)
 
     def was_reached(server: Sym) -> Sym:
         last = term(nexts.at(server)) - 1
@@ -256,7 +274,8 @@ def _of_leader(step: InterpretedCase, before: ServerView) -> Iterator[Sym]:
     yield (before.commit < before.last).implies(~is_held(before.commit + 1))
     yield for_all(SERVERS, was_reached)
     yield from (term(reads, "round") <= most for most in (1_200, 200, 3))
-    confirmed, waiting = term(reads, "confirmed"), items(reads, "waiting")
+    confirmed = term(reads, "confirmed")
+    waiting = items(reads, "waiting")
     yield for_each(waiting, lambda it: term(it, "round") >= 1)
     yield for_each(waiting, lambda it: ~has_committed | (term(it, "round") > confirmed))
     yield ~is_quorum(lambda it: it.equals(config.id) | table(reads, "answered").has(it))

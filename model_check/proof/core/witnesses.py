@@ -48,11 +48,13 @@ class WitnessSearch:
     ) -> None:
         """The call makes no tuple longer by more than the ``added`` elements. For
         ``milliseconds``, see `Attempt`."""
-        self._call, self._writer = call, ScriptWriter()
+        self._call = call
+        self._writer = ScriptWriter()
         self._session = SolverSession("z3", Attempt(0, milliseconds), for_models=True)
         keys = ELEMENTS_OF_A_WITNESS + added
         self._unrolling = Unrolling(call.inputs, SERVERS_OF_A_WITNESS, ELEMENTS_OF_A_WITNESS, keys)
-        self._unknowns, texts = self._unrolling.unknowns(), set(_texts_in(call.inputs))
+        self._unknowns = self._unrolling.unknowns()
+        texts = set(_texts_in(call.inputs))
         self._texts = [it for (own, _), it in self._unknowns.items() if own in texts]
         self._numbers = [it for it in self._unknowns.values() if not it.is_bool]
         self._flags: dict[Sym, str] = {}
@@ -109,7 +111,8 @@ class WitnessSearch:
         must = frozenset(needed)
         kept = dict.fromkeys(each for each in wishes if each not in must)
         # Paths share most of their conditions, so what contradicted a wish once mostly does again.
-        cores, assumed = iter(self._cores if kept else ()), {*must, *kept}
+        cores = iter(self._cores if kept else ())
+        assumed = {*must, *kept}
         while True:
             core = next((each for each in cores if each <= assumed), None) or self._core(
                 needed, kept
@@ -153,7 +156,8 @@ class WitnessSearch:
         texts = {it: chr(code) * sizes[it] for code, it in enumerate(sizes, start=ord("a"))}
 
         # `read` is in a cycle, and workers collect none. So it must not keep the solver's memory.
-        unrolling, unknowns = self._unrolling, self._unknowns
+        unrolling = self._unrolling
+        unknowns = self._unknowns
 
         def read(function: SymFunction, arguments: tuple[int, ...]) -> int:
             positions = unrolling.positions(function, arguments, valuation)

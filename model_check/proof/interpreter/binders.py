@@ -58,7 +58,9 @@ def _substituted(term: Sym, values: Mapping[Sym, Sym], done: dict[Sym, Sym]) -> 
     if (result := done.get(term)) is not None:
         return result
     if term.op in BINDERS:
-        key, inner, parts = term.args[0], values, done
+        key = term.args[0]
+        inner = values
+        parts = done
         if key in values or any(key in each.free for each in values.values()):
             inner = {**values, key: variable(domain_of(key))}  # so that it captures nothing
             parts = dict(inner)
@@ -93,9 +95,11 @@ def rebuilt(term: Sym, args: list[Sym]) -> Sym:
 def subterms(terms: Iterable[Sym], is_wanted: Callable[[Sym], object]) -> Iterator[Sym]:
     """Yield ``terms`` and their subterms, each once. A term that fails ``is_wanted`` is skipped,
     and not descended into."""
-    seen, waiting = set(), list(terms)
+    seen = set()
+    waiting = list(terms)
     while waiting:
-        if (term := waiting.pop()) not in seen and is_wanted(term):
+        term = waiting.pop()
+        if term not in seen and is_wanted(term):
             seen.add(term)
             waiting += term.args
             yield term
@@ -181,7 +185,8 @@ def _bound(op: str, key: Sym, *parts: Sym) -> Sym:
         while any(variable(domain_of(key), f"b{level}") in each.free for each in parts):
             level += 1
         values = {key: variable(domain_of(key), f"b{level}")}
-        key, done = values[key], dict(values)
+        key = values[key]
+        done = dict(values)
         _LEVELS[key] = level
         parts = tuple(_substituted(each, values, done) for each in parts)
     return made(op, (key, *parts), None, op == "exists")

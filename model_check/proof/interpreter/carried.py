@@ -88,8 +88,11 @@ class CarriedValues:
 
     def __init__(self, machine: SymbolicMachine, loop: Stretch, start: Sym | None) -> None:
         """``start`` is the first key, if the keys are consecutive."""
-        self._machine, self._loop, self._start = machine, loop, start
-        self._entry, self._outer = machine.store, machine.keys
+        self._machine = machine
+        self._loop = loop
+        self._start = start
+        self._entry = machine.store
+        self._outer = machine.keys
         machine.loops += 1
         self._serial = machine.loops
         self._marker = variable("marker")
@@ -114,7 +117,9 @@ class CarriedValues:
         """Guess again, from the cells after a run with `current`. Returns whether anything is
         different, so that the body must be run again."""
         self._runs += 1
-        self._earlier, self.numbers, is_different = self.numbers, {}, False
+        self._earlier = self.numbers
+        self.numbers = {}
+        is_different = False
         for cell, first in self._entry.items():
             old = self._guesses.get(cell) or _Guess(first, first)
             is_unset = isinstance(old.current, SymOpaque) and old.current.is_unset
@@ -137,7 +142,8 @@ class CarriedValues:
             return _Guess(grown[0], grown[1], fingerprint(added))
         # Merge the values before and after under a marker variable. The terms that have changed are
         # then those that mention the marker or the key.
-        both, moving = merge(self._marker.equals(0), first, after), {self._marker, self._loop.key}
+        both = merge(self._marker.equals(0), first, after)
+        moving = {self._marker, self._loop.key}
         steps: list[Sym | None] = []
 
         def as_current(term: Sym, path: LeafPath, parameters: tuple[Sym, ...]) -> Sym:
@@ -151,7 +157,8 @@ class CarriedValues:
         return _Guess(guess, final, tuple(steps) or None) if is_defined else _Guess(LOST, LOST)
 
     def _earlier_keys(self, is_final: bool) -> Stretch:
-        loop, other = self._loop, self._loop.opened()
+        loop = self._loop
+        other = self._loop.opened()
         is_earlier = TRUE if is_final else precedes(loop.key, loop.rank, other.key, loop.key)
         return Stretch(other.key, other.when & is_earlier, None, other.span, other.rank)
 
@@ -170,7 +177,8 @@ class CarriedValues:
             return CarriedNumber(term, following, initial, parameters)
         elif not term.is_bool and not parameters:
             amount = following - (self._earlier[path].current if path in self._earlier else initial)
-            if self._amounts.setdefault(path, amount) is amount:
+            first_amount = self._amounts.setdefault(path, amount)
+            if first_amount is amount:
                 current, final = (initial + self._sum(amount, it) for it in (False, True))
                 return CarriedNumber(current, following, final, ())
         self._amounts[path] = None

@@ -132,7 +132,8 @@ def without_repetitions(items: SymSequence) -> SymSequence:
     """The elements that equal no earlier one."""
     parts = []
     for number, each in enumerate(items.parts):
-        own, earlier = each.opened() if isinstance(each, Stretch) else each, items.parts[:number]
+        own = each.opened() if isinstance(each, Stretch) else each
+        earlier = items.parts[:number]
         if isinstance(own, Stretch):
             other = own.opened()
             is_earlier = precedes(own.key, own.rank, other.key, own.key)

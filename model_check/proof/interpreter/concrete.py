@@ -24,7 +24,8 @@ class ConcreteValues:
 
     def __init__(self, valuation: Valuation, text: Callable[[int], str | None] = text_of) -> None:
         """``text`` gives the text that a number identifies."""
-        self._valuation, self._text = valuation, text
+        self._valuation = valuation
+        self._text = text
 
     def of(self, value: SymValue, keys: Mapping[Sym, int] | None = None) -> object:
         """A plain value, given the ``keys`` of the collections that it is in.
@@ -32,7 +33,8 @@ class ConcreteValues:
         Raises:
             ValueError: if it is not plain, or a constructor refuses its fields.
         """
-        keys, number = keys or {}, self._valuation.value
+        keys = keys or {}
+        number = self._valuation.value
         match value:
             case None | SymConstant():
                 return None if value is None else value.thing

@@ -24,7 +24,9 @@ class Valuation:
     ) -> None:
         """``read`` gives the inputs. All sets are within ``servers``, which ascend. Other variables
         range over their limits, and over ``indexes`` if they have none."""
-        self._read, self._servers, self._indexes = read, servers, indexes
+        self._read = read
+        self._servers = servers
+        self._indexes = indexes
         self._closed: dict[Sym, int] = {}
         self._carried: dict[tuple[SymFunction, tuple[int, ...]], int] = {}
 

@@ -78,7 +78,8 @@ def short_circuit(scope: NameScope, tests: Sequence[Callable[[], Sym]], until: S
     is `TRUE`."""
     if len(tests) < 2:
         return tests[0]() if tests else ~until
-    first, rest = tests[0](), partial(short_circuit, scope, tests[1:], until)
+    first = tests[0]()
+    rest = partial(short_circuit, scope, tests[1:], until)
     return formula(scope.machine.branch(first if until is FALSE else ~first, rest, lambda: until))
 
 
@@ -88,7 +89,8 @@ def assign(scope: NameScope, target: ast.expr, value: SymValue) -> None:
     if isinstance(target, ast.Name):
         scope.assign(target.id, value)
     elif isinstance(target, ast.Subscript):
-        owner, index = evaluate(scope, target.value), evaluate(scope, target.slice)
+        owner = evaluate(scope, target.value)
+        index = evaluate(scope, target.slice)
         operators.set_item(machine, owner, index, value)
     elif isinstance(target, ast.Tuple | ast.List):
         items = elements_of(machine, value)
@@ -105,7 +107,8 @@ def unpacked(
 ) -> tuple[Sym, list[Callable[[], SymValue]]]:
     """Unpack ``items`` as in ``a, *b = items``; ``stars`` marks the starred target. Return the
     condition that the length fits, and for each target a function that computes its value."""
-    size, count = sequences.length(items), len(stars)
+    size = sequences.length(items)
+    count = len(stars)
     star = stars.index(True) if any(stars) else count
 
     def part(number: int) -> SymValue:
@@ -123,7 +126,8 @@ def closure(
     scope: NameScope, node: FunctionNode, run: Callable[[NameScope], SymValue]
 ) -> SymCallable:
     """A function that is defined within ``scope``. ``run`` is given the scope of a call."""
-    declared, names = node.args, facts_of(node).names
+    declared = node.args
+    names = facts_of(node).names
     defaults = [evaluate(scope, each) for each in declared.defaults]
     pairs = zip(declared.kwonlyargs, declared.kw_defaults, strict=True)
     keyword_defaults = {name.arg: evaluate(scope, each) for name, each in pairs if each}
@@ -138,7 +142,8 @@ def closure(
 
 def called(scope: NameScope, node: FunctionNode, run: Callable[[NameScope], SymValue]) -> SymValue:
     """The result of a function's body, whose variables are those of ``scope``."""
-    machine, line = scope.machine, scope.machine.line
+    machine = scope.machine
+    line = scope.machine.line
     if machine.stack.count(node) > 1:
         raise OutsideSubset("recursion")
     machine.stack.append(node)
@@ -232,7 +237,9 @@ def _attribute(scope: NameScope, node: ast.Attribute) -> SymValue:
 
 
 def _subscript(scope: NameScope, node: ast.Subscript) -> SymValue:
-    machine, owner, index = scope.machine, evaluate(scope, node.value), node.slice
+    machine = scope.machine
+    owner = evaluate(scope, node.value)
+    index = node.slice
     if not isinstance(index, ast.Slice):
         return machine.contents([owner, evaluate(scope, index)], partial(operators.item, machine))
     ends = [
@@ -242,7 +249,8 @@ def _subscript(scope: NameScope, node: ast.Subscript) -> SymValue:
 
 
 def _call(scope: NameScope, node: ast.Call) -> SymValue:
-    function, positional = evaluate(scope, node.func), _spread(scope, node.args)
+    function = evaluate(scope, node.func)
+    positional = _spread(scope, node.args)
     keywords: dict[str, SymValue] = {}
     store = scope.machine.store
     for each in node.keywords:
@@ -320,8 +328,10 @@ def _names_in(clauses: Sequence[ast.comprehension]) -> set[str]:
 
 def _generated(scope: NameScope, node: Any, items: SymValue, depth: int = 0) -> SymSequence:
     """The elements of a comprehension from its clause at ``depth``, which ranges over ``items``."""
-    clause, machine = node.generators[depth], scope.machine
-    names, later = _names_in([clause]), _names_in(node.generators[depth + 1 :])
+    clause = node.generators[depth]
+    machine = scope.machine
+    names = _names_in([clause])
+    later = _names_in(node.generators[depth + 1 :])
     if clause.is_async or not names.isdisjoint(later):
         raise OutsideSubset("a comprehension that is async, or binds a name twice")
 

@@ -48,7 +48,8 @@ def has_generated_new(kind: type) -> bool:
     names = vars(kind).get("_fields")
     if type(names) is not tuple or not all(type(each) is str for each in names):
         return False
-    model, new = _named_tuple(names), getattr(vars(kind).get("__new__"), "__func__", None)
+    model = _named_tuple(names)
+    new = getattr(vars(kind).get("__new__"), "__func__", None)
     return _is_same(new, model.__new__) and all(
         type(own := vars(kind).get(name)) is type(other := vars(model).get(name))
         and own.__reduce__() == other.__reduce__()
@@ -60,9 +61,9 @@ def has_generated_new(kind: type) -> bool:
 def _dataclass(own: tuple[_Field, ...], has_post_init: bool) -> type:
     def declared(each: _Field) -> Any:
         options: dict[str, Any] = each._asdict()
-        del options["name"]
-        default = {"default": None} if options.pop("has_default") else {}
-        factory = {"default_factory": tuple} if options.pop("has_factory") else {}
+        del options["name"], options["has_default"], options["has_factory"]
+        default = {"default": None} if each.has_default else {}
+        factory = {"default_factory": tuple} if each.has_factory else {}
         return field(**options, **default, **factory)  # type: ignore[call-overload]
 
     members = {"__post_init__": lambda _: None} if has_post_init else {}

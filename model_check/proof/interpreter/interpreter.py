@@ -115,7 +115,8 @@ def _exception(kind: type[BaseException], arguments: SymArguments) -> SymValue:
         raise OutsideSubset(
             f"{kind.__name__}, whose constructor does more than store its arguments: remove it"
         )
-    given, init = fixed(arguments.positional), kind.__init__
+    given = fixed(arguments.positional)
+    init = kind.__init__
     if given is None or not (
         _accepts(init, given, arguments)
         if isinstance(init, FunctionType)
@@ -132,7 +133,8 @@ def _only_stores_arguments(kind: type) -> bool:
 
 
 def _is_plain_init(kind: type, init: FunctionType) -> bool:
-    node, code = definition_of(init.__code__), init.__code__
+    node = definition_of(init.__code__)
+    code = init.__code__
     if not code.co_argcount or "super" in (*init.__globals__, *code.co_varnames, *code.co_freevars):
         return False
     own = code.co_varnames[0]

@@ -108,7 +108,9 @@ class Laws:
         self.facts: dict[Sym, None] = {}
         self.inputs: list[Sym] = []
         """The applications of inputs whose arguments were given to all laws."""
-        self._effort, self._pivot, self._universe = effort, pivot, universe
+        self._effort = effort
+        self._pivot = pivot
+        self._universe = universe
         self._is_thorough = effort > 0 or bool(universe)
         self._waiting: list[tuple[Age, int, Sym]] = []
         self._numbers = count()
@@ -149,7 +151,8 @@ class Laws:
         ):
             return
         is_first = _instance(key, holds, term) & (_instance(key, rank, term) <= rank)
-        found, neighbours = limits(key, holds), {key: [term - 1], -key: [term + 1]}.get(rank, [])
+        found = limits(key, holds)
+        neighbours = {key: [term - 1], -key: [term + 1]}.get(rank, [])
         near = [] if domain_of(key) == SERVERS else found.lows + found.highs + neighbours
         self._note(domain_of(key), term, age)
         self._for_all(Universal(key, holds.implies(is_first), FALSE, age, set()), near)
@@ -193,11 +196,13 @@ class Laws:
     def _of_complement(self, term: Sym, age: Age) -> None:
         """For a count of the members of an input set that have a property, add the law: that count
         plus the count of the other members is the size of the set."""
-        key, parts = term.args[0], conjuncts(term.args[1])
+        key = term.args[0]
+        parts = conjuncts(term.args[1])
         sets = [it for it in parts if it.op == "apply" and it.args == (key,)]
         if len(parts) == 2 and sets and not (sets[0].data.is_ghost or sets[0].data.recurrence):
             (other,) = (each for each in parts if each is not sets[0])
-            whole, rest = total(key, sets[0]), total(key, sets[0] & ~other)
+            whole = total(key, sets[0])
+            rest = total(key, sets[0] & ~other)
             self._add(whole.equals(term + rest), Age(age.generation, age.depth + 2))
 
     def _others(self, counted: Sym) -> Sym:
@@ -216,13 +221,16 @@ class Laws:
     def _of_carried(self, term: Sym, age: Age) -> None:
         """Add the laws for a loop-carried value. Each follows by induction over the iterations, so
         no loop needs an invariant."""
-        loop, (is_end, position, *given) = term.data.recurrence, term.args
+        loop = term.data.recurrence
+        (is_end, position, *given) = term.args
         key = variable(domain_of(loop.key))
         values = {loop.key: key, **dict(zip(loop.parameters, given, strict=True))}
-        initial, following = substitute(loop.initial, values), substitute(loop.following, values)
+        initial = substitute(loop.initial, values)
+        following = substitute(loop.following, values)
         rank = None if loop.rank is None else substitute(loop.rank, values)
         is_earlier = TRUE if is_end is ONE else precedes(key, rank, key, position)
-        has_run, current = substitute(loop.guard, values) & is_earlier, term.data(0, key, *given)
+        has_run = substitute(loop.guard, values) & is_earlier
+        current = term.data(0, key, *given)
         deeper = Age(age.generation, age.depth + 1)
         # A value that is not the initial one is the result of an iteration that changed it.
         has_changed = exists(key, has_run & following.equals(term) & ~following.equals(current))

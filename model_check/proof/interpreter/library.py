@@ -207,7 +207,8 @@ def _range(
 
 @_stands_for(sorted)
 def _sorted(machine: SymbolicMachine, items: SymValue, /, *, reverse: SymValue = FALSE) -> SymValue:
-    parts, is_reversed = elements_of(machine, items).parts, truth(machine, reverse)
+    parts = elements_of(machine, items).parts
+    is_reversed = truth(machine, reverse)
     if is_reversed.op != "truth" or not isinstance(reverse, Sym):
         raise OutsideSubset("sorted in a direction that is computed")
     if len(parts) > 1:
@@ -225,7 +226,8 @@ def _sorted(machine: SymbolicMachine, items: SymValue, /, *, reverse: SymValue =
 
 @_stands_for(enumerate)
 def _enumerate(machine: SymbolicMachine, iterable: SymValue, start: SymValue = ZERO) -> SymValue:
-    first, items = number_in(machine, start), started(machine, iterable)
+    first = number_in(machine, start)
+    items = started(machine, iterable)
     return lazily(machine, lambda: sequences.numbered(elements_of(machine, items), first))
 
 
@@ -293,8 +295,12 @@ def _filter(machine: SymbolicMachine, function: SymValue, items: SymValue, /) ->
 
 # --- from collections to single values -----------------------------------------------------------
 
-LIBRARY[len], LIBRARY[sum], LIBRARY[next] = reductions.len_of, reductions.sum_of, reductions.next_of
-LIBRARY[any], LIBRARY[all] = reductions.any_of, reductions.all_of
-LIBRARY[min], LIBRARY[max] = partial(reductions.extreme, 1), partial(reductions.extreme, -1)
+LIBRARY[len] = reductions.len_of
+LIBRARY[sum] = reductions.sum_of
+LIBRARY[next] = reductions.next_of
+LIBRARY[any] = reductions.any_of
+LIBRARY[all] = reductions.all_of
+LIBRARY[min] = partial(reductions.extreme, 1)
+LIBRARY[max] = partial(reductions.extreme, -1)
 LIBRARY[bisect.bisect_left] = partial(reductions.bisection, True)
 LIBRARY[bisect.bisect_right] = partial(reductions.bisection, False)

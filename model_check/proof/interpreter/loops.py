@@ -89,14 +89,18 @@ def without_effects(machine: SymbolicMachine, run: Thunk) -> SymValue:
 
 def for_any_key(machine: SymbolicMachine, key: Sym, guard: Sym, run: Thunk) -> SymValue:
     """The result of code `without_effects`, for an arbitrary key that satisfies ``guard``."""
-    entry, keys, marks = machine.condition, machine.keys, _Marks.of(machine)
+    entry = machine.condition
+    keys = machine.keys
+    marks = _Marks.of(machine)
     if (inside := entry & guard) is FALSE:
         return EMPTY
-    machine.condition, machine.keys = inside, (*keys, key)
+    machine.condition = inside
+    machine.keys = (*keys, key)
     end = machine.attempt(lambda: without_effects(machine, run))
     marks.close(machine, key, TRUE)
     del machine.branches[marks.branches :]
-    machine.condition, machine.keys = entry, keys
+    machine.condition = entry
+    machine.keys = keys
     return EMPTY if end is None else end.value
 
 
@@ -147,7 +151,8 @@ def run_while(machine: SymbolicMachine, body: Thunk, points: Sequence[Sym]) -> N
 
     For a loop-carried mapping, its values at the keys ``points`` are tried as that number.
     """
-    key, line = variable("iteration"), machine.line
+    key = variable("iteration")
+    line = machine.line
     repetition = _Repetition(machine, Stretch(key, key >= 0, None), key * 0, body)
     machine.line = line
     if repetition.repeats:
@@ -163,18 +168,26 @@ class _Repetition:
     def __init__(
         self, machine: SymbolicMachine, loop: Stretch, start: Sym | None, body: Thunk
     ) -> None:
-        self._machine, self._loop = machine, loop
-        entry, store, keys = machine.condition, machine.store, machine.keys
+        self._machine = machine
+        self._loop = loop
+        entry = machine.condition
+        store = machine.store
+        keys = machine.keys
         self._carried = CarriedValues(machine, loop, start)
-        self._marks, self._inside = _Marks.of(machine), entry & loop.guard
-        machine.keys, is_open = (*keys, loop.key), True
+        self._marks = _Marks.of(machine)
+        self._inside = entry & loop.guard
+        machine.keys = (*keys, loop.key)
+        is_open = True
         while is_open:
             self._marks.rewind(machine)
-            machine.condition, machine.store = self._inside, self._carried.current
+            machine.condition = self._inside
+            machine.store = self._carried.current
             end = machine.attempt(lambda: machine.catching("continue", body))
             self.repeats = end is not None
             is_open = end is not None and self._carried.improve(end.store)
-        machine.condition, machine.store, machine.keys = entry, store, keys
+        machine.condition = entry
+        machine.store = store
+        machine.keys = keys
         self._exits = machine.taken(self._marks.exits, lambda _: True)
         self.leaves = disjunction(beyond(each.when, self._inside) for each in self._exits)
         if not self.repeats:
@@ -198,18 +211,22 @@ class _Repetition:
     def finish(self, *, ends: bool = False) -> None:
         """Record the loop's exits as pending, and continue with the executions that take none.
         ``ends`` says that the loop always takes an exit."""
-        machine, last = self._machine, {self._loop.key: self._last}
+        machine = self._machine
+        last = {self._loop.key: self._last}
         if ends:
-            self._is_left, self.is_reached = TRUE, self._loop.key <= self._last
+            self._is_left = TRUE
+            self.is_reached = self._loop.key <= self._last
         self._marks.close(machine, self._loop.key, self.is_reached)
-        left, inner = machine.condition & self._is_left, machine.branches[self._marks.branches :]
+        left = machine.condition & self._is_left
+        inner = machine.branches[self._marks.branches :]
         machine.branches[self._marks.branches :] = [
             BranchPoint(machine.condition, self._is_left, machine.line),
             *self._in_last_iteration(inner, left),
         ]
         for each in self._exits:
             if (when := left & substitute(beyond(each.when, self._inside), last)) is not FALSE:
-                value, store = self._at_last(each.value), self._store_at_last(each.store)
+                value = self._at_last(each.value)
+                store = self._store_at_last(each.store)
                 machine.exits.append(PendingExit(each.kind, when, value, store, each.line))
         machine.condition &= ~self._is_left
         machine.store = self._carried.final

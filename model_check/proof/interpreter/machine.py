@@ -117,7 +117,9 @@ class SymbolicMachine:
     ) -> None:
         """Exceptions of the ``expected`` classes count as results, not as mishaps. To terminate
         provably, a ``while`` needs a number that falls towards 0, or rises towards ``horizon``."""
-        self._call_constant, self._expected, self.horizon = call_constant, expected, horizon
+        self._call_constant = call_constant
+        self._expected = expected
+        self.horizon = horizon
         self.held = ZERO
         """The total number of elements in the inputs. Since they fit in memory, their lengths
         cannot overflow; see `is_too_large`."""
@@ -231,14 +233,19 @@ class SymbolicMachine:
 
     def fork(self, options: Iterable[tuple[Sym, Thunk]]) -> SymValue:
         """Run each option under its condition. Exactly one of these must hold."""
-        entry, store, line, mark = self.condition, self.store, self.line, len(self.exits)
+        entry = self.condition
+        store = self.store
+        line = self.line
+        mark = len(self.exits)
         open_options = [(entry & when, when, run) for when, run in options]
         open_options = [each for each in open_options if each[0] is not FALSE]
         if len(open_options) == 1:
             return open_options[0][2]()
         arrivals = []
         for condition, when, run in open_options:
-            self.condition, self.store, self.line = condition, store, line
+            self.condition = condition
+            self.store = store
+            self.line = line
             if (arrival := self.attempt(run)) is not None:
                 arrivals.append(BranchEnd(when, arrival.value, arrival.store))
         self.line = line
@@ -277,7 +284,8 @@ class SymbolicMachine:
     def catching(self, kind: ExitKind, run: Thunk) -> SymValue:
         """Call ``run``, and merge its normal end with its exits of ``kind``, as a call does with
         ``return``."""
-        entry, mark = self.condition, len(self.exits)
+        entry = self.condition
+        mark = len(self.exits)
         end = self.attempt(run)
         caught = self.taken(mark, lambda each: each.kind == kind)
         arrivals = [BranchEnd(beyond(it.when, entry), it.value, it.store) for it in caught]
@@ -287,9 +295,12 @@ class SymbolicMachine:
         """As `attempt`, for code that Python may skip, delay or run in part. The code is refused if
         it changes a cell or raises an exception that is caught. ``what`` names it in the
         refusal."""
-        entry, store, mark = self.condition, self.store, len(self.exits)
+        entry = self.condition
+        store = self.store
+        mark = len(self.exits)
         end = self.attempt(run)
-        self.condition, self.store = entry, store
+        self.condition = entry
+        self.store = store
         self.refuse_exits(mark, what)
         if end is not None and any(end.store[cell] is not value for cell, value in store.items()):
             raise OutsideSubset(f"{what} that changes something")
@@ -304,7 +315,9 @@ class SymbolicMachine:
     def check_optional_call(self, run: Thunk, what: str) -> None:
         """Require that a call which Python may or may not make is `harmless`. It is no part of any
         path."""
-        statements, branches, line = self.statements, len(self.branches), self.line
+        statements = self.statements
+        branches = len(self.branches)
+        line = self.line
         self.statements = None
         try:
             self.harmless(run, what)
@@ -328,7 +341,8 @@ class SymbolicMachine:
             raise PathEnded
         _, value, store = arrivals[-1]
         for when, other_value, other_store in reversed(arrivals[:-1]):
-            value, store = merge(when, other_value, value), _merged(when, other_store, store)
+            value = merge(when, other_value, value)
+            store = _merged(when, other_store, store)
         self.store = store
         return value
 

@@ -135,5 +135,6 @@ def _merged_part(condition: Sym, one: SequencePart, other: Any) -> SequencePart:
         ite(condition, one.span[1], other.span[1]),
     )
     rank = None if one.rank is None else ite(condition, one.rank, other.rank)
-    when, value = ite(condition, one.when, other.when), merge(condition, one.value, other.value)
+    when = ite(condition, one.when, other.when)
+    value = merge(condition, one.value, other.value)
     return Stretch(one.key, when, value, span, rank)

@@ -97,7 +97,8 @@ def class_of(value: SymValue) -> type:
 
 def is_instance(value: SymValue, classes: SymValue) -> Sym:
     """``isinstance(value, classes)``."""
-    own, kinds = class_of(value), _classes(classes)
+    own = class_of(value)
+    kinds = _classes(classes)
     for kind in (each for each in kinds if not is_standard(each)):
         if issubclass(own, kind) and kind not in own.__mro__:
             raise OutsideSubset(f"a virtual subclass of {kind.__name__}: inherit from it instead")
@@ -231,7 +232,8 @@ def answer_of(machine: SymbolicMachine, owner: SymObject, name: str, *values: Sy
 
 def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
     """``len(owner)``, by its own method. A result of ``len`` itself needs no check."""
-    entry, mark = machine.condition, len(machine.sizes)
+    entry = machine.condition
+    mark = len(machine.sizes)
     size = as_number(special(machine, owner, "__len__"))
     if not any(it is size and when is entry for when, it in machine.sizes[mark:]):
         machine.throw_if(size < 0, ValueError)
@@ -265,7 +267,8 @@ def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> 
     declared = _constructor(kind, init)
     if wrapper is init:
         return _initialized(machine, kind, declared, arguments)
-    new, cell = SymOpaque(f"a {kind.__name__} that is being made"), StoreCell()
+    new = SymOpaque(f"a {kind.__name__} that is being made")
+    cell = StoreCell()
 
     def initialize(given: SymArguments) -> SymValue:
         if fixed(given.positional[:1]) != [new]:
@@ -429,7 +432,8 @@ def _elements(machine: SymbolicMachine, value: SymValue) -> SymSequence:
             if value.is_used is not None:
                 machine.refuse_if(formula(machine.get(value.is_used)), "an iterator used twice")
                 machine.put(value.is_used, TRUE)
-            mark, elements = len(machine.exits), machine.attempt(value.elements)
+            mark = len(machine.exits)
+            elements = machine.attempt(value.elements)
             # Python may need only the elements before the one that raises.
             machine.refuse_exits(mark, "an iterator")
             if elements is None:

@@ -116,7 +116,8 @@ def _arithmetic(operator: type, one: Sym, other: Sym) -> Sym:
     if operator is ast.Mult and other.op == "number":
         return one * constant
     if operator is ast.BitAnd and constant >= 0 and constant & (constant + 1) == 0:
-        operator, constant = ast.Mod, constant + 1
+        operator = ast.Mod
+        constant = constant + 1
     if operator in (ast.FloorDiv, ast.Mod) and constant > 0:
         return one // constant if operator is ast.FloorDiv else one - one // constant * constant
     if operator in (ast.LShift, ast.RShift) and 0 <= constant <= _LARGEST_EXPONENT:
@@ -314,7 +315,8 @@ def _of_sets(machine: SymbolicMachine, name: str, own: SymSet, other: SymSet) ->
 def _change(machine: SymbolicMachine, owner: SymValue, name: str, given: SymValue) -> SymValue:
     if not isinstance(owner, SymReference):
         raise OutsideSubset("a change of a list or set that outlives the call")
-    is_dict, mark = isinstance(machine.get(owner.cell), SymDict), len(machine.reads)
+    is_dict = isinstance(machine.get(owner.cell), SymDict)
+    mark = len(machine.reads)
     several = given if name in ("extend", "update") else tuple_of([given])
     more = table_of(machine, given) if is_dict else elements_of(machine, several)
     # Python adds each element before it computes the next.
@@ -329,7 +331,8 @@ def _insert(
 ) -> SymValue:
     if not isinstance(owner, SymReference):
         raise OutsideSubset("a change of a list or set that outlives the call")
-    own, position = elements_of(machine, owner), as_number(machine.cases(index, as_number))
+    own = elements_of(machine, owner)
+    position = as_number(machine.cases(index, as_number))
     for size in (position, -position - 1):
         machine.throw_if(machine.is_too_large(size), OverflowError)
     before = () if position is ZERO else sliced(own, None, position).parts

@@ -42,7 +42,9 @@ def matches(scope: NameScope, pattern: ast.pattern, value: SymValue) -> Sym:
 
 class _PatternMatch:
     def __init__(self, scope: NameScope, captures: NameScope) -> None:
-        self._scope, self._captures, self._machine = scope, captures, scope.machine
+        self._scope = scope
+        self._captures = captures
+        self._machine = scope.machine
 
     def test(self, pattern: ast.pattern, value: SymValue) -> Sym:
         contents = self._machine.contents

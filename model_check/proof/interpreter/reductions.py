@@ -156,17 +156,20 @@ def _best(
     is_there: Sym = FALSE
     best: SymValue = None
     for part in items.parts:
-        when, value = part.when, part.value
+        when = part.when
+        value = part.value
         if isinstance(part, Stretch):
             key = {part.key: earliest(part.key, part.guard, sequences.as_key(rank(value)) * sign)}
-            when, value = substitute(part.guard, key), substituted(value, key)
+            when = substitute(part.guard, key)
+            value = substituted(value, key)
         if is_there is not FALSE:
             pair = [rank(value), rank(best)][::sign]
             compare = partial(machine.contents, pair, partial(is_below, or_equal=False))
             both = when & is_there
             is_better = formula(machine.fork([(both, compare), (~both, lambda it=when: it)]))  # type: ignore[misc]
             value = merge(is_better, value, best)
-        is_there, best = is_there | when, value
+        is_there = is_there | when
+        best = value
     return is_there, best
 
 
@@ -174,7 +177,8 @@ def bisection(
     is_left: bool, machine: SymbolicMachine, a: SymValue, x: SymValue, *, key: SymValue = None
 ) -> SymValue:
     """``bisect_left`` or ``bisect_right``."""
-    items, position = machine.contents([a], lambda each: each), variable(INDEXES)
+    items = machine.contents([a], lambda each: each)
+    position = variable(INDEXES)
     if not isinstance(items, SymSequence):
         raise OutsideSubset(f"a bisection of {described(items)}")
     size = _checked_length(machine, items)

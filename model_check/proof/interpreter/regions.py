@@ -31,7 +31,9 @@ def law_of_regions(formula: Sym) -> Sym:
     conditions = [it for it in dict.fromkeys(atoms) if it not in named]
     if len(conditions) > MOST_CONDITIONS or not all(it.is_bool for it in conditions):
         return TRUE
-    laws, values, is_other = [], dict.fromkeys(sums, ZERO), TRUE
+    laws = []
+    values = dict.fromkeys(sums, ZERO)
+    is_other = TRUE
     for server in named.values():
         for each, (holds, amount) in sums.items():
             values[each] += substitute(ite(is_other & holds, amount, ZERO), {key: server})

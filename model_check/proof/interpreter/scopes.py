@@ -94,10 +94,12 @@ def bind(
 ) -> dict[str, SymValue]:
     """The value of each parameter in a call."""
     names = [each.arg for each in (*declared.posonlyargs, *declared.args)]
-    given, rest = fixed(arguments.positional[: len(names)]), arguments.positional[len(names) :]
+    given = fixed(arguments.positional[: len(names)])
+    rest = arguments.positional[len(names) :]
     if given is None or (rest and declared.vararg is None):
         raise OutsideSubset("a call with too many arguments, or an unknown number of them")
-    bound, others = dict(zip(names, given, strict=False)), dict(arguments.keywords)
+    bound = dict(zip(names, given, strict=False))
+    others = dict(arguments.keywords)
     optional = {**dict(zip(reversed(names), reversed(defaults), strict=False)), **keyword_defaults}
     for name in (each.arg for each in (*declared.args, *declared.kwonlyargs)):
         if name in others and name in bound:

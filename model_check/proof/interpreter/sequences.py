@@ -100,7 +100,8 @@ def narrowed(part: Stretch) -> Stretch:
         return part
     if part.span is not None and not any(limits(part.key, part.when)[:2]):
         return part
-    when, low = conjunction(found.others + found.unrelated), found.low
+    when = conjunction(found.others + found.unrelated)
+    low = found.low
     return replace(part, when=when, span=(low, maximum(found.high + 1, low)))
 
 
@@ -248,8 +249,10 @@ def _part_backwards(part: SequencePart) -> SequencePart:
         raise OutsideSubset("the reverse of a sequence that is sorted by value, or made from a set")
     if part.span is None:
         return replace(part, rank=-part.key)
-    mirrored, (low, high) = {part.key: -part.key}, part.span
-    when, value = substitute(part.when, mirrored), substituted(part.value, mirrored)
+    mirrored = {part.key: -part.key}
+    (low, high) = part.span
+    when = substitute(part.when, mirrored)
+    value = substituted(part.value, mirrored)
     return Stretch(part.key, when, value, (-high + 1, -low + 1))
 
 

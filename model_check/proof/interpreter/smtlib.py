@@ -35,7 +35,8 @@ class ScriptWriter:
 
     def flag(self, formula: Sym) -> str:
         """A new constant that implies ``formula``, for use as an assumption."""
-        name, text = f"f{next(self._flags)}", self.name(formula)
+        name = f"f{next(self._flags)}"
+        text = self.name(formula)
         self._lines += [f"(declare-fun {name} () Bool)", f"(assert (=> {name} {text}))"]
         return name
 
@@ -47,7 +48,8 @@ class ScriptWriter:
 
     def taken(self) -> str:
         """The commands that were added since the last call."""
-        text, self._lines = "\n".join(self._lines), []
+        text = "\n".join(self._lines)
+        self._lines = []
         return text + "\n"
 
     def _defined(self, term: Sym) -> str:
@@ -58,7 +60,8 @@ class ScriptWriter:
         text = None if term.op in BINDERS else self._text(term)
         if text is not None and (term.op == "not" or not term.args):
             return text
-        name, sort = f"t{len(self._names)}", _sort(term.is_bool)
+        name = f"t{len(self._names)}"
+        sort = _sort(term.is_bool)
         if text is None:
             self._lines.append(f"(declare-fun {name} () {sort})")
         else:

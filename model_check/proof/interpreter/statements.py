@@ -46,7 +46,8 @@ def run_body(node: FunctionNode, scope: NameScope) -> SymValue:
     if not facts_of(node).yields:
         _block(scope, node.body)
         return None
-    machine, scope.is_captured = scope.machine, True
+    machine = scope.machine
+    scope.is_captured = True
 
     def collect() -> SymValue:
         own = NameScope(machine, scope.function, scope.parent)
@@ -97,7 +98,8 @@ def _assign(scope: NameScope, node: ast.Assign | ast.AnnAssign) -> None:
 def _augment(scope: NameScope, node: ast.AugAssign) -> None:
     if not isinstance(node.target, ast.Name):
         raise OutsideSubset(f"an assignment to {ast.unparse(node.target)}")
-    old, other = scope.lookup(node.target.id), evaluate(scope, node.value)
+    old = scope.lookup(node.target.id)
+    other = evaluate(scope, node.value)
     scope.assign(node.target.id, operators.in_place(scope.machine, type(node.op), old, other))
 
 
@@ -119,7 +121,8 @@ def _assert(scope: NameScope, node: ast.Assert) -> None:
 def _raise(scope: NameScope, node: ast.Raise) -> None:
     if node.exc is None:
         raise OutsideSubset("raise without an exception")
-    mark, error = len(scope.machine.limits), evaluate(scope, node.exc)
+    mark = len(scope.machine.limits)
+    error = evaluate(scope, node.exc)
     if isinstance(error, SymConstant) and isinstance(error.thing, type):
         error = scope.machine.call(error)
     if node.cause is not None and evaluate(scope, node.cause) is not None:
@@ -162,14 +165,16 @@ def _match(scope: NameScope, node: ast.Match) -> None:
             scope.at(case.pattern)
             tests: list[Callable[[], Sym]] = [partial(matches, scope, case.pattern, subject)]
             tests += [partial(condition, scope, case.guard)] if case.guard else []
-            then, otherwise = partial(_block, scope, case.body), partial(cases_from, number + 1)
+            then = partial(_block, scope, case.body)
+            otherwise = partial(cases_from, number + 1)
             scope.machine.branch(short_circuit(scope, tests), then, otherwise)
 
     cases_from(0)
 
 
 def _for(scope: NameScope, node: ast.For) -> None:
-    machine, iterable = scope.machine, evaluate(scope, node.iter)
+    machine = scope.machine
+    iterable = evaluate(scope, node.iter)
     mark = len(machine.reads)
     items = elements_of(machine, iterable)
     # Python computes the elements while the body runs. That is the same only if the body changes
@@ -215,7 +220,9 @@ def _try(scope: NameScope, node: ast.Try) -> None:
     machine = scope.machine
     if node.finalbody:
         raise OutsideSubset("a try with a finally")
-    entry, mark, first = machine.condition, len(machine.exits), len(machine.limits)
+    entry = machine.condition
+    mark = len(machine.exits)
+    first = len(machine.limits)
     machine.handlers += 1
     end = machine.attempt(partial(_block, scope, node.body))
     machine.handlers -= 1

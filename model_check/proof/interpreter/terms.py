@@ -156,22 +156,29 @@ def made(op: str, args: tuple[Sym, ...], data: Any, is_bool: bool) -> Sym:
     if (term := _TERMS.get(key)) is not None:
         return term
     term = _TERMS[key] = Sym()
-    term.op, term.args, term.data, term.is_bool = op, args, data, is_bool
-    free, height = _NO_VARIABLES, 0
+    term.op = op
+    term.args = args
+    term.data = data
+    term.is_bool = is_bool
+    free = _NO_VARIABLES
+    height = 0
     for each in args:
         if each.free and not each.free <= free:
             free = free | each.free if free else each.free
         if each.height > height:
             height = each.height
     if op in BINDERS:
-        free, height = free - {args[0]}, height + 1
-    term.free, term.height = frozenset({term}) if op == "variable" else free, height
+        free = free - {args[0]}
+        height = height + 1
+    term.free = frozenset({term}) if op == "variable" else free
+    term.height = height
     label = data.name if op == "apply" else repr(data)
     term.order = hash((_code(op), crc32(label.encode()), *map(_ORDER, args)))
     return term
 
 
-TRUE, FALSE = made("truth", (), True, True), made("truth", (), False, True)
+TRUE = made("truth", (), True, True)
+FALSE = made("truth", (), False, True)
 
 
 def term_of(value: Sym | int) -> Sym:
@@ -183,7 +190,8 @@ def term_of(value: Sym | int) -> Sym:
     return made("number", (), value, False)
 
 
-ZERO, ONE = term_of(0), term_of(1)
+ZERO = term_of(0)
+ONE = term_of(1)
 
 
 def variable(domain: str, name: str | None = None) -> Sym:

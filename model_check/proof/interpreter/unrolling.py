@@ -51,7 +51,9 @@ class Unrolling:
         """The bounds: every set is a subset of ``servers``, and every input tuple has at most
         ``elements`` items. Any other variable takes at most ``keys`` values from its lower bound
         on; a ``while`` gets one more iteration, in which it ends."""
-        self._servers, self._elements, self._keys = servers, elements, keys
+        self._servers = servers
+        self._elements = elements
+        self._keys = keys
         self._done: dict[tuple[Sym, ...], Sym] = {}
         self._tuples: dict[SymFunction, tuple[Stretch, ...]] = {}
         """By input: the tuples that it is in, the outermost first. Their keys are its arguments."""
@@ -142,7 +144,8 @@ class Unrolling:
                 own = SymFunction(f"{function.name} {chosen}", function.is_bool)
                 self._unknowns[function, chosen] = own()
             return self._unknowns[function, chosen]
-        argument, first = args[len(chosen)], self._first_key(function, len(chosen))
+        argument = args[len(chosen)]
+        first = self._first_key(function, len(chosen))
 
         def at(number: int) -> Sym:
             return self._input(function, args, (*chosen, number))
@@ -178,11 +181,15 @@ class Unrolling:
         if rank is key or rank is -key:
             options = [(self.of(holds, it), partial(self.of, key, it)) for it in found]
             return _first_of(options if rank is key else options[::-1], lambda: ZERO)
-        is_there, best, least = FALSE, ZERO, ZERO
+        is_there = FALSE
+        best = ZERO
+        least = ZERO
         for each in found:
-            is_one, own = self.of(holds, each), self.of(rank, each)
+            is_one = self.of(holds, each)
+            own = self.of(rank, each)
             is_better = is_one & (~is_there | (own < least))
-            best, least = ite(is_better, each[key], best), ite(is_better, own, least)
+            best = ite(is_better, each[key], best)
+            least = ite(is_better, own, least)
             is_there |= is_one
         return best
 
@@ -204,10 +211,8 @@ class Unrolling:
         or descending order of their keys."""
         loop = function.recurrence
         assert loop is not None
-        bindings, sign = (
-            dict(zip(loop.parameters, given, strict=True)),
-            1 - 2 * (loop.rank is -loop.key),
-        )
+        bindings = dict(zip(loop.parameters, given, strict=True))
+        sign = 1 - 2 * (loop.rank is -loop.key)
         earlier = [
             (is_earlier, each)
             for each in self._candidates(bindings, loop.key, loop.guard)[::-sign]

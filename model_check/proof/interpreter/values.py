@@ -105,7 +105,8 @@ class Stretch:
         """The same elements, with another variable as the key."""
         values = {self.key: key}
         rank = None if self.rank is None else substitute(self.rank, values)
-        when, value = substitute(self.when, values), substituted(self.value, values)
+        when = substitute(self.when, values)
+        value = substituted(self.value, values)
         return Stretch(key, when, value, self.span, rank)
 
     def opened(self) -> Stretch:
@@ -352,7 +353,8 @@ def _substituted_part(part: SequencePart, values: Mapping[Sym, Sym]) -> Sequence
         part = part.opened()
     span = part.span and (substitute(part.span[0], values), substitute(part.span[1], values))
     rank = None if part.rank is None else substitute(part.rank, values)
-    when, value = substitute(part.when, values), substituted(part.value, values)
+    when = substitute(part.when, values)
+    value = substituted(part.value, values)
     return Stretch(part.key, when, value, span, rank)
 
 
@@ -415,7 +417,8 @@ def options_of(value: SymValue) -> tuple[tuple[Sym, SymValue], ...]:
 def choice(options: Iterable[tuple[Sym, SymValue]]) -> SymValue:
     """The first of the values whose condition holds; the last if none does. No value may itself be
     a `SymChoice`."""
-    kept, remaining = [], TRUE
+    kept = []
+    remaining = TRUE
     *others, (_, last) = options
     for condition, value in (*others, (TRUE, last)):
         if (taken := remaining & condition) is not FALSE:

@@ -21,7 +21,8 @@ from raft_ref import (
     RequestVoteReply,
 )
 
-TERM, CANDIDATE = unknown("term of the election"), unknown("candidate")
+TERM = unknown("term of the election")
+CANDIDATE = unknown("candidate")
 """The election under way, whose term is the highest of the majority."""
 LEADERLESS = unknown("first term without a leader")
 """From this term on, the majority has had no leader, and all earlier elections have ended."""
@@ -34,7 +35,8 @@ def _is_vote(message: SymObject) -> Sym:
 
 def _is_up_to_date(request: SymObject, server: ServerView) -> Sym:
     """Whether a candidate's log is at least as up-to-date as a server's (§5.4.1)."""
-    own, its = server.term_at(server.last), term(request, "last_log_term")
+    own = server.term_at(server.last)
+    its = term(request, "last_log_term")
     return (own < its) | (own.equals(its) & (server.last <= term(request, "last_log_index")))
 
 
@@ -124,7 +126,8 @@ def _is_campaigning(step: ProgressStep, server: ServerView) -> Sym:
 
 def _is_in_election(step: ProgressStep, server: ServerView) -> Sym:
     """The invariant of each server, from the candidate's timeout until it wins."""
-    is_candidate, is_there = step.config.id.equals(CANDIDATE), server.term.equals(TERM)
+    is_candidate = step.config.id.equals(CANDIDATE)
+    is_there = server.term.equals(TERM)
     may_vote = is_a(server.role, Follower) & server.has_voted.implies(server.vote.equals(CANDIDATE))
     return (
         (server.term <= TERM)
@@ -136,7 +139,8 @@ def _is_in_election(step: ProgressStep, server: ServerView) -> Sym:
 
 def _belongs_to_election(message: SymObject) -> Sym:
     """The invariant of each message in flight, for the same time."""
-    own, is_request = term(message, "term"), term_of(message.kind is RequestVote)
+    own = term(message, "term")
+    is_request = term_of(message.kind is RequestVote)
     is_allowed = term_of(message.kind is not AppendEntries)
     is_allowed &= (is_request | _is_vote(message)).implies(own.equals(TERM))
     is_allowed &= is_request.implies(term(message, "source").equals(CANDIDATE))

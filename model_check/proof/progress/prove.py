@@ -30,7 +30,8 @@ from model_check.proof.solvers import SolverName, missing
 from spec.proof.progress import progress_obligations
 
 LEMMAS = (*ELECTION_LEMMAS, *REPLICATION_LEMMAS)
-FEW_RUNS, MANY_RUNS = 20, 100
+FEW_RUNS = 20
+MANY_RUNS = 100
 """The concrete runs of each scale that are made beside a proof, and after a failed proof."""
 LARGEST_SCALE = 20_000
 """The most terms and entries that a concrete run aims at."""
@@ -91,7 +92,8 @@ def prove_progress(
 ) -> ProgressProof:
     """Prove that a subject makes progress, or else search for a stuck run. ``prove_safety`` must
     cover the features that it is given."""
-    start, proof = monotonic(), ProgressProof(subject, solvers)
+    start = monotonic()
+    proof = ProgressProof(subject, solvers)
     try:
         try:
             with enforced(deadline), deadline.phase("proving progress"):
@@ -113,14 +115,16 @@ def prove_progress(
 
 
 def _with_lemmas(proof: ProgressProof, deadline: Deadline, seed: int) -> ProgressProof:
-    subject, solvers = proof.subject, proof.solvers
+    subject = proof.subject
+    solvers = proof.solvers
     refusal = varying_global(subject.modules)
     if obstacle := refusal.reason if refusal else subject.obstacle(proof.features):
         return replace(proof, obstacle=obstacle)
     subjects = {subject: proof.features}
     if subject == ProofSubject():
         subjects[FIGURE_2] = frozenset()
-    goals, found = 0, dict[Lemma, OpenLemma]()
+    goals = 0
+    found = dict[Lemma, OpenLemma]()
     for own, features in subjects.items():
         for case in cases_of(features):  # an event of an extension may have spoilt the past
             deadline.check()
@@ -146,14 +150,17 @@ def open_lemmas(
         OutsideSubset: if a step may reach code that the interpreter cannot read.
     """
     step = interpreted(case, subject, aligns=False)
-    possible, view, found = CaseGoals(step).is_possible, ProgressStep(step), {}
+    possible = CaseGoals(step).is_possible
+    view = ProgressStep(step)
+    found = {}
     queries = [GoalQueries(solver, seed, step.config.id) for solver in solvers]
     for goal in mishap_goals(step.machine, possible):
         if goal.kind == "subset" and goal.line and not _holds(goal, queries[0]):
             raise OutsideSubset(f"{goal.name}, at {goal.line.file}:{goal.line.number}")
     for lemma in lemmas:
         assumed = possible if lemma is accepts_events else possible & step.returns
-        name, statement = lemma.__name__.replace("_", "-"), cleandoc(lemma.__doc__ or "")
+        name = lemma.__name__.replace("_", "-")
+        statement = cleandoc(lemma.__doc__ or "")
         goal = CoreGoal("contract", name, assumed, lemma(view))
         if not all(_holds(goal, each) for each in queries):
             found[lemma] = OpenLemma(name, statement, case.name, _example(step, goal))
@@ -200,7 +207,8 @@ def _with_runs(
 ) -> ProgressProof:
     """Return ``proof`` with ``count`` concrete runs of each scale, or with the first stuck one."""
     deadline.check()
-    limit, runs = Deadline(min(SEARCH_SECONDS, deadline.left or SEARCH_SECONDS)), 0
+    limit = Deadline(min(SEARCH_SECONDS, deadline.left or SEARCH_SECONDS))
+    runs = 0
     with suppress(OutOfTime), enforced(limit), proof.subject.in_force() as step:
         for found in chain.from_iterable(outcomes(step, it, count, seed) for it in scales):
             if isinstance(found, StuckRun):

@@ -16,7 +16,8 @@ from model_check.proof.interpreter.values import SymObject, SymValue, options_of
 from model_check.proof.progress.steps import Lemma, ProgressStep, leads, unknown
 from raft_ref import AppendEntries, AppendEntriesReply, ClientRequest, HeartbeatTimeout, Leader
 
-FOLLOWER, INDEX = unknown("follower"), unknown("index")
+FOLLOWER = unknown("follower")
+INDEX = unknown("index")
 """A follower of the majority, and an entry of the leader that it is to store and apply."""
 
 
@@ -32,7 +33,8 @@ def _rank(leader: ServerView) -> tuple[Sym, Sym]:
 
 
 def _is_lower(one: ServerView, other: ServerView) -> Sym:
-    (missing, distance), (old_missing, old_distance) = _rank(one), _rank(other)
+    (missing, distance) = _rank(one)
+    (old_missing, old_distance) = _rank(other)
     return (missing < old_missing) | (missing.equals(old_missing) & (distance < old_distance))
 
 
@@ -77,10 +79,12 @@ def ranks_never_rise(step: ProgressStep) -> Sym:
 
 def heartbeats_help(step: ProgressStep) -> Sym:
     """A heartbeat sends every follower the commit index, and an entry that it may lack."""
-    before, match = step.before, _index(step.before, "match_index")
+    before = step.before
+    match = _index(step.before, "match_index")
 
     def helps(request: SymObject) -> Sym:
-        last, is_found = _last_new_index(request), _rank(before)[1].equals(0)
+        last = _last_new_index(request)
+        is_found = _rank(before)[1].equals(0)
         return (
             (minimum(match + 1, INDEX) <= last)
             & (last <= before.last)
@@ -97,10 +101,12 @@ def followers_answer(step: ProgressStep) -> Sym:
     before, after = step.before, step.after
 
     def is_mishandled(request: SymObject) -> Sym:
-        own, previous = term(request, "term"), term(request, "prev_log_index")
+        own = term(request, "term")
+        previous = term(request, "prev_log_index")
         is_current = (before.term < own) | (before.term.equals(own) & ~leads(before))
         has_previous = before.term_at(previous).equals(term(request, "prev_log_term"))
-        matches, last = (previous <= before.last) & has_previous, _last_new_index(request)
+        matches = (previous <= before.last) & has_previous
+        last = _last_new_index(request)
         commits = minimum(term(request, "leader_commit"), last) <= after.commit
 
         def answers(reply: SymObject) -> Sym:
@@ -122,7 +128,8 @@ def replies_lower_the_rank(step: ProgressStep) -> Sym:
     missing, distance = _rank(before)
 
     def helps(reply: SymObject) -> Sym:
-        index, success = term(reply, "match_index"), term(reply, "success")
+        index = term(reply, "match_index")
+        success = term(reply, "success")
         is_new = (_index(before, "match_index") < index) & (index <= before.last) & (missing > 0)
         is_current = term(reply, "source").equals(FOLLOWER) & term(reply, "term").equals(
             before.term
@@ -135,7 +142,8 @@ def replies_lower_the_rank(step: ProgressStep) -> Sym:
 
 def majorities_commit(step: ProgressStep) -> Sym:
     """A leader commits an entry of its term as soon as a majority has acknowledged it."""
-    config, after = step.config, step.after
+    config = step.config
+    after = step.after
 
     def is_in_time(leader: ServerView) -> Sym:
         is_held = config.is_majority(

@@ -79,7 +79,9 @@ class _Cluster:
     """Servers, their messages and their election timers."""
 
     def __init__(self, step: StepFunction, scale: RunScale, random: Random) -> None:
-        self._step, self.random, servers = step, random, range(1, scale.servers + 1)
+        self._step = step
+        self.random = random
+        servers = range(1, scale.servers + 1)
         self._configs = {
             it: Config(id=it, servers=frozenset(servers), **scale.settings) for it in servers
         }
@@ -98,7 +100,8 @@ class _Cluster:
             self.timers.pop(server, None)
         try:
             transition = self._step(self._configs[server], self.states[server], event)
-            self.states[server], outputs = transition.state, [*transition.outputs]
+            self.states[server] = transition.state
+            outputs = [*transition.outputs]
         except MalformedEvent:  # a driver drops the message
             return
         except Exception as error:  # the proof of safety reports it
@@ -125,7 +128,9 @@ class _Cluster:
 
 def _disturb(cluster: _Cluster, scale: RunScale) -> None:
     """Lead the cluster to some reachable state, through partitions, losses and restarts."""
-    random, servers, late = cluster.random, [*cluster.states], deque[Message](maxlen=8)
+    random = cluster.random
+    servers = [*cluster.states]
+    late = deque[Message](maxlen=8)
 
     def exchange(side: Sequence[NodeId], ticks: int) -> None:
         while cluster.in_flight and (ticks := ticks - 1) >= 0:
@@ -158,7 +163,8 @@ class _StablePeriod:
     """The rest of a run, in which ``majority`` stays up and connected, and the others are down."""
 
     def __init__(self, cluster: _Cluster, majority: Sequence[NodeId]) -> None:
-        self.cluster, self.majority = cluster, majority
+        self.cluster = cluster
+        self.majority = majority
         self.ticks = self._pause = 0
         self._terms: set[int] = set()
         """Each term that has been the highest of the majority."""
@@ -180,8 +186,10 @@ class _StablePeriod:
 
     def tick(self) -> None:
         """Deliver all messages, fire the timers that are due, and let a client act."""
-        cluster, majority = self.cluster, self.majority
-        self.ticks, self._pause = self.ticks + 1, max(self._pause - 1, 0)
+        cluster = self.cluster
+        majority = self.majority
+        self.ticks = self.ticks + 1
+        self._pause = max(self._pause - 1, 0)
         cluster.deliver(majority)
         for leader in cluster.leaders(majority) if self.ticks % HEARTBEAT == 0 else ():
             cluster.take(leader, HeartbeatTimeout())
@@ -208,7 +216,8 @@ class _StablePeriod:
         return next((it for it in leaders if terms[it] == max(terms.values())), 0)
 
     def _lagging(self, leader: NodeId) -> list[NodeId]:
-        log, states = self.cluster.states[leader].log, self.cluster.states
+        log = self.cluster.states[leader].log
+        states = self.cluster.states
         return [
             it for it in self.majority if states[it].log.term_at(log.last_index) != log.last_term
         ]
@@ -237,7 +246,8 @@ def _outcome(step: StepFunction, scale: RunScale, random: Random) -> StuckRun | 
     period = _StablePeriod(cluster, majority)
     limit = len(cluster.history) + MOST_STEPS
     # Brent's algorithm finds a cycle with one stored state.
-    stored, steps = period.state, len(cluster.history)
+    stored = period.state
+    steps = len(cluster.history)
     while period.lack and len(cluster.history) < limit:
         period.tick()
         is_cycle = period.state == stored
@@ -249,7 +259,8 @@ def _outcome(step: StepFunction, scale: RunScale, random: Random) -> StuckRun | 
                     period.tick()
             return StuckRun(*end, steps, cluster.history[steps:], is_cycle)
         if period.ticks.bit_count() == 1:
-            stored, steps = period.state, len(cluster.history)
+            stored = period.state
+            steps = len(cluster.history)
     return not period.lack
 
 

@@ -28,13 +28,13 @@ class ProgressStep:
     """The steps of a server with one role, on events of one kind."""
 
     def __init__(self, interpreted: InterpretedCase) -> None:
-        self.config, self.before, self.after = (
-            interpreted.config,
-            interpreted.before,
-            interpreted.after,
-        )
-        self.event, self.returns = interpreted.event, interpreted.returns
-        self._message, self._outputs = interpreted.message, interpreted.outputs
+        self.config = interpreted.config
+        self.before = interpreted.before
+        self.after = interpreted.after
+        self.event = interpreted.event
+        self.returns = interpreted.returns
+        self._message = interpreted.message
+        self._outputs = interpreted.outputs
         self.starts_election = self.is_on(ElectionTimeout) & ~leads(self.before)
         """Whether the event is an election timeout. That of a leader does not count."""
         self.is_restart = self.is_on(Restart)

@@ -212,7 +212,8 @@ def acknowledged_once_index_is_durable(
     That may be an entry which the server has replaced since, while the new one is not written yet.
     """
     disk, leaving = complete(disk)
-    last, waiting = disk.durable.log.last_index, []
+    last = disk.durable.log.last_index
+    waiting = []
     for write in disk.writes:
         early = tuple(
             each

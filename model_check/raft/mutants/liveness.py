@@ -248,7 +248,8 @@ def checkquorum_any_config(config: Config, state: NodeState) -> Transition:
 
     It needs both halves to commit.
     """
-    leader, joint = state.role, members(config, state)
+    leader = state.role
+    joint = members(config, state)
     if isinstance(leader, Leader):
         heard = leader.active | {config.id}
         if any(Members(half).is_quorum(heard) for half in (joint.voters, joint.outgoing)):

@@ -195,7 +195,8 @@ def duplicate_add_blocks_changes(
 
     An operator that repeats a request blocks all further changes.
     """
-    log, index = state.log, state.log.configuration_index(state.log.last_index)
+    log = state.log
+    index = state.log.configuration_index(state.log.last_index)
     is_own = log.term_at(index) == state.current_term
     if is_own and log.members_at(index) == log.members_at(index - 1):
         return "change_pending"

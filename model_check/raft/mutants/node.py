@@ -29,10 +29,12 @@ class MutantNode(RaftNode):
 
     def __init__(self, bounds: Bounds, mutant: Mutant) -> None:
         super().__init__(bounds)
-        self.mutant, self.declares = mutant, mutant.declares
+        self.mutant = mutant
+        self.declares = mutant.declares
 
     def initial(self, node: NodeId) -> NodeState:
-        first, own = super().initial(node).persistent, self.mutant.initial
+        first = super().initial(node).persistent
+        own = self.mutant.initial
         if self.mutant.crash_leaves is not None:
             return aged(BeforeSync(first, durable=first), self.age)
         log = replace(own.log, snapshot_members=first.log.snapshot_members)

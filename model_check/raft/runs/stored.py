@@ -54,7 +54,8 @@ def recorded_runs() -> Mapping[str, tuple[RaftAction, ...]]:
 
 def _decode(data: dict[str, Any], path: str) -> KeptAction:
     # Unlike a report, the file is no input: any number of a server is accepted.
-    action, choice = decode_action(data, path, sys.maxsize), data.get("choice", 0)
+    action = decode_action(data, path, sys.maxsize)
+    choice = data.get("choice", 0)
     if isinstance(action, Lose):
         return Lose(action.message)
     if isinstance(action, Deliver):

@@ -47,9 +47,11 @@ def memberships_after(
     draw: st.DrawFn, config: Config, old: Members, *, voting: frozenset[NodeId] = _NOBODY
 ) -> Members:
     """Members that may directly follow ``old``, and do not remove the voters ``voting``."""
-    voters, outgoing = old.voters, _NOBODY
+    voters = old.voters
+    outgoing = _NOBODY
     if not old.outgoing and config.joint_consensus and draw(st.booleans()):
-        voters, outgoing = draw(_among(config.servers, 1)) | voting, old.voters
+        voters = draw(_among(config.servers, 1)) | voting
+        outgoing = old.voters
     elif not old.outgoing and config.single_server_changes:
         voters = (voters ^ {draw(st.sampled_from(sorted(config.servers)))}) | voting or voters
     return Members(voters, outgoing, draw(_among(config.servers - voters)))
@@ -66,7 +68,8 @@ def with_configurations(
     """These entries, of which any may be the next configuration if the members can change."""
     if not config.changes_members:
         return some
-    latest, drawn = old or Members(config.servers), list(some)
+    latest = old or Members(config.servers)
+    drawn = list(some)
     for position, entry in enumerate(some):
         if draw(st.booleans()):
             latest = draw(memberships_after(config, latest, voting=voting))
@@ -84,7 +87,8 @@ def _logs_from(draw: st.DrawFn, config: Config, log: Log, voting: frozenset[Node
 @st.composite
 def with_changing_members(draw: st.DrawFn, config: Config, state: NodeState) -> NodeState:
     """A state that is consistent among fixed members, with configurations in its log."""
-    own, voting = frozenset({config.id}), _NOBODY
+    own = frozenset({config.id})
+    voting = _NOBODY
     if isinstance(state.role, Candidate | PreCandidate):  # alone, it would have won at once
         voting = own | {draw(st.sampled_from(config.peers))}
     changed = _recounted(config, state.with_log(draw(_logs_from(config, state.log, voting))))
@@ -95,7 +99,8 @@ def with_changing_members(draw: st.DrawFn, config: Config, state: NodeState) -> 
 
 def _recounted(config: Config, state: NodeState) -> NodeState:
     """``state`` with its votes, acknowledgements and rounds counted by the members of its log."""
-    log, role = state.log, state.role
+    log = state.log
+    role = state.role
     if config.members_on_apply:
         previous = log.configuration_index(log.configuration_index(log.last_index) - 1)
         known = max(previous, state.commit_index)

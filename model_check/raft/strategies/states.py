@@ -76,7 +76,8 @@ def configs(
     numbers = st.sampled_from(range(2 * max_servers))
     servers = draw(st.frozensets(numbers, min_size=min_servers, max_size=max_servers))
     is_on = st.booleans() if extensions else st.just(False)
-    has_reads, has_leases = draw(is_on), draw(is_on)
+    has_reads = draw(is_on)
+    has_leases = draw(is_on)
     changes = draw(is_on) if membership is None else membership
     is_joint = changes and draw(st.booleans())
     independent: dict[str, Any] = {name: draw(is_on) for name in _INDEPENDENT}
@@ -235,7 +236,8 @@ def _reads(draw: st.DrawFn, config: Config, persistent: PersistentState, leader:
     confirmed = draw(st.integers(0, last)) if config.peers else last
     answered = {}
     if confirmed < last:
-        peers, later = st.sampled_from(config.peers), st.integers(confirmed + 1, last)
+        peers = st.sampled_from(config.peers)
+        later = st.integers(confirmed + 1, last)
         answered = draw(st.dictionaries(peers, later, max_size=len(config.servers) // 2 - 1))
     committed, _ = _committable(persistent, leader)
     first = confirmed + 1 if persistent.log.term_at(committed) == persistent.current_term else 1
@@ -306,7 +308,8 @@ def _with_asked_reads(draw: st.DrawFn, config: Config, state: NodeState, leader:
     """``leader`` with requests of followers. It has served each request that it may serve."""
     if leader.reads.round == 0:
         return leader
-    peers, numbers = st.sampled_from(config.peers), st.integers(1, MAX_ROUND)
+    peers = st.sampled_from(config.peers)
+    numbers = st.integers(1, MAX_ROUND)
     requests = draw(st.dictionaries(peers, numbers, max_size=2))
     rounds = sorted(draw(st.integers(1, leader.reads.round)) for _ in requests)
     received = [*map(AskedRead, requests, requests.values(), rounds)]

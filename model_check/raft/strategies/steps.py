@@ -104,7 +104,8 @@ def messages(
     """
     if not config.peers:
         return st.nothing()
-    sources, terms = st.sampled_from(config.peers), st.integers(1, max_term)
+    sources = st.sampled_from(config.peers)
+    terms = st.integers(1, max_term)
     return _messages(config, sources, st.just(config.id), terms, among, max_length)
 
 
@@ -121,7 +122,8 @@ def _messages(
     """Messages that are well formed if their source and destination are."""
     kinds = [kind for kind in MESSAGE_TYPES if kind in among and is_used(config, kind)]
     kind = draw(st.sampled_from(kinds))
-    term, indexes = draw(terms), _indexes(max_length)
+    term = draw(terms)
+    indexes = _indexes(max_length)
     common = {"source": draw(sources), "destination": draw(destinations), "term": term}
     if kind is RequestVoteReply:
         return RequestVoteReply(**common, vote_granted=draw(st.booleans()), committed=None)
@@ -207,7 +209,8 @@ def _messages_to(
 ) -> Message:
     current = max(state.current_term, 1)
     terms = st.just(current) | st.integers(max(current - 1, 1), current + 1)
-    sources, destination = st.sampled_from(config.peers), st.just(config.id)
+    sources = st.sampled_from(config.peers)
+    destination = st.just(config.id)
     message = draw(_messages(config, sources, destination, terms, among))
     last_index, last_term = state.log.last_index, state.log.last_term
     match message:
@@ -251,7 +254,8 @@ def _logs_like(draw: st.DrawFn, config: Config, state: NodeState, term: Term) ->
     covered: tuple[Entry, ...] = ()
     if log.snapshot_index > 0:
         # The sender may still hold, and send, entries that the receiver's snapshot covers.
-        older, count = entries(max_term=log.snapshot_term), log.snapshot_index - 1
+        older = entries(max_term=log.snapshot_term)
+        count = log.snapshot_index - 1
         last = entries(min_term=log.snapshot_term, max_term=log.snapshot_term)
         covered = in_order(draw(st.lists(older, min_size=count, max_size=count)))
         covered += (draw(last),)
@@ -344,7 +348,8 @@ def outputs(
     config: Config, *, max_term: Term = MAX_TERM, max_length: int = MAX_LENGTH
 ) -> st.SearchStrategy[Output]:
     """Outputs of this server. Messages are well formed for their receivers."""
-    indexes, terms = _indexes(max_length, 1), st.integers(1, max_term)
+    indexes = _indexes(max_length, 1)
+    terms = st.integers(1, max_term)
     choices: list[st.SearchStrategy[Output]] = [
         st.just(ResetElectionTimer()),
         st.builds(NotLeader, st.sampled_from([None, *config.peers])),

@@ -50,11 +50,13 @@ class _CrashReplay(TolerantReplay):
         super().__init__(crash, servers, check)
         moves = enumerate(crash.moves if further > 0 else crash.moves[:-1])
         commands = (at for at, move in moves if isinstance(move.event, ClientRequest))
-        self._last_command, self._further = max(commands, default=None), further
+        self._last_command = max(commands, default=None)
+        self._further = further
         self._outcome: _Outcome = None
 
     def take(self, position: int, move: RunMove[Any] | None) -> list[Signature]:
-        run, further = self.run, self._further if position == self._last_command else 0
+        run = self.run
+        further = self._further if position == self._last_command else 0
         run.steps = steps = list[MonitoredStep]()
         node = self.occurrence.moves[position].node
         found = super().take(position, None if further < 0 else move)
@@ -134,7 +136,8 @@ def _outcomes(
         return tried[value]
 
     own = max(map(int, setting.values)) or LARGEST_LIMIT + 1  # zero often means no limit
-    tried, middle = {own: usual}, min(own, LARGEST_LIMIT)
+    tried = {own: usual}
+    middle = min(own, LARGEST_LIMIT)
     ranges = deque([(1, middle), (middle, LARGEST_LIMIT)])
     while ranges and len(tried) < MOST_VALUES:
         low, high = ranges.popleft()

@@ -67,7 +67,9 @@ class BatchComparison:
         changed: Servers[Any],
         before_each: Callable[[], None],
     ) -> None:
-        self._occurrence, self._base, self._before_each = occurrence, base, before_each
+        self._occurrence = occurrence
+        self._base = base
+        self._before_each = before_each
         _, self._wanted = self._replayed(changed)
         """The batch sizes of the changed build."""
         _, self._usual = self._replayed(base)
@@ -89,7 +91,9 @@ class BatchComparison:
     def _is_shown_by_bisecting(self, setting: SettingValue) -> bool:
         """Bisect ``setting`` towards the changed build's batches, from the extreme value, which
         tells whether it limits them at all. Zero is left out: it often means something else."""
-        low, high, usual_excess = 1, LARGEST_LIMIT, self._excess(self._usual)
+        low = 1
+        high = LARGEST_LIMIT
+        usual_excess = self._excess(self._usual)
         value = low if usual_excess > 0 else high
         while low <= high and (servers := with_value(self._base, setting, value)):
             shows, sizes = self._replayed(servers)

@@ -47,7 +47,9 @@ class BaseComparison:
     """Compares the ``changed`` build with its ``base``, whose releases have ``known`` bugs."""
 
     def __init__(self, base: Build, changed: Build, known: Baseline = ()) -> None:
-        self._base, self._changed, self._known = base, changed, known
+        self._base = base
+        self._changed = changed
+        self._known = known
         self.begin(Deadline())
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -56,7 +58,8 @@ class BaseComparison:
     def begin(self, deadline: Deadline, *, presumes: bool = True) -> None:
         """Forget earlier searches, so that a result does not depend on which worker had them.
         Without ``presumes``, a violation is old only if the base has really shown it."""
-        self.deadline, self._presumes = deadline, presumes
+        self.deadline = deadline
+        self._presumes = presumes
         self.old: OldViolations = Counter()
         """The number of old occurrences, by their kind and the evidence for them."""
         self.first_old: dict[Signature, Occurrence] = {}
@@ -214,7 +217,9 @@ class RunComparison:
     def follow(self, run: Run[Any], length: int | None = None) -> None:
         """Take ``run``, or its first ``length`` moves, as the run whose last step is asked about.
         Its list of moves is not copied, since it only grows."""
-        self._servers, self._moves, self._length = run.servers, run.moves, length or len(run.moves)
+        self._servers = run.servers
+        self._moves = run.moves
+        self._length = length or len(run.moves)
 
     def copy(self) -> RunComparison:
         """Return a copy for another continuation of the run."""
@@ -245,5 +250,6 @@ class RunComparison:
             # A broken promise of the library's documentation does not corrupt Raft's state.
             self.has_old |= not is_promise(signature.violates)
             return True
-        self.last_new, self._new = occurrence, self._new | {signature}
+        self.last_new = occurrence
+        self._new = self._new | {signature}
         return False

@@ -53,7 +53,8 @@ class InputReplay:
             return None
 
     def _fed(self, occurrence: Occurrence, inputs: FedServers | None) -> FedServers | None:
-        moves, node = occurrence.moves, occurrence.moves[-1].node
+        moves = occurrence.moves
+        node = occurrence.moves[-1].node
         live, self._live = self._live, None
         if inputs and inputs.run.failure is None and self._base.is_open(inputs.run.servers):
             run = inputs.run.copy() if inputs.run is live else inputs.run.resume()

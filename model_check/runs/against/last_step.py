@@ -58,18 +58,21 @@ def shortened_to_last_step(
 ) -> Occurrence:
     """Return ``occurrence`` with fewer moves before its last move, which keeps its violation and
     its effect on ``servers``. Earlier violations are ignored."""
-    effect, steps = effect_of(occurrence, servers, before_each), 0
+    effect = effect_of(occurrence, servers, before_each)
+    steps = 0
     size = len(occurrence.moves) // 2
     while effect and size:
         length = len(occurrence.moves)
         end = length - 1
         while end > 0 and steps < MOST_STEPS:
-            moves, start = occurrence.moves, max(end - size, 0)
+            moves = occurrence.moves
+            start = max(end - size, 0)
             attempt = replace(occurrence, moves=[*moves[:start], *moves[end:]])
             replay = _EffectReplay(attempt, servers, before_each)
             if replay.effect() == effect:
                 occurrence = replace(occurrence, moves=replay.run.moves)
-            end, steps = start, steps + len(replay.run.moves)
+            end = start
+            steps = steps + len(replay.run.moves)
         # Halve the pieces. Single moves are tried again as long as that removes any.
         size = size // 2 or int(len(occurrence.moves) < length)
     return occurrence

@@ -71,7 +71,8 @@ class NearbySearch:
     def __init__(
         self, occurrence: Occurrence, changed: Servers[Any], before_each: Callable[[], None]
     ) -> None:
-        self.occurrence, self.before_each = occurrence, before_each
+        self.occurrence = occurrence
+        self.before_each = before_each
         self.progress: list[tuple[int, ...]] = []
         """The `progress_of` of each move's server after that move."""
         self.work: list[list[RunMove[Any]]] = []
@@ -82,7 +83,8 @@ class NearbySearch:
         """The positions of the earlier violations in the run that are like the occurrence."""
         self._own_moves: list[int] = []
         """The positions of the writes, applies, due events and heartbeats."""
-        run, last = listing_run(changed, occurrence.checked), len(occurrence.moves) - 1
+        run = listing_run(changed, occurrence.checked)
+        last = len(occurrence.moves) - 1
         run.prefetch(move.action for move in occurrence.moves[:last])
         for position, move in enumerate(occurrence.moves):
             if isinstance(move.event, HeartbeatTimeout) or move in run.work_left([move.node]):
@@ -107,7 +109,8 @@ class NearbySearch:
     def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
         """Return whether the base shows the violation within about ``steps`` steps. ``is_literal``
         says that the base could take exactly the moves of the run."""
-        delivers, limit = not is_literal or self.occurrence.stall is not None, steps
+        delivers = not is_literal or self.occurrence.stall is not None
+        limit = steps
         for number in range(LITERAL_TRIES if is_literal else MOST_TRIES):
             replay = _VariedReplay(self, base, number, delivers=delivers)
             if replay.shows_violation():
@@ -124,7 +127,8 @@ class NearbySearch:
         """
         occurrence = self.occurrence
         for omitted in reversed(self._own_moves[-MOST_OMISSIONS:]):
-            replay, found = TolerantReplay(occurrence, base, self.before_each), list[Signature]()
+            replay = TolerantReplay(occurrence, base, self.before_each)
+            found = list[Signature]()
             for position, move in enumerate(occurrence.moves):
                 is_taken = position != omitted and replay.run.failure is None
                 found = replay.take(position, replay.counterpart(move) if is_taken else None)
@@ -147,10 +151,12 @@ class NearbySearch:
         """
         replay = TolerantReplay(self.occurrence, base, self.before_each)
         replay.shows_violation()
-        run, node = replay.run, self.occurrence.moves[-1].node
+        run = replay.run
+        node = self.occurrence.moves[-1].node
         if run.failure is not None or not (early := self._last_sent - _last_sent(run)):
             return False
-        start, is_found = len(run.moves), False
+        start = len(run.moves)
+        is_found = False
 
         def take(move: RunMove[Any]) -> None:
             nonlocal is_found
@@ -185,12 +191,15 @@ class _VariedReplay(TolerantReplay):
         self, search: NearbySearch, base: Servers[Any], number: int, *, delivers: bool
     ) -> None:
         super().__init__(search.occurrence, base, search.before_each)
-        self._search, self._delivers = search, delivers
+        self._search = search
+        self._delivers = delivers
         self._chance = Random(number)  # noqa: S311 - no secret
         self._most = INSERTIONS[number % len(INSERTIONS)]
         self._noise = number % 3 / (len(search.occurrence.moves) + 1)
         """The probability, at each move, of a purely random variation."""
-        self._position, self._violations, self._is_found = 0, 0, False
+        self._position = 0
+        self._violations = 0
+        self._is_found = False
         """The current position in the changed build's run; the number of like violations so far;
         and whether one of them corresponds to the occurrence."""
 
@@ -212,8 +221,11 @@ class _VariedReplay(TolerantReplay):
         Moves are inserted before it until its message exists, and after it until its server has
         caught up and done the same writes. Each part is sometimes skipped, so that tries differ.
         """
-        run, chance, position = self.run, self._chance, self._position
-        nodes, is_strict = self._ends_of(move), chance.random() < 0.2
+        run = self.run
+        chance = self._chance
+        position = self._position
+        nodes = self._ends_of(move)
+        is_strict = chance.random() < 0.2
 
         def is_possible() -> bool:
             found = self.counterpart(move)
@@ -242,7 +254,9 @@ class _VariedReplay(TolerantReplay):
     def _take_or_lose(self, move: RunMove[Any], chosen: RunMove[Any] | None) -> None:
         """Take the ``chosen`` counterpart of ``move``. If this delivery has taken the base beyond
         the run's state in an earlier try, leave it out half of the time."""
-        run, search, position = self.run, self._search, self._position
+        run = self.run
+        search = self._search
+        position = self._position
         if position in search.overtaking and self._chance.random() < 0.5:
             chosen = None
         before = progress_of(run, move.node)
@@ -264,7 +278,8 @@ class _VariedReplay(TolerantReplay):
 
     def _insert(self, nodes: Collection[NodeId], is_enough: Callable[[], bool]) -> None:
         """Take random writes, deliveries and heartbeats among ``nodes``, until ``is_enough``."""
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         leaders = [node for node in nodes if isinstance(run.states[node - 1].role, Leader)]
         for _ in range(self._most):
             if self._is_found or run.failure is not None or is_enough():

@@ -115,7 +115,8 @@ class TolerantReplay:
     def __init__(
         self, occurrence: Occurrence, base: Servers[Any], before_each: Callable[[], None]
     ) -> None:
-        self.occurrence, self._before_each = occurrence, before_each
+        self.occurrence = occurrence
+        self._before_each = before_each
         self.run = listing_run(base, occurrence.checked)
         self.is_literal = True
         self.is_impatient = False
@@ -127,7 +128,8 @@ class TolerantReplay:
 
     def shows_violation(self) -> bool:
         """Take all moves, and return whether the base ends with the same violation."""
-        occurrence, found = self.occurrence, list[Signature]()
+        occurrence = self.occurrence
+        found = list[Signature]()
         self.run.prefetch(move.action for move in occurrence.moves[:-1])
         for position, move in enumerate(occurrence.moves):
             if self.run.failure is not None:
@@ -174,7 +176,8 @@ class TolerantReplay:
 
     def counterpart(self, move: RunMove[Any]) -> RunMove[Any] | None:
         """Return the possible move that is most like ``move``, if there is one."""
-        run, wanted = self.run, move.sent_message
+        run = self.run
+        wanted = move.sent_message
         if wanted is None:
             return possible_event(run, move)
         if run.network == "replayable" and wanted in self._delivered:

@@ -42,7 +42,8 @@ from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened_within
 
-FIRST_STEPS, NEARBY_STEPS = 600, 12_000
+FIRST_STEPS = 600
+NEARBY_STEPS = 12_000
 """The step budgets of the search near a run, before and after the run is shortened. A run that the
 base takes literally has few variations, and gets all steps at once."""
 
@@ -69,8 +70,10 @@ class SimilarRuns:
         *,
         presumes: bool,
     ) -> None:
-        self._replay, self._changed = replay_of, changed
-        self._deadline, self._presumes = deadline, presumes
+        self._replay = replay_of
+        self._changed = changed
+        self._deadline = deadline
+        self._presumes = presumes
         self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
         """By label, the shortened run to each new violation, and whether it is minimal."""
         self._repetitions: dict[StepEffect | None, Counter[Signature]] = {}
@@ -140,13 +143,15 @@ class SimilarRuns:
     def _is_new_when_short(self, occurrence: Occurrence) -> bool:
         """Shorten the run without the base, and return whether the result is new. That saves a
         replay for each removed piece. An old result proves nothing: it may show another bug."""
-        self._is_suspended, self._sought = True, kind_of(occurrence.signature)
+        self._is_suspended = True
+        self._sought = kind_of(occurrence.signature)
         try:
             if (run := self._repeated(occurrence)) is None:
                 return False
             run, is_minimal = shortened_within(run, self._deadline)
         finally:
-            self._is_suspended, self._sought = False, None
+            self._is_suspended = False
+            self._sought = None
         if (short := _last_new_in(run)) is None or self._evidence_when_short(short):
             return False
         self.new_runs.setdefault(run.label, (run, is_minimal))
@@ -167,7 +172,8 @@ class SimilarRuns:
                     return shortened_within(run, self._deadline, is_hasty=self._varies_all)
             return None
         finally:
-            self._sought, self._varies_all = None, False
+            self._sought = None
+            self._varies_all = False
 
     def _shortened_to_last_step(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
         """Shorten the run to ``occurrence``, passing earlier violations with the same key and kind
@@ -176,11 +182,13 @@ class SimilarRuns:
         if (changed := self._changed.like(occurrence.servers)) is None:
             return None
         short = shortened_to_last_step(occurrence, changed, self._deadline.check)
-        self._is_suspended, self._least_moves = True, len(short.moves)
+        self._is_suspended = True
+        self._least_moves = len(short.moves)
         try:
             run = self._repeated(short)
         finally:
-            self._is_suspended, self._least_moves = False, 0
+            self._is_suspended = False
+            self._least_moves = 0
         return None if run is None else (run, False)
 
     def _effect_of(self, occurrence: Occurrence) -> StepEffect | None:
@@ -234,7 +242,8 @@ class SimilarRuns:
         """Return the run on a second process of the changed build, if it has the violation."""
         if (servers := self._changed.like(occurrence.servers)) is None:
             return None
-        stall, name = occurrence.stall, occurrence.checked
+        stall = occurrence.stall
+        name = occurrence.checked
         run = Run.of(servers, [move.action for move in occurrence.moves], name)
         run = with_phase_of(stall, run, self._deadline.check)
         return None if run.violated is None or run.is_accepted() else run

@@ -51,7 +51,8 @@ class Scenario(NamedTuple):
         for node in map(actual.__getitem__, self.timed_out):
             _cause(run, node, ContactLost(), [node])
             _cause(run, node, ElectionTimeout(), [node])
-        cut, server = self.fault.cut, self.fault.server
+        cut = self.fault.cut
+        server = self.fault.server
         fault = replace(
             self.fault,
             cut=tuple((actual[source], actual[destination]) for source, destination in cut),

@@ -65,7 +65,8 @@ class LastingFaultSearch(Generic[MessageT]):
     """Tries scenarios. ``before_each`` is called before each move, and may raise an exception."""
 
     def __init__(self, before_each: Callable[[], None], base: BaseComparison | None = None) -> None:
-        self._before_each, self._base = before_each, base
+        self._before_each = before_each
+        self._base = base
         self.steps = 0
         """The number of steps so far, not counting the examination of stalls."""
         self.survived = Counter[str]()
@@ -102,7 +103,8 @@ class LastingFaultSearch(Generic[MessageT]):
         """Count a scenario that cannot be judged. If it has a promise of progress, the search is
         inconclusive, unless the base has the same promise and shows no progress either."""
         self.undecided[why] += 1
-        fault, promised = scenario.fault, why_promised(servers, scenario.fault)
+        fault = scenario.fault
+        promised = why_promised(servers, scenario.fault)
         if self.inconclusive_reason or not promised or why in exemptions.NOT_OWED:
             return
         old = self._base.servers_like(servers) if self._base else None
@@ -216,7 +218,8 @@ class LastingFaultSearch(Generic[MessageT]):
 
     def _simplified(self, run: Run[MessageT], scenario: Scenario) -> Run[MessageT]:
         """Return the stalled ``run`` without needless preparations and settings."""
-        servers, simplest = run.servers, scenario
+        servers = run.servers
+        simplest = scenario
 
         def is_alike(healing: Healing[MessageT]) -> bool:
             old, new = run.stall, healing.stall

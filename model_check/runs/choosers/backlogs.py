@@ -69,7 +69,9 @@ work; it needs a snapshot; it lags behind two membership changes during an elect
 _AFTER_SNAPSHOT: _Episode = "append", "elect", "elect", "compact", "heal", "late"
 """Two of these actions are drawn to happen while a server writes a received snapshot."""
 
-AT_START, AT_COMMIT, AT_SNAPSHOT = 0.4, 0.15, 0.7
+AT_START = 0.4
+AT_COMMIT = 0.15
+AT_SNAPSHOT = 0.7
 """The chance that an episode begins with a run, when a leader commits, and when a snapshot arrives.
 Later in a run, the cluster can seldom spare a server."""
 CRASH_RATES = 0.03, 0.15, 0.5
@@ -111,13 +113,15 @@ class BacklogEnvironment(Environment[MessageT]):
     def set_rates(self, rates: Rates) -> None:
         """Go on with other rates, and drop the remaining actions of the episode."""
         super().set_rates(rates)
-        self._actions, self._settling_until = (), 0
+        self._actions = ()
+        self._settling_until = 0
         self._paused_until = len(self.run.moves) + SETTLING_MOVES
 
     def moves(self) -> Iterator[RunMove[MessageT]]:
         """The next moves: in an episode, deliveries and writes until the cluster is quiet, and then
         the next action; otherwise, ordinary random moves."""
-        run, now = self.run, len(self.run.moves)
+        run = self.run
+        now = len(self.run.moves)
         if self._is_new:
             self._is_new = False
             if self._chance.random() < AT_START:
@@ -126,7 +130,8 @@ class BacklogEnvironment(Environment[MessageT]):
             self._paused_until += 1
             return iter([move])
         if self._actions:
-            action, self._actions = self._actions[0], self._actions[1:]
+            action = self._actions[0]
+            self._actions = self._actions[1:]
             self._settling_until = now + SETTLING_MOVES * len(run.nodes)
             self._paused_until = now + self._chance.randrange(SETTLING_MOVES)
             return self._perform(action)
@@ -138,7 +143,10 @@ class BacklogEnvironment(Environment[MessageT]):
 
     def notice(self, step: MonitoredStep, count: float) -> None:
         """Perhaps begin an episode, if ``step`` installs a snapshot or is a leader's commit."""
-        chance, node, before, after = self._chance, step.node, step.before, step.after
+        chance = self._chance
+        node = step.node
+        before = step.before
+        after = step.after
         if not self._settling_until:
             super().notice(step, count)
         if after.commit_index <= before.commit_index:
@@ -151,7 +159,8 @@ class BacklogEnvironment(Environment[MessageT]):
 
     def _choose(self, leader: NodeId) -> None:
         """Begin a random episode, at a server without which the others still have a quorum."""
-        chance, nodes = self._chance, self.run.nodes
+        chance = self._chance
+        nodes = self.run.nodes
         members = members_in(self.run.states[leader - 1].log)
         voters = members.voters if members else nodes
         spare = [node for node in nodes if len(voters) > 2 or node not in voters]
@@ -161,8 +170,10 @@ class BacklogEnvironment(Environment[MessageT]):
             self._begin(chance.choice(spare), chance.choice(_FOLLOWER_EPISODES))
 
     def _begin(self, slow: NodeId, actions: _Episode) -> None:
-        self._slow, self._settling_until = slow, 0
-        self._watched, self._resent = None, ()
+        self._slow = slow
+        self._settling_until = 0
+        self._watched = None
+        self._resent = ()
         self._actions = tuple(action for action in actions if self._chance.random() >= SKIP_CHANCE)
 
     def _settling_move(self) -> RunMove[MessageT] | None:
@@ -188,7 +199,8 @@ class BacklogEnvironment(Environment[MessageT]):
 
     def _perform(self, action: _EpisodeAction) -> Iterator[RunMove[MessageT]]:
         """Yield the moves of an action, or of an election if the action lacks a leader."""
-        run, leader = self.run, self._leader()
+        run = self.run
+        leader = self._leader()
         if action == "pause":
             self._pause()
         elif action == "late":
@@ -230,7 +242,8 @@ class SplitWriteEnvironment(BacklogEnvironment[MessageT]):
         """Perhaps begin the episode, if ``step`` completes a write, sends nothing, and leaves a
         further write outstanding."""
         super().notice(step, count)
-        run, pending = self.run, self._state_classes[step.node - 1].pending
+        run = self.run
+        pending = self._state_classes[step.node - 1].pending
         if not isinstance(step.event, WriteCompleted) or "write" not in pending:
             return
         # Frequent crashes before the first commit would leave nothing to lose.
@@ -240,7 +253,8 @@ class SplitWriteEnvironment(BacklogEnvironment[MessageT]):
             self._begin(step.node, ("crash", "campaign"))
 
     def _perform(self, action: _EpisodeAction) -> Iterator[RunMove[MessageT]]:
-        run, slow = self.run, self._slow
+        run = self.run
+        slow = self._slow
         if action == "crash":
             self._paused = None
             yield from run.moves_for(slow, Restart())

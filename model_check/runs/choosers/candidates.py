@@ -63,7 +63,8 @@ def _prospects(
 def end_of_contact(run: Run[MessageT], node: NodeId, chance: Random) -> list[EnvironmentEvent]:
     """The timer events after which ``node`` listens to candidates. A leader gets its quorum
     checks only sometimes, so that stale leaders remain."""
-    role, evidence = run.states[node - 1].role, run.checker.rules.evidence(node)
+    role = run.states[node - 1].role
+    evidence = run.checker.rules.evidence(node)
     if isinstance(role, Leader):  # the first check may still find a quorum
         return [QuorumCheck(), QuorumCheck()] if chance.random() < 0.3 else []
     features = run.servers.checks.checker.features

@@ -78,7 +78,8 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
     def new_leader(self, old: NodeId) -> ChosenMoves[MessageT]:
         """A leader acknowledges a write, and is cut off before the others learn of the commit. Its
         successor gets reads at once, while its state machine or a follower may lag."""
-        states, others = self.run.states, self._others(old)
+        states = self.run.states
+        others = self._others(old)
         if self._happens(0.6):
             self._split(others[len(self.run.nodes) // 2 :])
             yield from self._write(old, self._chance.randint(0, 1))
@@ -106,7 +107,8 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
         yield from self._do(Do.COMMIT, leader)
         yield from self._do(Do.COMPACT, leader)
         yield from self._write(leader, self._chance.randint(0, 1))
-        self._cut, known = frozenset(), len(self.run.delivered)
+        self._cut = frozenset()
+        known = len(self.run.delivered)
         self._paused_server = follower if self._happens(0.3) else None
         yield from self._read(follower)
         yield from self._do(Do.SYNC, leader)
@@ -236,7 +238,8 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
     # --- their parts -----------------------------------------------------------------------------
 
     def _recover(self) -> ChosenMoves[MessageT]:
-        self._cut, self._paused_server = frozenset(), None
+        self._cut = frozenset()
+        self._paused_server = None
         self.run.links.discard([*self.run.delayed])
         self.requests_time_out = True
         yield from self.exchange()
@@ -248,7 +251,8 @@ class ClientEnvironment(SceneEnvironment[MessageT]):
     def _pause(self, node: NodeId, *, at_locks: bool = False) -> ChosenMoves[MessageT]:
         """Leave the background work of ``node`` undone. A server with threads has such work only
         after an event that arms it: one with a number ``at_locks``, or else one without."""
-        self._paused_server, argument = node, "number" if at_locks else None
+        self._paused_server = node
+        argument = "number" if at_locks else None
         for kind in self.run.servers.custom_events.values():
             is_pause = kind.arms and kind.name not in DISK_EVENTS
             if is_pause and kind.argument == argument and not (kind.like or kind.listed_only):

@@ -32,7 +32,8 @@ SUBSET_SIZES = 1, 2, 3, 5, 8
 """The numbers of events that a run may enable, besides those that a state offers."""
 RATES = 0.03, 0.06, 0.12
 """The probabilities of a custom event between two groups of moves. A run draws one."""
-ARMING, REPLACING = 2, 4
+ARMING = 2
+REPLACING = 4
 """The factors on that rate for arming a fault before a step, and for replacing a standard event."""
 MOST_EVENTS = 16
 """The maximum number of custom events in one run. Custom events all over a long burst would keep it
@@ -61,7 +62,9 @@ class CustomEventMixer(Generic[MessageT]):
     ) -> None:
         self._run: Run[MessageT] = run
         self._frequency: Callable[[RunMove[MessageT]], float] = frequency
-        self._chance, self._left, self._rate = chance, 0, 0.0
+        self._chance = chance
+        self._left = 0
+        self._rate = 0.0
         """`_left` is the number of custom events that the run may still get."""
         self._enabled: list[EventDeclaration] = []
         """The kinds of events that this run may draw in any state."""
@@ -69,7 +72,8 @@ class CustomEventMixer(Generic[MessageT]):
         """The names of the events that this run may draw where a state offers them."""
         kinds = run.servers.custom_events.values()
         if kinds and chance.random() >= PLAIN_SHARE:
-            self._left, self._rate = MOST_EVENTS, scale * chance.choice(RATES)
+            self._left = MOST_EVENTS
+            self._rate = scale * chance.choice(RATES)
             self._enabled_offers = {
                 kind.name for kind in kinds if chance.random() < kind.weight / 2
             }
@@ -89,7 +93,8 @@ class CustomEventMixer(Generic[MessageT]):
     ) -> Iterator[RunMove[MessageT]]:
         yield from self._between()
         for move in choose():
-            node, event = move.node, move.event
+            node = move.node
+            event = move.event
             if move.is_loss or self._left <= 0:
                 yield move
             elif self._happens(ARMING) and (fault := self._choice(node, _only_arms)):
@@ -125,21 +130,25 @@ class CustomEventMixer(Generic[MessageT]):
 
     def _random_move(self) -> RunMove[MessageT] | None:
         """Return an enabled event at a random server. A leader is three times as likely."""
-        run, chance = self._run, self._chance
+        run = self._run
+        chance = self._chance
         weights = [3 if isinstance(state.role, Leader) else 1 for state in run.states]
         (node,) = chance.choices(run.nodes, weights)
         if (choice := self._choice(node, lambda kind: not _only_arms(kind))) is None:
             return None
-        (kind, argument), like = choice, None
+        (kind, argument) = choice
+        like = None
         if kind.like is not None:
-            state, features = run.states[node - 1], run.servers.checks.checker.features
+            state = run.states[node - 1]
+            features = run.servers.checks.checker.features
             like = random_event(EVENT_KINDS[kind.like].type, state, run.nodes, features, chance)
         return RunMove(node, kind.event(argument, like))
 
     def _choice(self, node: NodeId, fits: Callable[[EventDeclaration], bool]) -> _Choice | None:
         """Draw an enabled event that ``fits``, and that the state of ``node`` allows. Offered
         events get half of the draws."""
-        run, chance = self._run, self._chance
+        run = self._run
+        chance = self._chance
         state = run.states[node - 1]
         role = role_name(state.role)
 

@@ -159,7 +159,8 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
     def operate(self, points: list[tuple[bool, Self]]) -> ChosenMoves[MessageT]:
         """Yield the operation without a fault. Whenever the target has outstanding writes, add a
         copy of this environment to ``points``, and whether the disk `is_torn` there."""
-        run, target = self.run, self.target
+        run = self.run
+        target = self.target
         last = disk_of(run.states[target - 1])
         old = run.states[target - 1].persistent
         for move in self._with_lagging_disk():
@@ -187,7 +188,9 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
 
     def fail(self, error: EnvironmentEvent) -> ChosenMoves[MessageT]:
         """Yield the operation under the armed ``error``, and set `has_struck`."""
-        run, target, self._known = self.run, self.target, len(self.run.delivered)
+        run = self.run
+        target = self.target
+        self._known = len(self.run.delivered)
         yield from run.moves_for(target, error)
         self._is_disk_failing = True
         for move in self._with_lagging_disk():
@@ -204,7 +207,8 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
 
     def interrupt(self, crash: EnvironmentEvent) -> ChosenMoves[MessageT]:
         """Yield the operation until the armed ``crash`` stops the target, and set `has_struck`."""
-        run, target = self.run, self.target
+        run = self.run
+        target = self.target
         yield from run.moves_for(target, crash)
         for move in self._with_lagging_disk():
             yield move
@@ -279,7 +283,8 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
     def _with_lagging_disk(self) -> ChosenMoves[MessageT]:
         """Yield the operation. Sometimes the target's writes pile up first, and one of them is
         reported before older ones."""
-        run, target = self.run, self.target
+        run = self.run
+        target = self.target
         reorders = _REORDERED in faults_caused_by(run.servers.custom_events)
         self._paused_server = target if self._happens(0.6 if reorders else 0.25) else None
         for kind, node in self._operation:
@@ -302,7 +307,8 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
 
     def _begin_repair(self) -> ChosenMoves[MessageT]:
         """Let the target get an old request that follows its log, or else a leader's first few."""
-        run, target = self.run, self.target
+        run = self.run
+        target = self.target
         last = run.states[target - 1].log.last_index
         old = [it for it in run.delivered if it.link[1] == target and _continues(it, last)]
         if old and self._happens(0.6):
@@ -316,7 +322,8 @@ class DiskEnvironment(SceneEnvironment[MessageT]):
     def _meet_outsiders(self, elections: int = 1) -> ChosenMoves[MessageT]:
         """Move the target to the servers that have missed the operation. It gets their late
         messages, and up to this many of that quorum campaign, until one leads and appends."""
-        run, target = self.run, self.target
+        run = self.run
+        target = self.target
         # With an even number of servers, the quorum needs one of the others too.
         side = [*dict.fromkeys((target, *self._outsiders, *run.nodes))][: len(run.nodes) // 2 + 1]
         self._split(side)

@@ -125,7 +125,8 @@ class Environment(NetworkChooser[MessageT]):
     def with_run(self, run: Run[MessageT]) -> Self:
         """A copy of this environment, with its partitions and rates, for a copy of the run."""
         other = shallow_copy(self)
-        other.run, other._state_classes = run, run.observer(SituationObserver).state_classes
+        other.run = run
+        other._state_classes = run.observer(SituationObserver).state_classes
         return other
 
     def moves(self) -> Iterator[RunMove[MessageT]]:
@@ -134,7 +135,9 @@ class Environment(NetworkChooser[MessageT]):
         The first of these that applies and wins its draw is chosen: a planned reaction, a due
         event, a write, an apply, a delivery, a needed election, a retry, or a random activity.
         """
-        run, rates, draw = self.run, self._rates, self._chance.random
+        run = self.run
+        rates = self._rates
+        draw = self._chance.random
         if (planned := self._planned_moves() or self._due_moves()) is not None:
             return planned
         writing = [
@@ -189,7 +192,8 @@ class Environment(NetworkChooser[MessageT]):
         that returns to a deposed leader."""
         if not self._due_rate:
             return None
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         due = [
             (node, event) for node in run.nodes for event in run.servers.due(run.states[node - 1])
         ]
@@ -229,7 +233,8 @@ class Environment(NetworkChooser[MessageT]):
     def _moments(self, step: MonitoredStep) -> Iterator[AimedMoment]:
         """The critical things that the server has done in ``step``."""
         before, after = step.before, step.after
-        leads, pending = isinstance(after.role, Leader), self._state_classes[step.node - 1].pending
+        leads = isinstance(after.role, Leader)
+        pending = self._state_classes[step.node - 1].pending
         old, new = before.persistent, after.persistent
         if new.voted_for not in (None, step.node, old.voted_for):
             yield "granted"
@@ -280,7 +285,8 @@ class Environment(NetworkChooser[MessageT]):
 
         Without ``node``, it goes where it is likely to matter: a command mostly to a leader.
         """
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         if not self._kinds[name]:
             return None
         kind = chance.choice(self._kinds[name])
@@ -306,7 +312,8 @@ class Environment(NetworkChooser[MessageT]):
     def _rare_move(self, node: NodeId) -> RunMove[MessageT] | None:
         """The rarest of the messages that ``node`` has just sent, of some events and old messages
         there, and of another server's timeout; None unless it is `RARE`."""
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         leads = self._state_classes[node - 1].role == "leader"
         names = _LEADER_EVENTS if leads else ("compact", "restart")
         last = len(run.moves) - 1
@@ -371,7 +378,8 @@ class Environment(NetworkChooser[MessageT]):
 
     def _elect(self) -> Iterator[RunMove[MessageT]]:
         """Start an election. After three elections without a winner, the partition ends."""
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         self._failed_elections += 1
         if self._failed_elections > 3:
             self._heal()
@@ -410,7 +418,8 @@ class Environment(NetworkChooser[MessageT]):
 
     def _heal(self) -> None:
         """End the partition, perhaps release some held-back messages, and plan a heartbeat."""
-        self._cut, self._failed_elections = frozenset(), 0
+        self._cut = frozenset()
+        self._failed_elections = 0
         if self._chance.random() < 0.25:
             self.run.links.release(self._chance.choice((2, 6, 12)))
         leader = self._leader()

@@ -21,7 +21,8 @@ from spec.observation.key_value import Contents, ReadValue
 
 _POWER_LOSS = "PowerLoss"
 """The name of the event by which the Python kit loses unsynced writes."""
-_MOST_WRITES, _MOST_STORE_WRITES = 6, 40
+_MOST_WRITES = 6
+_MOST_STORE_WRITES = 40
 """The number of commands after which a scene no longer waits for a snapshot. A key-value store gets
 more, since it chooses by itself when to compact."""
 
@@ -55,7 +56,8 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
 
     def order(self) -> list[NodeId]:
         """Return all servers in a cycle that begins with the leader."""
-        nodes, first = [*self.run.nodes], self._current_leader() - 1
+        nodes = [*self.run.nodes]
+        first = self._current_leader() - 1
         return nodes[first:] + nodes[:first]
 
     # --- scenes ----------------------------------------------------------------------------------
@@ -94,12 +96,14 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
 
     def blackout(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """All servers lose power just after a commit. The leader does not come back."""
-        old, run = order[0], self.run
+        old = order[0]
+        run = self.run
         before = self._state(old).commit_index
         yield from self._commit(old, Do.COMMIT)
         self._split([old])
         yield from self._do(Do.HEARTBEAT, old)  # it may answer only when time passes
-        self.is_reached, self.down = self._state(old).commit_index > before, frozenset({old})
+        self.is_reached = self._state(old).commit_index > before
+        self.down = frozenset({old})
         loss = run.servers.custom_events.get(_POWER_LOSS)
         for node in order:
             yield from run.moves_for(node, loss.event(loss.max or None) if loss else Restart())
@@ -137,8 +141,11 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
     def late_snapshot(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """A follower's replies are delayed, so the leader sends it a snapshot of entries that it
         has. That snapshot arrives only when the follower has applied more."""
-        leader, follower, run = order[0], order[-1], self.run
-        acknowledged, muted = self._state(leader).log.last_index, frozenset({(follower, leader)})
+        leader = order[0]
+        follower = order[-1]
+        run = self.run
+        acknowledged = self._state(leader).log.last_index
+        muted = frozenset({(follower, leader)})
         for _ in range(_MOST_STORE_WRITES if run.servers.checks.key_value else _MOST_WRITES):
             self._cut = muted.union((leader, node) for node in order[1:-1])
             yield from self._commit(leader, Do.HEARTBEAT)
@@ -150,10 +157,12 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
                 break
         yield from self._do(Do.HEARTBEAT, leader)
         late = [it for it in run.delayed if isinstance(content(it), InstallSnapshot)]
-        index, self._cut = self._state(leader).log.snapshot_index, frozenset()
+        index = self._state(leader).log.snapshot_index
+        self._cut = frozenset()
         yield from self._do(Do.RELEASE_ALL, follower)
         yield from self._commit(leader, Do.SYNC)
-        state, late = self._state(follower), [it for it in late if it in run.delayed]
+        state = self._state(follower)
+        late = [it for it in late if it in run.delayed]
         self.is_reached = bool(late) and state.log.snapshot_index < index < state.commit_index
         yield from map(delivery_of, late)
         yield from self.exchange()
@@ -161,7 +170,8 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
     def outdated_snapshot(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """A follower whose replies are lost compacts further than the leader, which may thus send
         it entries and a snapshot that its own snapshot covers."""
-        leader, follower = order[0], order[-1]
+        leader = order[0]
+        follower = order[-1]
         for node in leader, follower:
             base = self._state(leader).log.snapshot_index
             for _ in range(_MOST_WRITES):
@@ -176,7 +186,8 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
     def restored_snapshot(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """A follower installs a snapshot, leads and gets a read, before another write can repair
         its state. Then the old leader and this follower do so after a restart."""
-        leader, follower = order[0], order[-1]
+        leader = order[0]
+        follower = order[-1]
         self._split([follower])
         held = self._state(follower).log.last_index
         for number in range(_MOST_STORE_WRITES):
@@ -205,10 +216,12 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
         """The leader gets each form of an adapter's own command, and one amid other writes. A
         follower misses them, another restarts, and then that follower leads. It commits a last
         command only after the client has given up."""
-        leader, run = order[0], self.run
+        leader = order[0]
+        run = self.run
         self._split([order[-1]])
         arguments = range(kind.max + 1) if kind.argument else [None]
-        own, plain = [kind.event(each, NEW_COMMAND) for each in arguments], [NEW_COMMAND] * 2
+        own = [kind.event(each, NEW_COMMAND) for each in arguments]
+        plain = [NEW_COMMAND] * 2
         for batch in *([each] for each in own), [*plain, own[0]], [own[0], *plain, own[0]]:
             for event in batch:
                 yield from run.moves_for(leader, event)
@@ -240,7 +253,8 @@ class GuaranteeEnvironment(SceneEnvironment[MessageT]):
 
     def clock_steps_back(self, order: Sequence[NodeId]) -> ChosenMoves[MessageT]:
         """The wall clock of a leader steps back. It is replaced, and gets a read."""
-        old, run = order[0], self.run
+        old = order[0]
+        run = self.run
         yield from self._do(Do.READ, old)
         self._split([old])
         yield from run.moves_for(old, run.servers.custom_events[CLOCK_JUMP].event(0))

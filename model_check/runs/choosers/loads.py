@@ -40,8 +40,10 @@ from model_check.runs.choosers.actions import ActionScript, Do, ScriptPart
 from raft_ref import ChangeRequest, ClientRequest, Compact, ReadRequest, Restart
 from raft_ref.disk import WriteCompleted
 
-FIRST, HELPER = ScriptPart.FIRST, ScriptPart.HELPER
-LAGGING, RIVAL = ScriptPart.LAGGING, ScriptPart.RIVAL
+FIRST = ScriptPart.FIRST
+HELPER = ScriptPart.HELPER
+LAGGING = ScriptPart.LAGGING
+RIVAL = ScriptPart.RIVAL
 
 START = (Do.ELECT(FIRST), Do.PROPOSE(), Do.SYNC())
 """The script with which every load begins: a leader is elected, and commits an entry."""

@@ -52,7 +52,8 @@ class NetworkChooser(Generic[MessageT]):
 
     def _old_messages(self, count: int) -> list[RunMove[MessageT]]:
         """Deliveries of messages that were held back or delivered before, mostly recent ones."""
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         drawn: list[SentMessage[MessageT]] = []
         for old in filter(None, (run.delayed, run.delivered or run.deliverable())):
             drawn += chance.choices(old[-chance.choice((6, 20, 60, len(old))) :], k=count // 2)
@@ -65,7 +66,8 @@ class NetworkChooser(Generic[MessageT]):
 
     def _partition(self, leaders: list[NodeId]) -> None:
         """Cut random links, or cut off a random minority, perhaps in one direction only."""
-        chance, nodes = self._chance, self.run.nodes
+        chance = self._chance
+        nodes = self.run.nodes
         if chance.random() < 0.25:
             self._cut = frozenset(link for link in permutations(nodes, 2) if chance.random() < 0.3)
             return

@@ -32,7 +32,8 @@ def may_miscount(run: Run[MessageT], node: NodeId) -> bool:
 
 def near_quorum(run: Run[MessageT], leader: NodeId, chance: Random) -> Iterator[RunMove[MessageT]]:
     """Yield two quorum checks, and between them heartbeats that just fail to reach a quorum."""
-    members, reached = last_members(run.states[leader - 1].log), frozenset({leader})
+    members = last_members(run.states[leader - 1].log)
+    reached = frozenset({leader})
     for node in chance.sample(run.nodes, len(run.nodes)):
         if not members.is_quorum(reached | {node}):
             reached |= {node}

@@ -88,7 +88,8 @@ def _random_change(
     From the voters {1, 2, 3}, a valid single-server change is {1, 2, 3, 4}. A near miss toggles one
     more server, as in {1, 2, 4}, which the leader must refuse.
     """
-    old, goal = last_members(state.log), random_members(servers, chance)
+    old = last_members(state.log)
+    goal = random_members(servers, chance)
     if chance.random() < 0.1 or not old.voters:
         is_joint = "joint_consensus" in features and chance.random() < 0.5
         outgoing = chance.choice((old.voters, old.voters, old.outgoing)) if is_joint else ()

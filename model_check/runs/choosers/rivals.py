@@ -20,7 +20,9 @@ from raft_ref import Candidate, Compact
 
 def rival_elections(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[MessageT]:
     """Yield the moves of the script, for a new cluster of at least three voters."""
-    run, perform, loser = environment.run, environment.perform, environment.parts.lagging[0]
+    run = environment.run
+    perform = environment.perform
+    loser = environment.parts.lagging[0]
     old, new = ScriptPart.FIRST, ScriptPart.LAGGING
     yield from perform((Do.TIME_OUT(new, stabilize=False),))
     yield from environment.exchange(until=lambda: isinstance(run.states[loser - 1].role, Candidate))
@@ -35,8 +37,12 @@ def rival_elections(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[M
 def returning_leader(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[MessageT]:
     """Yield moves in which a leader gets an acknowledgement from its earlier term, for entries that
     it has lost since. It must not count that (§5.1). Losing them takes at least five voters."""
-    run, perform, parts = environment.run, environment.perform, environment.parts
-    old, new, witness = ScriptPart.FIRST, ScriptPart.LAGGING, ScriptPart.HELPER
+    run = environment.run
+    perform = environment.perform
+    parts = environment.parts
+    old = ScriptPart.FIRST
+    new = ScriptPart.LAGGING
+    witness = ScriptPart.HELPER
 
     def is_replicated() -> bool:
         return run.states[parts.helpers[0] - 1].log == run.states[parts.first - 1].log

@@ -82,7 +82,8 @@ class ScriptedEnvironment(Environment[MessageT]):
 
     def follow(self, script: ChosenMoves[MessageT], random_moves: int) -> None:
         """Choose the moves of ``script`` next, and then make ``random_moves`` random choices."""
-        self._script, self._random_moves = script, random_moves
+        self._script = script
+        self._random_moves = random_moves
 
     @property
     def is_in_episode(self) -> bool:
@@ -96,7 +97,8 @@ class ScriptedEnvironment(Environment[MessageT]):
             return super().moves()
         if (move := next(self._script, None)) is not None:
             return iter([move])
-        self._script, delayed = None, self.run.delayed
+        self._script = None
+        delayed = self.run.delayed
         kept = {*_evenly_spaced(delayed[::-1])}
         self.run.links.discard(sent for sent in delayed if sent not in kept)
         return iter(())
@@ -116,7 +118,8 @@ class ScriptedEnvironment(Environment[MessageT]):
 
     def _server(self, part: ScriptPart) -> NodeId:
         """The server that has ``part`` now."""
-        (first, helpers, lagging), states = self.parts, self.run.states
+        (first, helpers, lagging) = self.parts
+        states = self.run.states
         leader = max(self._leaders() or [first], key=lambda node: states[node - 1].current_term)
         helper = helpers[-1] if helpers else first
         return {
@@ -129,7 +132,8 @@ class ScriptedEnvironment(Environment[MessageT]):
 
     def _moves_of(self, kind: Do, node: NodeId) -> ChosenMoves[MessageT]:  # noqa: C901 - one flat case for each kind
         """The moves of one action at ``node``. Partitions and pauses take effect without a move."""
-        run, (first, helpers, _) = self.run, self.parts
+        run = self.run
+        (first, helpers, _) = self.parts
         match kind:
             case Do.PROPOSE:
                 yield from run.moves_for(node, NEW_COMMAND)
@@ -203,7 +207,8 @@ class ScriptedEnvironment(Environment[MessageT]):
     def _compact(self, node: NodeId, kind: Do) -> ChosenMoves[MessageT]:
         """Compact all committed entries, a few, or all but a few. Of 640, a few are at most 11."""
         state = self.run.states[node - 1]
-        base, index = state.log.snapshot_index, state.commit_index
+        base = state.log.snapshot_index
+        index = state.commit_index
         if kind is not Do.COMPACT:
             few = draw_size(self._chance, 1 + (index - base) // 64)
             index = base + few if kind is Do.COMPACT_FEW else index - few
@@ -215,7 +220,8 @@ class ScriptedEnvironment(Environment[MessageT]):
         A voter or a non-member becomes a learner. A learner is promoted if ``node`` reaches it, and
         is otherwise removed.
         """
-        log, changed = self.run.states[node - 1].log, frozenset(self.parts.lagging[-1:])
+        log = self.run.states[node - 1].log
+        changed = frozenset(self.parts.lagging[-1:])
         old = last_members(log)
         is_promoted = changed <= old.learners.intersection(self._reached_by(node))
         voters = old.voters | changed if is_promoted else old.voters - changed

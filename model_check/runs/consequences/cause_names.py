@@ -92,7 +92,8 @@ class CauseNames:
         For example, READ-INDEX with a restart gets the name of cause 0. With a duplicated ReadIndex
         instead, it gets the names of causes 1 and 2. A name may be repeated.
         """
-        name, needs = signature.violates, self._without_chance(signature).needs
+        name = signature.violates
+        needs = self._without_chance(signature).needs
         same_rule = self._alike(signature)
         # Take the first cause whose conditions the run meets; otherwise the cause of this rule with
         # the fewest unmet conditions.

@@ -167,7 +167,9 @@ def grouped(blames: Iterable[Collection[str]]) -> list[list[int]]:
     """
     groups: list[tuple[set[str], list[int]]] = []
     for position, names in enumerate(blames):
-        merged_names, merged_positions, separate = set(names), [position], []
+        merged_names = set(names)
+        merged_positions = [position]
+        separate = []
         for group_names, group_positions in groups:
             if group_names.isdisjoint(names):
                 separate.append((group_names, group_positions))

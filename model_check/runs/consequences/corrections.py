@@ -90,7 +90,8 @@ def _corrections(step: MonitoredStep, start: NodeState) -> Iterator[_Correction]
 
 def _extended_log(step: MonitoredStep, start: NodeState) -> Log:
     """Return the log of ``start`` with the entries that Figure 2 adds in such a step."""
-    log, message = start.log, step.event.message if isinstance(step.event, Receive) else None
+    log = start.log
+    message = step.event.message if isinstance(step.event, Receive) else None
     if isinstance(step.after.role, Leader):
         own = step.after.log.entries[-1:]
         is_new = own != log.entries[-1:] and step.after.log.last_term == step.after.current_term

@@ -75,7 +75,8 @@ def blamed_breaches(
     compared to find those rules.
     """
     assert run.violation is not None
-    name, breaches = run.violation.property, [*rule_violations(run.initial, steps, checker)]
+    name = run.violation.property
+    breaches = [*rule_violations(run.initial, steps, checker)]
     own = [breach for breach in breaches if breach.rule.id == name][-1:]
     # A few rules, such as APPLY-ORDER, count as consequences themselves, and may have an earlier
     # cause.
@@ -109,7 +110,8 @@ def needed_breaches(
     the likeliest cause first. If the last step breaks the violated rule, that breach is included.
     """
     assert run.violation is not None
-    recorded, name = RecordedRun(run.initial, steps, checker), run.violation.property
+    recorded = RecordedRun(run.initial, steps, checker)
+    name = run.violation.property
     own = [breach for breach in breaches if (breach.action, breach.rule.id) == (len(steps), name)]
     induced = induced_breaches(recorded, breaches)
     breaches = [breach for breach in breaches if breach not in induced]
@@ -233,7 +235,8 @@ def _influences(run: _Run, recorded: RecordedRun, faults: Sequence[_Fault]) -> l
     Faults that change a state come before those that change only a message, or cannot be tested.
     """
     original = RepairedRun(recorded, ())
-    of_states, others = [], []
+    of_states = []
+    others = []
     # The checker fires all timers itself, so no run depends on when a server resets one.
     for fault in (fault for fault in faults if fault[0].rule.group != "timer"):
         try:

@@ -135,8 +135,12 @@ def _guide_steps(
     for moment, step in zip(moments, steps, strict=True):
         if step is None or moment.outcome is None:
             continue
-        before, after, action, position = step.before, step.after, moment.action, len(guide_steps)
-        leads, log = isinstance(after.role, Leader), after.log
+        before = step.before
+        after = step.after
+        action = moment.action
+        position = len(guide_steps)
+        leads = isinstance(after.role, Leader)
+        log = after.log
         appends = leads and log.last_index > before.log.last_index
         if appends:
             entries[log.last_index, log.last_term] = position
@@ -184,7 +188,8 @@ def known_guides(
 def guide_for(actions: tuple[RaftAction, ...]) -> Guide:
     """Return the guide for one of the `recorded_runs`, by a fast replay that checks nothing."""
     bug = MUTANTS[_bugs_by_run()[actions]]
-    core, moments = MutantNode(bug.bounds, bug), list[Moment[Any, Any, Any, Any]]()
+    core = MutantNode(bug.bounds, bug)
+    moments = list[Moment[Any, Any, Any, Any]]()
     states = {node: core.initial(node) for node in range(1, core.count + 1)}
     for action in actions:
         if isinstance(action, Lose):
@@ -211,7 +216,8 @@ def _bugs_by_run() -> dict[tuple[RaftAction, ...], str]:
 
 @cache
 def _known_guide(bug: str) -> Guide:
-    run, bounds = run_of_mutant(MUTANTS[bug]), MUTANTS[bug].bounds
+    run = run_of_mutant(MUTANTS[bug])
+    bounds = MUTANTS[bug].bounds
     assert run is not None
     is_literal = "contact_lost" in events_of(bounds.features)
     return replace(guide_of(run, core_steps(run.moments)), is_literal=is_literal)
@@ -229,7 +235,8 @@ class GuideFollower(Generic[MessageT]):
         is_literal: bool,
     ) -> None:
         self._driver: GoalDriver[MessageT] = driver
-        self._order, self._is_literal = order, is_literal
+        self._order = order
+        self._is_literal = is_literal
         self._move_ranges: list[range] = []
         """For each step so far, the positions of the moves that it took in the new run."""
         self._last_indexes: list[Index] = []
@@ -238,7 +245,8 @@ class GuideFollower(Generic[MessageT]):
 
     def take(self, step: GuideStep) -> None:
         """Take the next step of the guide, and any further moves that its effects need."""
-        driver, start = self._driver, self._driver.now
+        driver = self._driver
+        start = self._driver.now
         if step.event is None:
             self._deliver(step)
         else:
@@ -249,7 +257,8 @@ class GuideFollower(Generic[MessageT]):
 
     def _cause_event(self, step: GuideStep, event: EnvironmentEvent) -> None:
         """Cause a local event, with the pre-votes or the commit that these servers need for it."""
-        driver, node = self._driver, step.node
+        driver = self._driver
+        node = step.node
         before = driver.state(node)
         if isinstance(event, Compact) and step.stores is not None:
             event = Compact(self._last_indexes[step.stores])
@@ -269,8 +278,12 @@ class GuideFollower(Generic[MessageT]):
 
     def _deliver(self, step: GuideStep) -> None:
         """Deliver the step's message. If it is not sent yet, try disk writes and a heartbeat."""
-        driver, found = self._driver, self._matching_message(step)
-        while found is None and driver.write(step.source):
+        driver = self._driver
+        found = self._matching_message(step)
+        while found is None:
+            has_written = driver.write(step.source)
+            if not has_written:
+                break
             found = self._matching_message(step)
         if found is None and step.kind == (AppendEntries, None):
             driver.occur(step.source, HeartbeatTimeout())
@@ -283,7 +296,8 @@ class GuideFollower(Generic[MessageT]):
     def _matching_message(self, step: GuideStep) -> SentMessage[MessageT] | None:
         """Return the message to deliver: the last of the right kind and link that the step's origin
         sent, or else the first that was sent later."""
-        run, span = self._driver.run, self._move_ranges[step.origin]
+        run = self._driver.run
+        span = self._move_ranges[step.origin]
         possible = [
             sent
             for sent in (*run.delivered, *run.pending)
@@ -296,7 +310,9 @@ class GuideFollower(Generic[MessageT]):
 
     def _achieve(self, step: GuideStep) -> None:
         """Bring about the election, replication or commit of the step, if it is still missing."""
-        driver, node, source = self._driver, step.node, step.source
+        driver = self._driver
+        node = step.node
+        source = step.source
         helpers = [] if source == node else [source]
         helpers += [peer for peer in self._order(node) if peer != source]
         if step.elects and not driver.leads(node):

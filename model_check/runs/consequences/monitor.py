@@ -80,7 +80,8 @@ class ConsequenceChecker(RunChecker):
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """Record ``step``. If it breaks rules and shows nothing of ``bug_rules``, return one of
         those rules. Otherwise return the worst property that it violates, if any."""
-        after, names = step.after, self.violated_properties(step, states)
+        after = step.after
+        names = self.violated_properties(step, states)
         self.violations += len(names)
         if (last := min(after.commit_index, after.log.last_index)) > self.committed.last:
             self.committed = Committed(last, after.log, after.current_term)
@@ -94,7 +95,8 @@ class ConsequenceChecker(RunChecker):
         broken = {*self._broken_rules(step)}
         self.broken |= broken
         if not self._bug_rules.isdisjoint((*broken, *names)):
-            self.breaches, self.last_violator = self.breaches + 1, step.node
+            self.breaches = self.breaches + 1
+            self.last_violator = step.node
         elif broken:
             return min(broken)
         return min(names, key=rank, default=None)

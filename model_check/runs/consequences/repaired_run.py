@@ -109,7 +109,8 @@ class RepairedRun:
                 break
         else:
             raise NoRepair
-        self._monitor, self.states[step.node - 1] = monitor, step.after
+        self._monitor = monitor
+        self.states[step.node - 1] = step.after
         if is_synchronous:
             self._synchronous.add(step.node)
         self.breaches.update((number, rule.id) for rule in rules)
@@ -144,7 +145,8 @@ class RepairedRun:
         self, recorded: MonitoredStep, proposed: MonitoredStep, *, is_synchronous: bool
     ) -> MonitoredStep:
         """Return ``proposed`` without the gaps in its outputs, and with a disk that fits it."""
-        node, after = proposed.node, proposed.after
+        node = proposed.node
+        after = proposed.after
         outputs = [*filter(partial(is_not, None), proposed.outputs)]
         if (disk := disk_of(after)) is None:
             return replace(proposed, outputs=tuple(outputs))

@@ -179,10 +179,8 @@ class RiskEstimator(Generic[MessageT]):
         )
 
     def _conflict_score(self) -> int:
-        logs, (last, committed, _) = (
-            [state.log for state in self._run.states],
-            self.history.committed,
-        )
+        logs = [state.log for state in self._run.states]
+        (last, committed, _) = self.history.committed
         if wrong := [log for log in logs if _conflicts(log, committed, last)]:
             committed_term = committed.term_at(last) or 0
             return 3 if any(log.last_term > committed_term for log in wrong) else 2
@@ -221,7 +219,8 @@ class RiskEstimator(Generic[MessageT]):
         for sent in self._run.pending:
             answer = sent.arrival.message if isinstance(sent.arrival, Receive) else None
             if isinstance(answer, AppendEntriesReply) and answer.success:
-                leader, log = self.state(answer.destination), self.state(answer.source).log
+                leader = self.state(answer.destination)
+                log = self.state(answer.source).log
                 if isinstance(leader.role, Leader) and answer.match_index > leader.commit_index:
                     score = max(score, 1 if holds(log, leader.log, answer.match_index) else 2)
         return score

@@ -86,13 +86,14 @@ class ConsequenceSearch(Generic[MessageT]):
         before_each: Callable[[], None] = lambda: None,
     ) -> None:
         self._servers_of: Callable[[ClusterShape], Servers[MessageT] | None] = servers_of
-        self._finding_guides, self._guides = found, (*found, *known)
+        self._finding_guides = found
+        self._guides = (*found, *known)
         """The guides from this bug's findings, and those together with the catalogued guides."""
-        self._bug_rules, self._forbidden, self._before_each = bug_rules, forbidden, before_each
-        self._stressed, self._serves_liveness = (
-            stressed_by(bug_rules, self._guides),
-            are_liveness_rules(bug_rules),
-        )
+        self._bug_rules = bug_rules
+        self._forbidden = forbidden
+        self._before_each = before_each
+        self._stressed = stressed_by(bug_rules, self._guides)
+        self._serves_liveness = are_liveness_rules(bug_rules)
         self._chance = Random(seed)  # noqa: S311 - no secret
         self._extra_length = max([0, *(len(guide.steps) - LONG_GUIDE for guide in found)])
         """The steps by which the longest guide of a finding exceeds `LONG_GUIDE`, or 0."""
@@ -126,7 +127,8 @@ class ConsequenceSearch(Generic[MessageT]):
     def violating_runs(self, steps: int) -> Iterator[Run[MessageT]]:
         """Yield runs that end with a violation, until ``steps`` are used up. Each guide is first
         followed once without variation."""
-        self._step_limit, untried_guides = steps, [*reversed(self._guides)]
+        self._step_limit = steps
+        untried_guides = [*reversed(self._guides)]
         guided_share = GUIDED_SHARE * LONG_GUIDE / (LONG_GUIDE + self._extra_length)
         untried_sizes = [*stale_members.SIZES] if stale_members.RULE in self._bug_rules else []
         while self.steps + self.charged_steps < self._step_limit:
@@ -170,7 +172,8 @@ class ConsequenceSearch(Generic[MessageT]):
     def _follow(self, guide: Guide, *, is_varied: bool) -> None:
         """Begin a new run along ``guide``, and continue it with strategies. If ``is_varied``, the
         run may have more servers, and other actions between the steps of the guide."""
-        chance, shape = self._chance, guide.shape
+        chance = self._chance
+        shape = guide.shape
         if is_varied and chance.random() < (0.25 if shape.servers > 2 else 0.6):
             # Some bugs need quorums that hardly overlap.
             count = max(shape.servers, chance.choice((3, 4, 5, 5)))
@@ -214,7 +217,8 @@ class ConsequenceSearch(Generic[MessageT]):
 
     def _extend(self) -> None:
         """Resume a kept run, preferably from a bucket of high weight with few visits."""
-        chance, buckets = self._chance, [*self._buckets.values()]
+        chance = self._chance
+        buckets = [*self._buckets.values()]
         (bucket,) = chance.choices(buckets, [bucket.weight / bucket.visits for bucket in buckets])
         bucket.visits += 1
         run, slow = chance.choice(bucket.runs)
@@ -257,7 +261,8 @@ class ConsequenceSearch(Generic[MessageT]):
         after one has had a finding, or if a lack of progress (`PROGRESS`) is unwanted.
         """
         checker = cast(ConsequenceChecker, driver.run.checker)
-        healer, before = self._healer, self._healed.steps
+        healer = self._healer
+        before = self._healed.steps
         if (
             not checker.breaches
             or checker.violations
@@ -285,7 +290,8 @@ class ConsequenceSearch(Generic[MessageT]):
         Raises:
             RunEnded: at a limit, another bug, a crash, or damage to data that was wanted.
         """
-        run, checker = driver.run, cast(ConsequenceChecker, driver.run.checker)
+        run = driver.run
+        checker = cast(ConsequenceChecker, driver.run.checker)
         # Three servers get 150 moves. A guide of 100 steps, 40 above LONG_GUIDE, adds 80.
         is_long = len(run.moves) - 2 * self._extra_length >= MAX_MOVES_PER_SERVER * max(
             3, len(run.nodes)
@@ -293,7 +299,9 @@ class ConsequenceSearch(Generic[MessageT]):
         if is_long or self.steps + self.charged_steps >= self._step_limit:
             raise RunEnded
         self._before_each()
-        trigger, breaches, waste = trigger_of(driver, move), checker.breaches, run.servers.waste
+        trigger = trigger_of(driver, move)
+        breaches = checker.breaches
+        waste = run.servers.waste
         run.take(move)
         self._taken += 1
         # `waste` is the time lost to crashed or hung servers, counted in steps.
@@ -322,7 +330,8 @@ class ConsequenceSearch(Generic[MessageT]):
         For example, a bucket whose shortest run has 10 moves weighs four times as much as an
         equally close one with 30. A run never replaces one that is 10 or more moves shorter.
         """
-        risk_scores, run = RiskEstimator(driver.run).risk_scores(), driver.run
+        risk_scores = RiskEstimator(driver.run).risk_scores()
+        run = driver.run
         key = len(run.nodes), risk_scores
         bucket = self._buckets.setdefault(key, _Bucket())
         runs = bucket.runs

@@ -25,7 +25,8 @@ def split_by_stale_members(driver: GoalDriver[Any]) -> None:
     """Let a new cluster remove a minority in entries that replace those of its first leader. Then
     remove that leader, and let the removed servers elect it. Correct servers refuse."""
     first, second, *others = nodes = driver.run.nodes
-    removed, kept = others[: len(nodes) // 2], others[len(nodes) // 2 :]
+    removed = others[: len(nodes) // 2]
+    kept = others[len(nodes) // 2 :]
     _elect(driver, first, [second, *others])
     for follower in second, *others:
         driver.inform(first, follower, driver.state(first).commit_index)

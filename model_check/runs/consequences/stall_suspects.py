@@ -38,12 +38,14 @@ def possible_causes(
     - breaches in elections, if a leader is in office and replication stalls;
     - wrong terms that the receivers overlook, as the ``sources`` of `induced` breaches show.
     """
-    recovered, arrivals = _recovered_before(recorded, stall), _last_arrivals(recorded)
+    recovered = _recovered_before(recorded, stall)
+    arrivals = _last_arrivals(recorded)
     source_steps = {source.action for source in sources}
     overlooked = {(it.rule.id, it.mismatch.key) for it in breaches if it.action in source_steps}
 
     def is_cleared(breach: RuleViolation) -> bool:
-        step, group = recorded.steps[breach.action - 1], breach.rule.group
+        step = recorded.steps[breach.action - 1]
+        group = breach.rule.group
         sent = (it.message for it in (step.outputs if step else ()) if isinstance(it, Send))
         last_effect = max([breach.action, *(arrivals.get(message, 0) for message in sent)])
         return (

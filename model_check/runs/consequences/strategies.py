@@ -72,12 +72,12 @@ class Strategies(Generic[MessageT]):
         stressed: Collection[object],
     ) -> None:
         self._driver: GoalDriver[MessageT] = driver
-        self._run, self._estimator, self._state = (
-            driver.run,
-            RiskEstimator(driver.run),
-            driver.state,
-        )
-        self._chance, self._triggers, self._stressed = chance, triggers, stressed
+        self._run = driver.run
+        self._estimator = RiskEstimator(driver.run)
+        self._state = driver.state
+        self._chance = chance
+        self._triggers = triggers
+        self._stressed = stressed
         self._features = driver.run.servers.checks.checker.features
 
     def prepare(self) -> None:
@@ -133,10 +133,12 @@ class Strategies(Generic[MessageT]):
         The order is random, but mostly helps ``node``: voters come first, a candidate begins with
         the peers that would vote for it, and a leader skips peers whose later term would depose it.
         """
-        estimator, state = self._estimator, self._state(node)
+        estimator = self._estimator
+        state = self._state(node)
         others = self._driver.others(node)
         self._chance.shuffle(others)
-        members, leaders = estimator.members(node), estimator.leaders()
+        members = estimator.members(node)
+        leaders = estimator.leaders()
         if self._happens(0.15):
             return others
         if self._driver.leads(node):
@@ -183,7 +185,8 @@ class Strategies(Generic[MessageT]):
 
     def _depose(self, leader: NodeId) -> None:
         """Make ``leader`` step down: by a later term, a failed quorum check, or else a restart."""
-        driver, term = self._driver, self._state(leader).current_term
+        driver = self._driver
+        term = self._state(leader).current_term
         later = [node for node in self._run.nodes if self._state(node).current_term > term]
         if later and self._happens(0.6):
             driver.talk(leader, self._chance.choice(later), lambda: False)
@@ -195,7 +198,8 @@ class Strategies(Generic[MessageT]):
     def _cause_event(self, node: NodeId, kind: type) -> None:
         """Give ``node`` an event of this kind with random arguments, if the servers support it."""
         if kind in self._run.servers.events:
-            state, nodes = self._state(node), self._run.nodes
+            state = self._state(node)
+            nodes = self._run.nodes
             event = random_event(kind, state, nodes, self._features, self._chance)
             if event != TransferRequest(node):
                 self._driver.occur(node, event)
@@ -218,7 +222,8 @@ class Strategies(Generic[MessageT]):
 
     def _could_win(self, node: NodeId) -> bool:
         """Whether the log of ``node`` is up to date for a majority of all servers."""
-        log, nodes = self._state(node).log, self._run.nodes
+        log = self._state(node).log
+        nodes = self._run.nodes
         return sum(self._estimator.would_vote(voter, log) for voter in nodes) > len(nodes) // 2
 
     def _start_election(self) -> None:
@@ -255,7 +260,8 @@ class Strategies(Generic[MessageT]):
         """Let a leader replicate to one follower: its whole log, or only a part."""
         if (leader := self._draw_leader()) is None or not (followers := self.order(leader)):
             return
-        driver, follower = self._driver, self._chance.choice(followers)
+        driver = self._driver
+        follower = self._chance.choice(followers)
         last = self._state(leader).log.last_index
         if self._happens(0.5):
             driver.replicate(leader, follower, last - 1 if self._happens(0.25) else last)
@@ -332,7 +338,8 @@ class Strategies(Generic[MessageT]):
         driver = self._driver
         if (leader := leader or self._draw_leader()) is None:
             return
-        start, is_late = driver.now, self._happens(0.5)
+        start = driver.now
+        is_late = self._happens(0.5)
         driver.occur(leader, ReadRequest(0))
         if self._happens(0.5):
             driver.occur(leader, HeartbeatTimeout())
@@ -375,7 +382,8 @@ class Strategies(Generic[MessageT]):
     def _take_and_deliver(self, move: RunMove[MessageT]) -> None:
         """Take ``move``, an event or a delivery, and deliver up to three of the messages that
         follow from it."""
-        driver, start = self._driver, self._driver.now
+        driver = self._driver
+        start = self._driver.now
         if move.sent_message is not None:
             driver.deliver(move.sent_message)
         elif move.event is not None:

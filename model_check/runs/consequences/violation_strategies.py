@@ -73,7 +73,8 @@ class ViolationStrategies(Strategies[MessageT]):
     def _elect_incomplete_log(self) -> None:
         """Try to elect a server that lacks a committed entry, preferably the server that is fewest
         votes short. Servers that hold the entry only in memory are restarted first."""
-        estimator, driver = self._estimator, self._driver
+        estimator = self._estimator
+        driver = self._driver
         if not (missing_votes := estimator.votes_needed_to_lose_commit()):
             self._commit()
             return
@@ -154,7 +155,8 @@ class ViolationStrategies(Strategies[MessageT]):
     def _elect_again_in_term(self) -> None:
         """Try to elect a second server in a term in which votes were already granted, preferably a
         term with a vote that its voter has forgotten or would forget in a crash."""
-        driver, estimator = self._driver, self._estimator
+        driver = self._driver
+        estimator = self._estimator
         if not (estimator.history.leaders or estimator.history.votes):
             self._change_leader()
         votes = estimator.forgotten_votes(after_crash=True) or sorted(estimator.history.votes)[-3:]
@@ -177,7 +179,8 @@ class ViolationStrategies(Strategies[MessageT]):
     def _elect_two_candidates(self) -> None:
         """Start two elections in one term. The candidates collect votes one after the other, and in
         between the voters get a chance to forget their votes."""
-        driver, term = self._driver, self._next_term()
+        driver = self._driver
+        term = self._next_term()
         pair = self._chance.sample(self._run.nodes, min(2, len(self._run.nodes)))
         for node in pair:
             if driver.leads(node):
@@ -196,7 +199,8 @@ class ViolationStrategies(Strategies[MessageT]):
         A voter that would lose its vote in a crash is restarted; a leader only half of the time. A
         voter with a stored vote is restarted less often, in case the bug is in the restart itself.
         """
-        driver, estimator = self._driver, self._estimator
+        driver = self._driver
+        estimator = self._estimator
         if self._happens(0.3):
             self._trigger_bug()
         for vote in sorted(estimator.history.votes):
@@ -218,7 +222,8 @@ class ViolationStrategies(Strategies[MessageT]):
     def _commit_everywhere(self) -> None:
         """Let every server that believes it leads commit its log, and tell up to two followers. Two
         leaders may then have committed different commands at one index."""
-        driver, leaders = self._driver, self._estimator.leaders()
+        driver = self._driver
+        leaders = self._estimator.leaders()
         if self._happens(0.7):
             for leader in leaders:
                 driver.occur(leader, NEW_COMMAND)
@@ -234,13 +239,15 @@ class ViolationStrategies(Strategies[MessageT]):
     def _read_when_deposed(self) -> None:
         """Try to get a stale read from a leader that has missed a newer leader's commit. Old
         replies are delivered to it, since it may take them as proof that it still leads."""
-        estimator, driver = self._estimator, self._driver
+        estimator = self._estimator
+        driver = self._driver
         if not estimator.leaders():
             self._change_leader()
         leader = (estimator.leaders() or [self._draw_server()])[0]
         if self._state(leader).commit_index >= estimator.history.committed.last:
             self._commit_behind_leader(leader)
-        term, start = self._state(leader).current_term, driver.now
+        term = self._state(leader).current_term
+        start = driver.now
         behind = [node for node in driver.others(leader) if self._state(node).current_term <= term]
         reader = leader if self._happens(0.85) else self._draw_server()
         if "follower_reads" in self._features and behind and self._happens(0.5):
@@ -264,7 +271,8 @@ class ViolationStrategies(Strategies[MessageT]):
         If the newer leader must be elected first, ``leader`` mostly begins a read just before, so
         that there are replies to deliver late.
         """
-        driver, others = self._driver, self._driver.others(leader)
+        driver = self._driver
+        others = self._driver.others(leader)
         if not others:
             return
         newer_leaders = self._estimator.leaders()[1:]

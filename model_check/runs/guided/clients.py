@@ -18,7 +18,9 @@ class ClientSearch(ContinuingSearch[MessageT]):
     """Plays all scenes about equally often, in a random order. All servers must vote."""
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
-        chance, scenes, taken = self._chance, self._scenes(), -1
+        chance = self._chance
+        scenes = self._scenes()
+        taken = -1
         while taken < self.coverage.steps < steps:  # an adapter may lack the scenes' events
             taken = self.coverage.steps
             run = self._begin(self._servers.drawn(chance)).resume()

@@ -80,7 +80,8 @@ class ContinuingChecker(RunChecker):
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """Check ``step``. Return the first property or rule that it newly violates, or else a
         `CASCADING_VIOLATIONS` property whose violation is accepted, or None."""
-        violated, broken = self.violated_properties(step, states), self.rules.observe(step)
+        violated = self.violated_properties(step, states)
+        broken = self.rules.observe(step)
         promises = self.newly_broken_promises(step)
         if not (violated or broken or promises):
             return None
@@ -142,7 +143,9 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         """Search for ``steps`` steps, and yield the newly found labels after each run. With
         ``strata``, the runs are these scripted workloads, which grow a log or a queue to a large
         size."""
-        count, moves, self._is_large = 0, 0, bool(strata)
+        count = 0
+        moves = 0
+        self._is_large = bool(strata)
         for run in self._runs(steps, strata):
             self._record_ending(run)
             if self._healer is not None and self._healer.finding is not None:
@@ -237,4 +240,5 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         is_old = run.servers.setup.age is not None
         complexity = len(earlier), is_old, len(run.moves) if run.stall is None else run.stall.begins
         if label not in self._complexities or complexity < self._complexities[label]:
-            self._complexities[label], self.witnesses[label] = complexity, run.copy()
+            self._complexities[label] = complexity
+            self.witnesses[label] = run.copy()

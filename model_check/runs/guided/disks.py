@@ -95,7 +95,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
         return found
 
     def _environment(self, servers: Servers[MessageT]) -> DiskEnvironment[MessageT]:
-        chance, run = self._chance, self._begin(servers).resume()
+        chance = self._chance
+        run = self._begin(servers).resume()
         environment = DiskEnvironment(run, draw_rates(chance), chance, self._frequency)
         environment.parts = ServerParts.in_order(run.nodes, len(run.nodes))
         # An adapter damages only the disks of the first servers, which are a minority.
@@ -109,7 +110,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
     ) -> _Scripts[MessageT]:
         """Yield the scene, its operation, and then each fault, with the environment that takes it.
         Take each script before asking for the next."""
-        chance, servers = self._chance, prepared.run.servers
+        chance = self._chance
+        servers = prepared.run.servers
         yield prepared, scene(prepared)
         if prepared.run.violated is not None:
             return
@@ -120,7 +122,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
         for is_torn, point in sorted(points, key=lambda each: not each[0])[:MOST_CRASHES]:
             for restart in self._restarts(servers):
                 is_odd = is_torn or restart != Restart()
-                goes_on, copy = is_odd or chance.random() < PLAIN_CRASH_SHARE, _resumed(point)
+                goes_on = is_odd or chance.random() < PLAIN_CRASH_SHARE
+                copy = _resumed(point)
                 yield copy, copy.crash(restart, goes_on=goes_on)
         if done.run.violated is None:
             yield from self._damage(done)
@@ -153,7 +156,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
     ) -> _Scripts[MessageT]:
         """Yield a crash at some calls of the operation, and each kind of restart. That is for an
         adapter which shows no outstanding writes."""
-        chance, stride = self._chance, 1 if kind.max < 2 * MOST_CALLS_IN_TURN else 2
+        chance = self._chance
+        stride = 1 if kind.max < 2 * MOST_CALLS_IN_TURN else 2
         for number in range(chance.randrange(stride), kind.max + 1, stride):
             crashed = _resumed(prepared)
             yield crashed, crashed.interrupt(kind.event(number))
@@ -182,7 +186,8 @@ class DiskSearch(ContinuingSearch[MessageT]):
     def _errors(self, prepared: DiskEnvironment[MessageT]) -> _Scripts[MessageT]:
         """Yield an error of each call of the operation in turn, a long fault, and each fault that
         was written by hand."""
-        chance, servers = self._chance, prepared.run.servers
+        chance = self._chance
+        servers = prepared.run.servers
         kinds = [it for it in servers.custom_events.values() if it.arms and it.name in DISK_EVENTS]
         long = [kind for kind in kinds if not kind.argument]
         for kind in (it for it in kinds if it.argument and it.name != CRASH_IN_WRITE):

@@ -49,7 +49,8 @@ class GuaranteeSearch(ContinuingSearch[MessageT]):
     _environment: GuaranteeEnvironment[MessageT]
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
-        chance, reached = self._chance, self.coverage.scenes
+        chance = self._chance
+        reached = self.coverage.scenes
         for scene in _scenes(self._servers):
             if len(self._servers.initial) < 3:
                 reached[scene.situation] = False
@@ -84,7 +85,8 @@ class GuaranteeSearch(ContinuingSearch[MessageT]):
 
 def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
     """Yield the scenes for which the servers have the events and features."""
-    kind, nodes = GuaranteeEnvironment, range(1, len(servers.initial) + 1)
+    kind = GuaranteeEnvironment
+    nodes = range(1, len(servers.initial) + 1)
     for first, leader in zip(nodes, (1, *nodes[:0:-1]), strict=True):
         yield _Scene("commits by each majority", partial(kind.majority, first=first), leader)
     yield _Scene("a leader in a minority", kind.minority)
@@ -113,7 +115,8 @@ def _scenes(servers: Servers[Any]) -> Iterator[_Scene]:
 
 def _scenes_of_choices(servers: Servers[Any]) -> Iterator[_Scene]:
     """Yield a scene for each thing that Linux leaves open, if it can matter to the servers."""
-    kind, options = GuaranteeEnvironment, {setting.option for setting in servers.settings}
+    kind = GuaranteeEnvironment
+    options = {setting.option for setting in servers.settings}
     if DIRECTORY_ORDER in options and Restart in servers.events:
         for order in "reversed", "by-name":
             choice = DIRECTORY_ORDER, order

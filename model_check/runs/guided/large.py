@@ -65,7 +65,9 @@ class LargeRuns(Generic[MessageT]):
     ) -> None:
         self._servers: Servers[MessageT] = servers
         self._begin: Callable[[Servers[MessageT]], ScriptedEnvironment[MessageT]] = begin
-        self._chance, self._taken, self._until = chance, taken, 0
+        self._chance = chance
+        self._taken = taken
+        self._until = 0
         self._prefixes: dict[int, ScriptedEnvironment[MessageT]] = {}
         """The copies of the run of the current load, by size."""
 
@@ -80,7 +82,8 @@ class LargeRuns(Generic[MessageT]):
                 servers = servers.aged(None) or servers
             if stratum.load.needs not in servers.events:
                 continue
-            self._until, self._prefixes = self._taken() + stratum.steps, {}
+            self._until = self._taken() + stratum.steps
+            self._prefixes = {}
             environment = self._begin(servers)
             environment.parts = self._parts(servers, stratum)
             environment.follow(self._build_up(environment, stratum), 0)
@@ -135,7 +138,9 @@ class LargeRuns(Generic[MessageT]):
 
     def _continuations(self, load: RunLoad) -> Iterator[ScriptedEnvironment[MessageT]]:
         """Yield the continuations at fixed sizes, and then random, truncated ones without end."""
-        chance, sizes, (few, many) = self._chance, [*self._prefixes], RANDOM_MOVES
+        chance = self._chance
+        sizes = [*self._prefixes]
+        (few, many) = RANDOM_MOVES
         if not sizes:  # a server has failed
             return
         for script in load.continuations:
@@ -162,7 +167,8 @@ class LargeRuns(Generic[MessageT]):
         """Resume the load at ``size``, to deliver what is in flight and then perform ``script``."""
         prefix = self._prefixes[size]
         environment = prefix.with_run(prefix.run.resume())
-        environment.burst_size, environment.extra_moves = size, extra_moves
+        environment.burst_size = size
+        environment.extra_moves = extra_moves
         environment.set_rates(draw_rates(self._chance))
         environment.follow(chain(environment.exchange(), environment.perform(script)), random_moves)
         return environment

@@ -20,7 +20,8 @@ class RivalSearch(ContinuingSearch[MessageT]):
     """Follows the scripts of `model_check.runs.choosers.rivals` in turn. All servers must vote."""
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
-        voters, taken = len(self._servers.initial), -1
+        voters = len(self._servers.initial)
+        taken = -1
         returning = [returning_leader] * 2 if voters >= 5 else []
         scripts = cycle([*returning, rival_elections])
         while taken < self.coverage.steps < steps:  # an adapter may lack the scripts' events

@@ -211,7 +211,8 @@ class GuidedSearch(Generic[MessageT]):
         healer.offer(run, self.coverage.steps)
 
     def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
-        coverage, initial = self.coverage, self._servers.initial
+        coverage = self.coverage
+        initial = self._servers.initial
         voters = voters_at_start(initial) or len(initial)
         scripts = iter([returning_leader] if voters >= 5 else [])
         while (steps_left := steps - coverage.steps - coverage.skipped) > 0:
@@ -228,7 +229,8 @@ class GuidedSearch(Generic[MessageT]):
 
     def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[NextRun[MessageT]]:
         """Yield the scripted runs that grow some quantity, such as the log, to a large size."""
-        chance, coverage = self._chance, self.coverage
+        chance = self._chance
+        coverage = self.coverage
 
         large = LargeRuns(self._servers, chance, self._scripted, lambda: coverage.steps)
         for environment in large.of(strata):
@@ -282,19 +284,23 @@ class GuidedSearch(Generic[MessageT]):
     ) -> None:
         """Take the moves of one run, count their coverage, and keep a copy at each discovery. The
         arguments are the fields of `NextRun`."""
-        run, coverage = environment.run, self.coverage
+        run = environment.run
+        coverage = self.coverage
         milestones = self._unreached_milestones(run)
         last: dict[NodeId, Hashable] = {}
-        idle, situations = 0, run.observer(SituationObserver)
+        idle = 0
+        situations = run.observer(SituationObserver)
         step: MonitoredStep | None = None
         scale = self.custom_event_scale * (1 if until else LARGE_RUN_SCALE)
         mixer = CustomEventMixer(run, self._chance, partial(self._frequency, run), scale)
         while coverage.steps < (hard_limit if environment.is_in_episode else until):
             self._before_each()
-            taken, discovery = len(run.moves), None
+            taken = len(run.moves)
+            discovery = None
             fits = 0 < burst < until - coverage.steps
             if fits and step and (event := burst_event(step, self._chance)):
-                moves, burst = burst_moves(run, step.node, event, burst - 1), 0
+                moves = burst_moves(run, step.node, event, burst - 1)
+                burst = 0
             else:
                 moves = iter(mixer.mixed(environment.moves))
             for move in moves:
@@ -340,7 +346,8 @@ class GuidedSearch(Generic[MessageT]):
         changes its server's state."""
         self.coverage.situations[key[0]] += 1
         has_changed = step.after is not step.before and step.after != step.before
-        kind, effective = type(step.event), self.coverage.effective
+        kind = type(step.event)
+        effective = self.coverage.effective
         if custom := custom_event_in(step.outputs):
             self.coverage.custom_events[custom.name] += 1
         elif kind not in effective and (
@@ -357,7 +364,8 @@ class GuidedSearch(Generic[MessageT]):
         It does if it changes the server's state, and its situation ``key`` is new (``count`` is 0)
         or has never followed the ``last`` situation of that server.
         """
-        situation, has_changed = key[0], self._note_step(step, key)
+        situation = key[0]
+        has_changed = self._note_step(step, key)
         self._rarity.add(key)
         if custom_event_in(step.outputs):
             # For a library-specific event, only a new situation counts. If new details and pairs

@@ -22,7 +22,8 @@ from model_check.runs.run import Run
 from raft_ref import ChangeRefused, ChangeRequest, Members, NodeId
 from spec.monitor.run import MonitoredStep
 
-FEWEST_VOTERS, MOST_VOTERS = 3, 7
+FEWEST_VOTERS = 3
+MOST_VOTERS = 7
 """The range of the number of voters on which a correct Raft may insist."""
 
 _OUTSIDE, _LEARNER, _VOTER = range(3)
@@ -63,7 +64,8 @@ class ChangeGoals:
     A change concerns the first server in ``order`` that it fits."""
 
     def __init__(self, run: Run[Any], order: Sequence[NodeId]) -> None:
-        self._run, self._order = run, order
+        self._run = run
+        self._order = order
         self._has_accepted = ChangeRequest in run.requests.accepted
         self._first = last_members(run.servers.initial[0].log)
         self.asked = AskedChanges()
@@ -170,7 +172,8 @@ class ChangeGoals:
     ) -> list[ChangeRequest]:
         """Return a request for each of the ``shifts`` that fits one of ``servers``, not the
         leader."""
-        changes, others = [], [node for node in self._order if node in servers and node != leader]
+        changes = []
+        others = [node for node in self._order if node in servers and node != leader]
         for before, after in shifts:
             fitting = (node for node in others if _status(old, node) == before)
             requests = (self._requests(leader, _with_status(old, node, after)) for node in fitting)
@@ -199,7 +202,8 @@ def _status(members: Members, node: NodeId) -> int:
 
 def _with_status(members: Members, node: NodeId, status: int) -> Members:
     """Return ``members`` with another membership status for ``node``."""
-    voters, learners = members.voters - {node}, members.learners - {node}
+    voters = members.voters - {node}
+    learners = members.learners - {node}
     if status == _VOTER:
         return Members(voters | {node}, learners=learners)
     return Members(voters, learners=learners | {node} if status == _LEARNER else learners)

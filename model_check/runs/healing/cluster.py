@@ -70,7 +70,8 @@ class RunningCluster:
         """Return the voters whose logs are up-to-date enough for a running quorum."""
 
         def can_win(node: NodeId) -> bool:
-            own, members = self.last_entry(node), self.members(node)
+            own = self.last_entry(node)
+            members = self.members(node)
             willing = frozenset(voter for voter in self.up if self.last_entry(voter) <= own)
             return members.is_voter(node) and members.is_quorum(willing)
 

@@ -27,7 +27,8 @@ class LeaderContacts:
     read."""
 
     def __init__(self, run: Run[Any], pulling: frozenset[NodeId]) -> None:
-        self._run, self._pulling = run, pulling
+        self._run = run
+        self._pulling = pulling
         self.heard: set[NodeId] = set()
         """The followers whose timer the leader of their term is taken to have reset."""
         self.ignored = Counter[tuple[NodeId, NodeId]]()
@@ -49,7 +50,8 @@ class LeaderContacts:
         """Record whether the message of ``move`` has reset its receiver's election timer."""
         if move.sent_message is None:
             return
-        (source, node), after = move.sent_message.link, step.after
+        (source, node) = move.sent_message.link
+        after = step.after
         sender = self._run.states[source - 1]
         message = step.event.message if isinstance(step.event, Receive) else None
         is_request = isinstance(message, AppendEntries) and message.term == after.current_term

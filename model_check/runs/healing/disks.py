@@ -36,7 +36,8 @@ def left_out(run: Run[Any], down: frozenset[NodeId]) -> frozenset[NodeId]:
 
 def must_recover(run: Run[Any], node: NodeId) -> bool:
     """Return whether a server has had an error or damage, and owes progress as it is."""
-    storage, servers = storage_of(run.states[node - 1]), run.servers
+    storage = storage_of(run.states[node - 1])
+    servers = run.servers
     if storage.has_stopped:
         return False
     return (storage.has_error and servers.recovers_from_errors) or (

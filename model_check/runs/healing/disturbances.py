@@ -58,14 +58,16 @@ class Disturbance(Generic[MessageT]):
 
     def __init__(self, run: Run[MessageT], leader: NodeId, chance: Random) -> None:
         self._run: Run[MessageT] = run
-        self._leader, self._chance = leader, chance
+        self._leader = leader
+        self._chance = chance
         self._features = run.servers.checks.checker.features
         self.failed: NodeId | None = None
         """The server that should stay down afterwards, if the others are a quorum."""
 
     def moves(self) -> Iterator[RunMove[MessageT]]:
         """Yield the moves of a random kind of disturbance."""
-        run, kinds = self._run, [self._random_requests]
+        run = self._run
+        kinds = [self._random_requests]
         if len(run.nodes) > 1:
             kinds += [self._lagging_server] * 2
             kinds += [self._request_during_change] * (ChangeRequest in run.servers.events)
@@ -76,7 +78,9 @@ class Disturbance(Generic[MessageT]):
     def _random_requests(self) -> Iterator[RunMove[MessageT]]:
         """Yield up to three requests, mostly to the leader, each followed by a few deliveries and
         disk writes; and then perhaps a restart."""
-        run, chance, leader = self._run, self._chance, self._leader
+        run = self._run
+        chance = self._chance
+        leader = self._leader
         kinds = [kind for kind in _REQUESTS if kind in run.servers.events]
         for kind in chance.choices(kinds, k=chance.randint(1, 3)):
             is_anywhere = kind in (ReadRequest, Compact) and chance.random() < 0.4
@@ -93,7 +97,9 @@ class Disturbance(Generic[MessageT]):
     def _request_during_change(self) -> Iterator[RunMove[MessageT]]:
         """Yield moves by which a membership change takes effect while a later request, whose
         messages are lost, still waits for the old quorum."""
-        run, chance, leader = self._run, self._chance, self._leader
+        run = self._run
+        chance = self._chance
+        leader = self._leader
         node = chance.choice(self._others() if chance.random() < 0.8 else run.nodes)
         yield from run.moves_for(leader, self._change_of(node))
         yield from background_work(run, [leader])
@@ -116,7 +122,9 @@ class Disturbance(Generic[MessageT]):
     def _lagging_server(self) -> Iterator[RunMove[MessageT]]:
         """Yield moves by which a cut-off server falls behind. Its first attempt to catch up may
         break off."""
-        run, chance, leader = self._run, self._chance, self._leader
+        run = self._run
+        chance = self._chance
+        leader = self._leader
         node = chance.choice(self._others())
         rest = [server for server in run.nodes if server != node]
         if chance.random() < 0.2:
@@ -137,7 +145,9 @@ class Disturbance(Generic[MessageT]):
 
     def _broken_catch_up(self, node: NodeId) -> Iterator[RunMove[MessageT]]:
         """Yield a few moves between the leader and ``node``, which may crash before it writes."""
-        run, chance, crashes = self._run, self._chance, self._chance.random() < 0.5
+        run = self._run
+        chance = self._chance
+        crashes = self._chance.random() < 0.5
         yield from self._event(self._leader, HeartbeatTimeout(), ())
         yield from run.moves_for(node, RequestTimeout())
         moves = stabilizing(
@@ -150,7 +160,9 @@ class Disturbance(Generic[MessageT]):
     def _failing_leader(self) -> Iterator[RunMove[MessageT]]:
         """Yield moves by which the leader's last entries reach few servers. Then elections begin
         and break off, and the leader or a candidate fails."""
-        run, chance, others = self._run, self._chance, self._others()
+        run = self._run
+        chance = self._chance
+        others = self._others()
         self.failed = leader = self._leader
         reached = [leader, *chance.sample(others, chance.randrange(len(others)))]
         if chance.random() < 0.3:
@@ -180,7 +192,8 @@ class Disturbance(Generic[MessageT]):
         """Return the next change that adds, removes, promotes or demotes ``node``."""
         log = self._run.states[self._leader - 1].log
         old = last_members(log)
-        voters, learners = old.voters - {node}, old.learners - {node}
+        voters = old.voters - {node}
+        learners = old.learners - {node}
         goals = (
             Members(voters | {node}, learners=learners),
             Members(voters, learners=learners | {node}),

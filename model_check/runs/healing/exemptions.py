@@ -64,7 +64,8 @@ REMEDIES: Mapping[str, str] = {
 def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | None:
     """Return why a correct Raft may never reach the goal ``unmet``; None if it must. The phase
     ``begins`` after that many moves."""
-    run, leader = cluster.run, cluster.leader()
+    run = cluster.run
+    leader = cluster.leader()
     if cluster.is_on_apply and leader is None and not cluster.electable():
         return DEAD_END
     if len(cluster.up) < len(run.states) and not cluster.has_quorums():
@@ -93,7 +94,8 @@ def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
     Return no servers if the adapter declares that it has no such fetches, or if the baseline
     accepts the stall.
     """
-    stall, baseline_monitor = run.stall, run.checker.baseline_monitor
+    stall = run.stall
+    baseline_monitor = run.checker.baseline_monitor
     if stall is None or stall.key not in ("not-committed", "not-caught-up"):
         return frozenset()
     if run.servers.no_unknown_fetches or covering(
@@ -126,7 +128,8 @@ def _awaited_snapshot(
 ) -> str | None:
     """Return what a library's leader may need from its application before ``node`` can catch up:
     the report that a snapshot has failed, or a snapshot that names a new member."""
-    run, log = cluster.run, cluster.state(leader).log
+    run = cluster.run
+    log = cluster.state(leader).log
     sent = run.requests.snapshots.get((leader, node))
     if sent is None or cluster.state(node).log.term_at(log.last_index) == log.last_term:
         return None
@@ -139,7 +142,8 @@ def _awaited_snapshot(
     )
     if not isinstance(sent.arrival, Receive):  # A message of an unknown kind may be a snapshot.
         return LOST_SNAPSHOT if is_unreported and log.snapshot_index else None
-    snapshot, term = sent.arrival.message, cluster.term(leader)
+    snapshot = sent.arrival.message
+    term = cluster.term(leader)
     assert isinstance(snapshot, InstallSnapshot)
     is_answered = acknowledged(later, leader, term).get(node, 0) >= snapshot.last_included_index
     if snapshot.term != term or is_answered:

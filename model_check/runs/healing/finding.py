@@ -53,7 +53,8 @@ def with_stall(
     cycle_start = None if repetition is None else len(period_ends[repetition[0]].run.moves)
     # The goal and the symptom are those at the end of the shown cycle, or else of the phase.
     first, last = repetition or (len(period_ends) // 2, len(period_ends) - 1)
-    stuck, cycle = period_ends[last].run, period_ends[first + 1 : last + 1]
+    stuck = period_ends[last].run
+    cycle = period_ends[first + 1 : last + 1]
     unmet = next(filter(None, (end.outlasting for end in cycle)), period_ends[last].unmet)
     repeated = stuck.moves[len(period_ends[first].run.moves) :]
     symptom = symptom_of(RunningCluster(stuck, stall.down), unmet, repeated)
@@ -74,7 +75,8 @@ def with_stall(
         words.append("this costs one election, and the run does not show a lasting stall")
     elif not (exact and run.servers.is_white_box):
         words.append(f"this is a bounded finding, after {stall.timeouts} election timeouts")
-    run.violated, evidence = PROGRESS, "; ".join(words)
+    run.violated = PROGRESS
+    evidence = "; ".join(words)
     run.stall = replace(
         stall,
         explanation=f"{stall.goal}, although {evidence}",

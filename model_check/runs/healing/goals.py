@@ -90,7 +90,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         self, run: Run[MessageT], down: frozenset[NodeId], workload: HealingWorkload = "all"
     ) -> None:
         super().__init__(run, down)
-        self._checker, self._workload = run.servers.checks.checker, workload
+        self._checker = run.servers.checks.checker
+        self._workload = workload
         self._asked = Asked()
         self._applied = dict.fromkeys(run.nodes, 0)
         self._commands: list[Command] = []
@@ -98,7 +99,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         """The commands of this phase, and those in each state machine that has changed in it."""
         self._order = sorted(run.nodes, key=None if workload == "all" else self.last_entry)
         """The servers in the order in which changes and transfers choose them."""
-        self._reads, self._changes = ReadGoals(run), ChangeGoals(run, self._order)
+        self._reads = ReadGoals(run)
+        self._changes = ChangeGoals(run, self._order)
         self._transfer = TransferGoal(run)
 
     @property
@@ -113,7 +115,8 @@ class Goals(RunningCluster, Generic[MessageT]):
 
     def notice(self, step: MonitoredStep) -> None:
         """Record the requests, applied entries and shutdown in a step of the phase."""
-        node, asked = step.node, self._asked
+        node = step.node
+        asked = self._asked
         self._reads.notice(step)
         self._changes.notice(step)
         self._transfer.notice(step)
@@ -150,7 +153,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         if leader is None:
             return NO_LEADER
         if self._asked.term != self.term(leader):
-            self._asked, self._reads = Asked(self.term(leader)), ReadGoals(self.run)
+            self._asked = Asked(self.term(leader))
+            self._reads = ReadGoals(self.run)
         return next(self._unmet_goals(leader), None) or self._open_call()
 
     def _open_call(self) -> UnmetGoal | None:
@@ -159,10 +163,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         This goal is checked last, and calls that the baseline accepts are chosen last, so that they
         hide no other stall.
         """
-        open_calls, baseline = (
-            self.run.servers.open_calls,
-            self.run.checker.baseline_monitor.baseline,
-        )
+        open_calls = self.run.servers.open_calls
+        baseline = self.run.checker.baseline_monitor.baseline
         calls = [(node, call) for node in sorted(self.up) for call in open_calls(self.state(node))]
         if not calls:
             return None
@@ -173,7 +175,9 @@ class Goals(RunningCluster, Generic[MessageT]):
     def _unmet_goals(self, leader: NodeId) -> Iterator[UnmetGoal]:
         """Yield the unmet goals in order. The caller takes only the first, so each goal may assume
         that the earlier goals are met."""
-        run, workload, members = self.run, self._workload, self.members(leader)
+        run = self.run
+        workload = self._workload
+        members = self.members(leader)
         command = UnmetGoal(
             "command-refused", f"the leader S{leader} accepts no command", leader, NEW_COMMAND
         )
@@ -199,8 +203,10 @@ class Goals(RunningCluster, Generic[MessageT]):
 
     def _when_idle(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         """Yield the unmet goals that need no client: all members commit and apply the log."""
-        state, is_core = self.state(leader), self.run.servers.is_white_box
-        log, name = state.log, f"the leader S{leader}"
+        state = self.state(leader)
+        is_core = self.run.servers.is_white_box
+        log = state.log
+        name = f"the leader S{leader}"
         assert isinstance(state.role, Leader)
         if state.role.transferee is not None:
             yield UnmetGoal(
@@ -246,7 +252,8 @@ class Goals(RunningCluster, Generic[MessageT]):
 
     def _unapplied(self, node: NodeId) -> Index | None:
         """The first committed command that a server is known not to have applied."""
-        state, applied = self.state(node), self._applied[node]
+        state = self.state(node)
+        applied = self._applied[node]
         if "last_applied" not in self._checker.unobserved:
             applied = state.last_applied
         elif not applied:
@@ -264,7 +271,8 @@ class Goals(RunningCluster, Generic[MessageT]):
 
     def _with_command(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
         """Yield the unmet goals of a new command: it is appended, and all members apply it."""
-        base, members = self._asked.last_index, self.members(leader).servers & self.up
+        base = self._asked.last_index
+        members = self.members(leader).servers & self.up
         if base is None or self.state(leader).log.last_index <= base:
             yield command
             return

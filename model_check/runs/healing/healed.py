@@ -70,7 +70,9 @@ class RunHealer(Generic[MessageT]):
         ignored: Collection[str] = (),
     ) -> None:
         self._chance = Random(f"healing {seed}")  # noqa: S311 - no secret
-        self._healed, self._before_each, self._ignored = healed, before_each, ignored
+        self._healed = healed
+        self._before_each = before_each
+        self._ignored = ignored
         self.finding: Run[MessageT] | None = None
         """A run whose progress has stopped, or whose healing shows another fault. Healing goes on
         once the caller has taken it, and has set this to None."""
@@ -169,7 +171,9 @@ class RunHealer(Generic[MessageT]):
         Otherwise the leader mostly stays in office, since a new leader would forget what blocks it.
         The servers in later terms then go first, and the server that lags most goes last.
         """
-        chance, cluster, down = self._chance, RunningCluster(run), frozenset[NodeId]()
+        chance = self._chance
+        cluster = RunningCluster(run)
+        down = frozenset[NodeId]()
         if failed is None and chance.random() >= WITH_SERVERS_DOWN:
             return down
         nodes = chance.sample(run.nodes, len(run.nodes))

@@ -112,21 +112,26 @@ class PhaseHealer(Generic[MessageT]):
         *,
         pulling: frozenset[NodeId] = frozenset(),
     ) -> None:
-        self._before_each, self._most_steps = before_each, most_steps
+        self._before_each = before_each
+        self._most_steps = most_steps
         self._run: Run[MessageT] = run.unchecked()
-        self._begins, self._down, self._workload = len(run.moves), down, workload
+        self._begins = len(run.moves)
+        self._down = down
+        self._workload = workload
         self._linked = frozenset(run.nodes) - down
         """The servers that are not down. Only messages among them arrive."""
         self._goals: Goals[MessageT] = Goals(self._run, down, workload)
         self._timers: PhaseTimers[MessageT] = PhaseTimers(
             self._run, self._goals, self._linked, pulling
         )
-        self._unmet, self._is_endless = NO_LEADER, False
+        self._unmet = NO_LEADER
+        self._is_endless = False
         """The goal that was last found unmet, and whether an endless exchange had to be cut off."""
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
         self._limits = RecoveryLimits(self._run)
-        self._periods_left, self._periods = self._limits.periods, 0
+        self._periods_left = self._limits.periods
+        self._periods = 0
         self._events = 0
         """The number of timeouts and requests in the phase so far."""
         self._last_progress = 0
@@ -160,7 +165,8 @@ class PhaseHealer(Generic[MessageT]):
         With ``ends_at_cycle``, recurring states count as a stall at once. ``is_reported`` is asked
         about a likely stall; if it returns True, the phase does not wait until its time is up.
         """
-        run, undecided = self._run, None
+        run = self._run
+        undecided = None
         try:
             self._repair_disks()
             if self._down and not self._goals.has_quorums():
@@ -177,7 +183,8 @@ class PhaseHealer(Generic[MessageT]):
                 self._restart_time_limit()
             run = self._with_uncertain_timers(ends_at_cycle, is_reported) or run
         except _End as end:
-            run, undecided = self._run, end.undecided
+            run = self._run
+            undecided = end.undecided
             if self._has_silent_learner and not run.violated:
                 undecided = undecided or exemptions.SILENT_LEARNER
         except GoalMissed as missed:
@@ -230,8 +237,11 @@ class PhaseHealer(Generic[MessageT]):
         """Return the run with a later stall, after also firing the uncertain election timers; None
         if the first stall stands. Deposing the leader does not count as a cure, since a new leader
         ends almost any stall."""
-        leader, unmet, states = self._goals.leader(), self._unmet, [*self._run.states]
-        self._fires_uncertain, self._stalled = True, (leader, unmet) if leader else None
+        leader = self._goals.leader()
+        unmet = self._unmet
+        states = [*self._run.states]
+        self._fires_uncertain = True
+        self._stalled = (leader, unmet) if leader else None
         try:
             self._fire_uncertain()
             if self._run.states == states:
@@ -252,7 +262,8 @@ class PhaseHealer(Generic[MessageT]):
         that its timeout shows what it repairs without an election."""
         run = self._run
         for node in self._timers.uncertain():
-            leader, start = self._goals.leader(), len(run.moves)
+            leader = self._goals.leader()
+            start = len(run.moves)
             self._events += 1
             for move in run.moves_for(node, ElectionTimeout()):
                 self._take(move)
@@ -287,10 +298,12 @@ class PhaseHealer(Generic[MessageT]):
     def _applies_exemption(self) -> bool:
         """Remove the obstacle if a correct Raft may be stuck on it, and return whether that was
         done. Raise `_End` if the obstacle cannot be removed and Raft owes no progress."""
-        goals, ends = self._goals, self._period_ends
+        goals = self._goals
+        ends = self._period_ends
         recent = self._run.moves[len(ends[0].run.moves) :]
         if learners := exemptions.silent_learners(goals, recent):
-            goals.up, self._has_silent_learner = goals.up - learners, True
+            goals.up = goals.up - learners
+            self._has_silent_learner = True
             return True
         why = exemptions.exemption(goals, self._unmet, self._begins)
         if why == exemptions.OLD_SNAPSHOT and (leader := goals.leader()):
@@ -314,12 +327,15 @@ class PhaseHealer(Generic[MessageT]):
     def _period(self) -> None:
         """Let one election timeout pass: three rounds of heartbeats, the leaders' timers, one
         election."""
-        self._periods_left, self._periods = self._periods_left - 1, self._periods + 1
+        self._periods_left = self._periods_left - 1
+        self._periods = self._periods + 1
         self._outlasting = None
         if self._repair_disks():  # a fault of the adapter's own has struck within the phase
             self._stabilize()
         self._timers.begin_period()
-        goals, leaders, first_leader = self._goals, self._goals.leaders(), self._goals.leader()
+        goals = self._goals
+        leaders = self._goals.leaders()
+        first_leader = self._goals.leader()
         if self._retries_often:
             self._fire(self._timers.retries())
         # One timer may serve for transfers and for the quorum, so a heartbeat comes between them.
@@ -376,7 +392,9 @@ class PhaseHealer(Generic[MessageT]):
     def _stabilize(self, timed_out: NodeId | None = None) -> None:
         """Let disks and threads finish, and deliver all messages. If the server that has just
         ``timed_out`` is a removed leader that counts as shut down, its messages are lost."""
-        run, start, end = self._run, -1, Stabilized.LIMIT
+        run = self._run
+        start = -1
+        end = Stabilized.LIMIT
         # The limit on moves is renewed as long as some server makes progress within it.
         while end is Stabilized.LIMIT and self._last_progress > start:
             start = len(run.moves)
@@ -387,7 +405,8 @@ class PhaseHealer(Generic[MessageT]):
             if self._limits.is_overgrown(self._events):
                 self._is_endless = True
                 raise GoalMissed(UnmetGoal("log-grows", LOGS_GROW))
-            self._periods_left, self._is_endless = self._periods_left - 1, True
+            self._periods_left = self._periods_left - 1
+            self._is_endless = True
             counts = Counter(exemptions.arrived(run.moves[start:]))
             self._circling.update(Receive(it) for it in counts if counts[it] >= LONGEST_CIRCLE)
             self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
@@ -406,7 +425,8 @@ class PhaseHealer(Generic[MessageT]):
         """Take a move, but lose a message that reaches its server in the same state for the third
         time. Some correct servers poll each other without end, and timers must still get their
         turn."""
-        run, sent_message = self._run, move.sent_message
+        run = self._run
+        sent_message = move.sent_message
         if sent_message and (
             (poll_in(sent_message) and self._timers.is_stopped(move.node))
             or (sent_message.link[0] == timed_out and self._timers.is_stopped(timed_out))
@@ -453,7 +473,8 @@ class PhaseHealer(Generic[MessageT]):
 
     def _restart_time_limit(self) -> None:
         """Start the time limit again, after progress or for another attempt to end a stall."""
-        self._periods_left, self._last_progress = self._limits.periods, len(self._run.moves)
+        self._periods_left = self._limits.periods
+        self._last_progress = len(self._run.moves)
         self._period_ends.clear()
         self._circling.clear()
         if self._last_progress - self._begins > self._most_steps:

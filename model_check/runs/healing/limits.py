@@ -43,7 +43,8 @@ class RecoveryLimits:
     """The limits of the healing phase that ``run`` is about to begin."""
 
     def __init__(self, run: Run[Any]) -> None:
-        self._run, states = run, run.states
+        self._run = run
+        states = run.states
         self._last_term = max(state.current_term for state in states)
         self._last_index = max(state.log.last_index for state in states)
         self._reads = len(run.requests.unanswered)
@@ -55,7 +56,8 @@ class RecoveryLimits:
         """The `_positions` that the phase has reached."""
         self._leaderships: dict[Term, int] = {}
         """For each term in which a leader has sent entries, its ordinal number within the phase."""
-        entries, count = min(longest, LARGE), len(states)
+        entries = min(longest, LARGE)
+        count = len(states)
         # A leader's window of unacknowledged messages may hold a lost message for each entry, and
         # free only one on each heartbeat.
         draining = (longest - entries) // HEARTBEATS_A_PERIOD
@@ -76,7 +78,8 @@ class RecoveryLimits:
     def is_overgrown(self, events: int) -> bool:
         """Return whether a log has more new entries than the run's requests and the phase's
         ``events`` explain. Each may add two entries, as a joint change does (§6), however late."""
-        moves, states = self._run.moves, self._run.states
+        moves = self._run.moves
+        states = self._run.states
         requests = ClientRequest, ChangeRequest, ReadRequest
         events += sum(isinstance(move.event, requests) for move in moves)
         new = max(state.log.last_index for state in states) - self._last_index
@@ -99,7 +102,9 @@ class RecoveryLimits:
         Terms and indexes are capped at their highest values before the phase, since a livelock
         raises them, too.
         """
-        node, state, last = step.node, step.after, self._last_index
+        node = step.node
+        state = step.after
+        last = self._last_index
         yield "term", node, min(state.current_term, self._last_term)
         yield "stored", node, min(state.log.last_index, last)
         yield "committed", node, min(state.commit_index, last)

@@ -56,7 +56,8 @@ class ReadGoals:
             return
         is_optional = False
         if isinstance(step.event, ReadRequest):
-            waiting, latest = waiting | {step.event.id}, step.event.id
+            waiting = waiting | {step.event.id}
+            latest = step.event.id
             # A library's learner need not serve reads, if it refuses at once and sends no message.
             _, is_voter, _ = reader
             is_optional = not (is_voter or self._run.servers.is_white_box or self._run.sent)
@@ -129,7 +130,8 @@ class ReadGoals:
         """Yield a goal for each read that a library's leader still owes. An adapter lists the reads
         that a server *may* still answer. The leader owes only the reads that it is known to have
         accepted in its term."""
-        run, state = self._run, self._run.states[leader - 1]
+        run = self._run
+        state = self._run.states[leader - 1]
         for read in sorted(run.servers.reads(state).pending):
             if run.requests.read_terms.get((leader, read)) == state.current_term:
                 yield UnmetGoal(

@@ -55,7 +55,8 @@ def symptom_of(
     """Return the symptom of a cluster that takes the ``repeated`` moves, and misses ``unmet``."""
     if unmet.promise is not None:
         return StallSymptom(unmet.promise.name)
-    leader, messages = cluster.leader(), [*arrived(repeated)]
+    leader = cluster.leader()
+    messages = [*arrived(repeated)]
     if unmet.read is not None and unmet.key != "read-dropped":
         is_local = unmet.read.server == leader
         return StallSymptom("read-at-leader") if is_local else StallSymptom("read-at-follower")
@@ -128,7 +129,8 @@ def _of_silent_voters(
 ) -> StallSymptom | None:
     """Return the symptom if ``node`` cannot win without the ``silent`` servers. A refusal then
     explains nothing: it may come from a rival candidate, who is just as stuck."""
-    members, last = cluster.members(node), cluster.last_entry(node)
+    members = cluster.members(node)
+    last = cluster.last_entry(node)
     # `willing` could vote for `node`, by their logs. `unaware` are the silent ones among them whose
     # own configuration does not make them voters.
     willing = frozenset(voter for voter in cluster.up if cluster.last_entry(voter) <= last)
@@ -222,7 +224,8 @@ def _of_replication(
     cluster: RunningCluster, leader: NodeId, node: NodeId | None, messages: Sequence[Message]
 ) -> StallSymptom:
     """Return what keeps ``node`` from catching up; if it is None, ``leader`` from committing."""
-    last, members = cluster.state(leader).log.last_index, cluster.members(leader)
+    last = cluster.state(leader).log.last_index
+    members = cluster.members(leader)
     matched = acknowledged(cluster.run.moves, leader, cluster.term(leader))
     holders = frozenset({leader, *(peer for peer, index in matched.items() if index >= last)})
     if node is None:

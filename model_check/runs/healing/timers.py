@@ -81,7 +81,8 @@ class PhaseTimers(Generic[MessageT]):
         logs = {node: run.states[node - 1].log for node in sorted(linked)}
         self.turns = sorted(logs, key=lambda node: (-logs[node].last_term, -logs[node].last_index))
         """The servers in the order of their next election timeouts."""
-        self._pulling, self._contacts = pulling, LeaderContacts(run, pulling)
+        self._pulling = pulling
+        self._contacts = LeaderContacts(run, pulling)
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
@@ -107,7 +108,8 @@ class PhaseTimers(Generic[MessageT]):
         """Yield each running server's request timeout, on which it resends, and the adapter's own
         events of that kind. With ``only_silent``, leave out leaders and the servers that they have
         surely reached in this period."""
-        servers, goals = self._run.servers, self._goals
+        servers = self._run.servers
+        goals = self._goals
         if RequestTimeout not in servers.events or (only_silent and not goals.leaders()):
             return
         spared = self._contacts.certain.union(goals.leaders()) if only_silent else set()
@@ -126,7 +128,8 @@ class PhaseTimers(Generic[MessageT]):
         """Return the servers whose election timer `next_election` holds back, although the timer
         might fire in a real cluster: a library's adapter does not report its timers. If the adapter
         has no event for quorum checks, a leader may check its quorum or resend on that timer."""
-        run, leader = self._run, self._goals.leader()
+        run = self._run
+        leader = self._goals.leader()
         if run.servers.is_white_box:
             return []
         nodes = self._contacts.heard - self._contacts.certain
@@ -179,7 +182,8 @@ class PhaseTimers(Generic[MessageT]):
         """Yield the end of leader contact for the servers that have heard nothing, and the election
         timeout of the next of them."""
         goals = self._goals
-        leader, leaders = goals.leader(), goals.leaders()
+        leader = goals.leader()
+        leaders = goals.leaders()
         silent = goals.up - self._contacts.heard - {leader}
         if leader is not None:  # Non-members stay quiet: they were removed, or are yet to be added.
             silent &= goals.members(leader).servers | self._observers()
@@ -200,7 +204,8 @@ class PhaseTimers(Generic[MessageT]):
 
     def _observers(self) -> set[NodeId]:
         """Return the servers that fetch without a vote. On a timeout, they look for the leader."""
-        goals, pulls = self._goals, self._run.requests.direction.pulls
+        goals = self._goals
+        pulls = self._run.requests.direction.pulls
         return {node for node in goals.up if pulls and not goals.members(node).is_voter(node)}
 
     def _end_contact(self, nodes: frozenset[NodeId]) -> Iterator[Timeout]:

@@ -37,7 +37,9 @@ class TransferGoal:
 
     def notice(self, step: MonitoredStep) -> None:
         """Record the request, the success or the failure of a transfer."""
-        run, event, role = self._run, step.event, step.after.role
+        run = self._run
+        event = step.event
+        role = step.after.role
         if self.asked.is_done:
             return
         if isinstance(event, TransferRequest):

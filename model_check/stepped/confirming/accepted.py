@@ -36,7 +36,8 @@ class ReplayBaseline:
         ignored.
         """
         result = replayed(first)
-        violation, setup = result.uncut.violation, result.setup
+        violation = result.uncut.violation
+        setup = result.setup
         if (
             violation is None
             or violation.property not in {*PROPERTY_NAMES} - setup.space.ignored
@@ -71,7 +72,8 @@ class ReplayBaseline:
 
 def _all_findings(result: ReplayResult) -> Iterator[Finding]:
     """Yield the violation that ends a run, and each breach of a rule or promise in it."""
-    run, setup = result.uncut, result.setup
+    run = result.uncut
+    setup = result.setup
     if run.violation is not None:
         yield Finding(run, None)
     if setup.space.rules:

@@ -203,5 +203,6 @@ def _change(
         return "" if isinstance(before, StepFailed) else f"it fails now: {now.how}"
     if isinstance(before, StepFailed):
         return f"it failed the first time: {before.how}"
-    before, now = without_fingerprint(before), without_fingerprint(now)
+    before = without_fingerprint(before)
+    now = without_fingerprint(now)
     return "" if before == now else difference(before, now, cluster.decoded)

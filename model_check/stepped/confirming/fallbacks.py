@@ -36,7 +36,8 @@ def is_cleared(
     if not fits(profile, setup.features, hidden):
         return False
     others = frozenset(RULES_BY_ID) - rules_behind(finding.violation.property, profile)
-    run, space = finding.run, setup.configured_like(finding.run.initial).space
+    run = finding.run
+    space = setup.configured_like(finding.run.initial).space
     unobserved = settings.hidden if (settings := run.initial[0].settings) else hidden
     checker = adapter_checker(replace(space, ignored=others), profile, unobserved)
     return not any(rule_violations(run.initial, monitored_steps(run), checker))

@@ -33,7 +33,8 @@ class LiveServers:
     def expect(self, known: RunInputs) -> None:
         """Announce that the next steps repeat a recorded run, so that they can be sent without
         waiting for each reply. The run's last step is sent alone, since a server may fail on it."""
-        self._known, self._unsent = known, iter(known.events[:-1])
+        self._known = known
+        self._unsent = iter(known.events[:-1])
 
     def reset(self) -> None:
         """Put every server back into its initial state.

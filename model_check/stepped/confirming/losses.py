@@ -34,7 +34,8 @@ class RunLosses:
         self, node: NodeId, before: ObservedState, event: AdapterEvent, outcome: AdapterOutcome
     ) -> AdapterOutcome:
         """Record the next step, and return its ``outcome``, with `Acknowledged` for a restart."""
-        known, servers = self._losable[node], len(self._losable)
+        known = self._losable[node]
+        servers = len(self._losable)
         self._losable[node], outcome = _followed(known, node, before, event, outcome, servers)
         return outcome
 

@@ -208,7 +208,8 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> AdapterStep:
     Raises:
         AdapterFailed: if the reply violates the protocol.
     """
-    provided, custom = cluster.init.provided, cluster.init.custom
+    provided = cluster.init.provided
+    custom = cluster.init.custom
     try:
         return AdapterStep(
             observed_state(

@@ -60,7 +60,8 @@ def recheck(
 
 def _with_rules(setup: AdapterSetup, reader: StepReader, run: AdapterReplay) -> Rechecked:
     rules = MemoizedMonitor(run.initial, setup.checker(reader.hidden))
-    baseline_monitor, breach = BaselineMonitor(setup.baseline, reader.servers), None
+    baseline_monitor = BaselineMonitor(setup.baseline, reader.servers)
+    breach = None
     for number, moment in enumerate(run.moments, start=1):
         if (happened := local_event(moment.action)) is None or moment.outcome is None:
             continue
@@ -85,7 +86,8 @@ class _SteppingOnce(AdapterNode):
 
     def __init__(self, reader: StepReader, take: TakeStep) -> None:
         super().__init__(reader)
-        self._take, self._losses = take, RunLosses(reader.servers)
+        self._take = take
+        self._losses = RunLosses(reader.servers)
         self._outcome: AdapterOutcome | None = None
 
     def following(self, actions: Iterable[AdapterAction]) -> Iterator[AdapterAction]:

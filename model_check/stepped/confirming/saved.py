@@ -37,7 +37,8 @@ def up_to_finding(
     """
     if name not in {*PROPERTY_NAMES, *RULES_BY_ID, TOTALITY, PROGRESS} and not is_promise(name):
         return first
-    result, setup = first, replayed(first).setup
+    result = first
+    setup = replayed(first).setup
     while findings := replayed(result).findings:
         found = findings[0].violation.property
         if is_promise(name) and promise_finding(replayed(result).uncut, setup, name):

@@ -43,8 +43,10 @@ def signatures_in(
     as a result of that violation, and gets its signatures.
     """
     assert run.violation is not None
-    rules, monitor = RunMonitor(run.initial, checker), BaselineMonitor((), len(run.initial))
-    breaches, own = [], list[Signature]()
+    rules = RunMonitor(run.initial, checker)
+    monitor = BaselineMonitor((), len(run.initial))
+    breaches = []
+    own = list[Signature]()
     for number, moment in enumerate(run.moments, start=1):
         if (happened := local_event(moment.action)) is None or moment.outcome is None:
             continue

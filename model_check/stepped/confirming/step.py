@@ -234,7 +234,8 @@ def _sends(learnt: AdapterStep, waited: tuple[AdapterMessage, ...]) -> list[Adap
 
 def _to_state_machine(learnt: AdapterStep) -> tuple[Apply | Restore, ...]:
     """The entries applied, with a restored snapshot before the first that it does not cover."""
-    applied, restored = learnt.applied, learnt.restored
+    applied = learnt.applied
+    restored = learnt.restored
     if restored is None:
         return applied
     covered = [*takewhile(lambda each: each.index <= restored.index, applied)]
@@ -278,7 +279,8 @@ def _left_by_fault(before: NodeState, restart: Restart, after: NodeState) -> Per
     """Return the state that a fault has left for a restart; None if that is the durable state."""
     if (disk := disk_of(before)) is None:
         return None
-    left, custom = disk.durable, as_custom(restart)
+    left = disk.durable
+    custom = as_custom(restart)
     if custom and custom.name == REORDER_WRITES:
         left = left_by_reordering(disk, after.persistent, before.commit_index)
     left = left_by_resuming(left, after.persistent, storage_of(after))

@@ -40,7 +40,8 @@ def escalation(
     """
     if rule.serves_liveness:
         return None
-    guide, own = guide_of(found, monitored_steps(found)), frozenset({rule.id})
+    guide = guide_of(found, monitored_steps(found))
+    own = frozenset({rule.id})
     known = known_guides(own, setup.features)
     others = frozenset(each.id for each in SAFETY_RULES) - own
     with (
@@ -60,7 +61,8 @@ def escalation(
             seed=rule.id,
             before_each=deadline.check,
         )
-        search.unwanted, search.takes_any_damage = {PROGRESS, TOTALITY}, False
+        search.unwanted = {PROGRESS, TOTALITY}
+        search.takes_any_damage = False
         if (run := _typical(search, {each.violates for each in known})) is None:
             return None
         shortest = shortened(run, deadline)

@@ -96,7 +96,8 @@ class Conformance(AdapterResult):
         """The events that never happened within the bounds, so that a pass means little."""
         if self.findings or self.exploration.verdict != "holds":
             return ()
-        setup, reached = self.setup, self.exploration.reached
+        setup = self.setup
+        reached = self.exploration.reached
         tested = exploration_adequacy(
             setup.space,
             reached,
@@ -241,7 +242,8 @@ class _ConformanceCheck:
         Raises:
             KeyboardInterrupt: on an interrupt, or when the deadline passes.
         """
-        deadline, space = self._deadline, self._space
+        deadline = self._deadline
+        space = self._space
         system = adapter_system(self._node, space, self._judged)
         found = self._found = self._explore(system)
         if found.violation is not None:
@@ -353,7 +355,8 @@ class _ConformanceCheck:
         return Finding(run, first_rule_violation(run, self._checker) if rules else None)
 
     def _conformance(self) -> Conformance:
-        findings, unconfirmed = self._findings(confirmed=True), self._findings(confirmed=False)
+        findings = self._findings(confirmed=True)
+        unconfirmed = self._findings(confirmed=False)
         return Conformance(
             setup=self._setup,
             engine=self._means.engine_of(self._found),
@@ -380,7 +383,8 @@ def _random_runs(system: AdapterSystem, count: int) -> Iterator[AdapterReplay]:
     together as each did alone when its steps were learnt."""
     chance = random.Random(count)  # noqa: S311 - no secret
     for _ in range(count):
-        state, actions = system.initial(), []
+        state = system.initial()
+        actions = []
         for _ in range(STEPS):
             successors = list(system.successors(state))
             if not successors:

@@ -86,7 +86,8 @@ class Learner:
 
     def spread_over(self, remote: Executor, workers: int) -> None:
         """From now on, ask the processes of ``remote``, each of which starts the adapter."""
-        self._remote, self._workers = remote, workers
+        self._remote = remote
+        self._workers = workers
 
     def can_give(self, key: LocalEvent) -> bool:
         """Whether `step` can answer: the step is in the table, or ``max_steps`` allows learning
@@ -242,7 +243,8 @@ class _RepeatingCluster:
 
     def _start_again(self) -> None:
         self.process.close()
-        self.process, self._states = self._adapter.start(), {}
+        self.process = self._adapter.start()
+        self._states = {}
 
     def _perform(self, table: Table, past: _PastOf, key: LocalEvent) -> EventReply:
         """Put a server into a state, cause an event, and return the reply to it.

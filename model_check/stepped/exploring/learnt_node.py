@@ -125,14 +125,17 @@ class LearntNode(AdapterNode):
     def _compactions(self, state: ObservedState) -> Iterator[Compact]:
         """The compactions to try. A server must refuse uncommitted entries, so those are left
         out."""
-        log, most = state.log, self._bounds.max_compactions
+        log = state.log
+        most = self._bounds.max_compactions
         tries_all = most is None or "commit_index" not in self._provided
         last = log.last_index if tries_all else min(state.commit_index, log.last_index)
         if most != 0:
             yield from map(Compact, range(log.snapshot_index + 1, last + 1))
 
     def _read_events(self, state: ObservedState) -> Iterator[ReadRequest | LeaseExpired]:
-        bounds, reads, leads = self._bounds, state.reads, isinstance(state.role, Leader)
+        bounds = self._bounds
+        reads = state.reads
+        leads = isinstance(state.role, Leader)
         has_room = len(reads.pending) < bounds.max_rounds and bounds.max_reads != 0
         if has_room and (leads or bounds.redirects or bounds.follower_reads):
             yield ReadRequest(reads.free_id())

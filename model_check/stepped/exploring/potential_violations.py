@@ -127,7 +127,8 @@ def check_rules(
     Raises:
         OutOfTime: if the deadline passes first.
     """
-    result, deadline = result or RuleCheck(), deadline or Deadline()
+    result = result or RuleCheck()
+    deadline = deadline or Deadline()
     first = node.initial(1)
     binding = checker.rules + TIMER_RULES * (first.reports_timer or first.has_equal_timeouts)
     wanted = [rule for rule in binding if rule.id not in checker.ignored]
@@ -154,7 +155,8 @@ def check_rules(
             _check(own, rules, StepChecker(node.count, checker), result, deadline)
     result.violations.sort(key=lambda violation: binding.index(violation.rule))
     if result.violations and not node.merged and (merged := _merged_arrivals(table, deadline)):
-        node.merged, result.violations = merged, []
+        node.merged = merged
+        result.violations = []
         return check_rules(node, table, checker, result, deadline)
     return result
 
@@ -201,7 +203,8 @@ def _monitored_steps(
 def _varying_evidence(steps: Iterable[_LearntStep]) -> set[str]:
     """The variables of the evidence that have several values in one state of a server."""
     first: dict[tuple[NodeId, NodeState], Evidence] = {}
-    names, varying = [variable.name for variable in fields(Evidence)], set[str]()
+    names = [variable.name for variable in fields(Evidence)]
+    varying = set[str]()
     for node, state in {(step.node, cast(MonitoredState, step.after)) for step in steps}:
         other = first.setdefault((node, state.server), state.evidence)
         varying.update(

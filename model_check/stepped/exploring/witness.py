@@ -68,7 +68,8 @@ def find_witness(
         adapter_system(node, space, [_StepNotTaken(potential)]),
         adapter_system(monitored, space, [RuleProperty(rule, StepChecker(node.count, checker))]),
     ):
-        found, run = explore(system), None
+        found = explore(system)
+        run = None
         if found.violation is not None:
             actions = [moment.action for moment in replayed(system, found, deadline).moments]
             run = replay(adapter_system(node, space, ()), actions)

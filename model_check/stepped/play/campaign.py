@@ -133,7 +133,8 @@ def run_campaign(
     Raises:
         AdapterFailed: if the adapter is at fault.
     """
-    started, deadline = time.monotonic(), deadline or Deadline()
+    started = time.monotonic()
+    deadline = deadline or Deadline()
     progress = CampaignProgress()
     violating: Finding | None = None
     with deadline.phase("starting the adapter"):
@@ -221,7 +222,8 @@ def _in_order(
             actors = stack.enter_context(
                 actor_pool(selection.address, selection.workers, partial(_set_up, setup), deadline)
             )
-            pool, count = actors, actors.count
+            pool = actors
+            count = actors.count
         else:
             pool = stack.enter_context(workers(count, partial(_set_up, setup)))
         pending: deque[Future[_JobDone | AdapterFailed]] = deque()
@@ -266,7 +268,8 @@ def _do(job: Job) -> _JobDone | AdapterFailed:
 
 
 def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
-    coverage, played_runs = Coverage(), 0
+    coverage = Coverage()
+    played_runs = 0
     violating: Finding | None = None
     for run in job.runs:
         played = player.play(run, before_each, is_known=job.kind == "mutants")

@@ -113,7 +113,8 @@ class Player:
         setup = AdapterSetup(
             adapter=adapter, space=space, profile=profile, baseline=baseline, base=base
         )
-        self._asks_for_leader, self._kind = asks_for_leader, kind
+        self._asks_for_leader = asks_for_leader
+        self._kind = kind
         self._servers: AdapterServers | None = kind(setup)
         self.reader = self._servers.reader
         self.setup = setup.declaring(self.reader.init.features)
@@ -167,7 +168,8 @@ class Player:
         """Reset the servers, and let ``script`` take moves up to a violation. With
         ``passes_rules``, the run continues past broken rules, up to a violated property."""
         before_each()
-        run, violated = Run(self.servers).resume(), []
+        run = Run(self.servers).resume()
+        violated = []
         if not self.setup.space.rules:
             run.checker = PropertyChecker(run.servers.checks, run.servers.initial)
         run.violated = self.initial_violation.property if self.initial_violation else None
@@ -179,7 +181,8 @@ class Player:
             return passes_rules and run.violated in RULES_BY_ID
 
         driver = self.perform(script, run, before_each, goes_on)
-        coverage, moments = driver.coverage, tuple(driver.moments)
+        coverage = driver.coverage
+        moments = tuple(driver.moments)
         coverage.accepted |= run.checker.baseline_monitor.seen
         if not violated:
             replay = Replay(self.reader.initial, moments, self.initial_violation, None)
@@ -297,7 +300,8 @@ def _reached_by(milestones: Iterable[RaftMilestone], step: MonitoredStep) -> lis
 
 
 def _slowly(script: Script, driver: RecordingDriver) -> None:
-    driver.writes_wait, driver.applies_wait = may_wait, True
+    driver.writes_wait = may_wait
+    driver.applies_wait = True
     script(driver)
 
 

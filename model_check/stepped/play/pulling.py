@@ -36,7 +36,9 @@ def has_pulled(driver: RecordingDriver) -> bool:
 def fetch_until_sent(driver: RecordingDriver, wanted: LeaderRequest, term: Term) -> None:
     """Let two servers exchange messages until the leader of ``term`` has sent a message with as
     much of its log as the core's message ``wanted``. That message stays in flight."""
-    run, leader, follower = driver.run, wanted.source, wanted.destination
+    run = driver.run
+    leader = wanted.source
+    follower = wanted.destination
 
     def is_over() -> bool:
         if not driver.leads(leader) or driver.state(leader).current_term != term:

@@ -57,7 +57,8 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
     ) -> None:
         super().__init__(run, self.take, slow=run.nodes)
         self.servers = cast(AdapterServers, run.servers)
-        self._before_each, self._goes_on = before_each, goes_on
+        self._before_each = before_each
+        self._goes_on = goes_on
         self.writes_wait: Callable[[ObservedState], bool] = lambda _: False
         self.applies_wait = False
         """Unless they wait, the disk and the apply thread of a server catch up after each move."""
@@ -99,11 +100,9 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
         if isinstance(action, Occur):
             assert not isinstance(action.event, Arrival), "a message arrives by a delivery"
             return RunMove(action.node, action.event)
-        run, sent_message, is_loss = (
-            self.run,
-            self.sent_copy_of(action.message),
-            isinstance(action, Lose),
-        )
+        run = self.run
+        sent_message = self.sent_copy_of(action.message)
+        is_loss = isinstance(action, Lose)
         can_lose = run.network == "fifo" and run.servers.setup.loss
         if sent_message is None or run.links.ahead_of(sent_message) or (is_loss and not can_lose):
             return None
@@ -140,7 +139,9 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
     def take_alone(self, move: AdapterMove) -> None:
         """Take a move that is possible."""
         self._before_each()
-        run, before, action = self.run, self.state(move.node), cast(AdapterAction, move.action)
+        run = self.run
+        before = self.state(move.node)
+        action = cast(AdapterAction, move.action)
         if run.violated is not None:  # by the initial states
             raise RunEnded
         step = run.take(move)

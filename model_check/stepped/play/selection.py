@@ -95,10 +95,8 @@ class Job:
 
 def named_runs(selection: RunSelection, servers: int) -> Iterator[tuple[str, SelectedRun]]:
     """All runs of a selection, with unique names."""
-    mutants, numbers = (
-        iter(_exposing(selection, servers)),
-        {kind: count() for kind in selection.kinds},
-    )
+    mutants = iter(_exposing(selection, servers))
+    numbers = {kind: count() for kind in selection.kinds}
     for job in jobs(selection, servers):
         for run in job.runs:
             name = next(mutants) if job.kind == "mutants" else next(numbers[job.kind])

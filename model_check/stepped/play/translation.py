@@ -150,7 +150,8 @@ class Translation:
 
     def _occurrences(self, node: NodeId, event: EnvironmentEvent) -> None:
         """Cause ``event`` with the implementation's indexes, and deliver what must follow it."""
-        start, before = self._driver.now, self._driver.state(node)
+        start = self._driver.now
+        before = self._driver.state(node)
         if isinstance(event, Compact):
             event = Compact(event.index + self._first_index)
         self._driver.occur(node, event)
@@ -175,8 +176,11 @@ class Translation:
     def _snapshot(self, wanted: InstallSnapshot) -> None:
         """Deliver messages between two servers, until the follower has the snapshot. The last reply
         stays in flight: the run of the core decides whether it arrives."""
-        driver, leader, follower = self._driver, wanted.source, wanted.destination
-        found, log = self._most_similar(wanted), driver.state(leader).log
+        driver = self._driver
+        leader = wanted.source
+        follower = wanted.destination
+        found = self._most_similar(wanted)
+        log = driver.state(leader).log
         snapshot = understood(found[0]) if found else None
         # All chunks of that snapshot; if there is none, the messages that may be one.
         requests = [
@@ -189,7 +193,8 @@ class Translation:
         for _ in range(MOST_TURNS):
             start = driver.now
             self._on_link(requests, leader, follower)
-            term, receiver = driver.state(leader).current_term, driver.state(follower)
+            term = driver.state(leader).current_term
+            receiver = driver.state(follower)
             leads = driver.leads(leader) and term == wanted.term + self._first_term
             if not leads or receiver.current_term > term or holds_base(receiver.log, log):
                 return
@@ -265,7 +270,9 @@ class Translation:
             self._driver.occur(wanted.source, RequestTimeout())
 
     def _delivery(self, message: AdapterMessage) -> None:
-        driver, request, node = self._driver, understood(message), message.destination
+        driver = self._driver
+        request = understood(message)
+        node = message.destination
         is_ballot = isinstance(request, RequestVote | PreVote) and (
             driver.state(node).current_term < request.term
         )
@@ -352,7 +359,8 @@ class Translation:
         take_moves(driver.run, iter(oldest_delivery, None), limit=limit, until=is_done, take=take)
 
     def _most_similar(self, wanted: Message) -> tuple[AdapterMessage, Similarity] | None:
-        run, link = self._driver.run, (wanted.source, wanted.destination)
+        run = self._driver.run
+        link = (wanted.source, wanted.destination)
         in_flight = [sent.message for sent in (*run.delivered, *run.pending) if sent.link == link]
         if run.network != "fifo":  # a tie must not depend on what was delivered before
             in_flight.sort(key=attrgetter("fields", "payload"))

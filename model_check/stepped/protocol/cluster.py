@@ -216,7 +216,8 @@ class Cluster(AdapterProcess):
             AdapterFailed: if it fails, or violates the protocol.
         """
         adapter = replace(self._adapter, settings=settings)
-        nodes, voters = list(range(1, adapter.servers + 1)), sorted(adapter.initial_voters)
+        nodes = list(range(1, adapter.servers + 1))
+        voters = sorted(adapter.initial_voters)
         init = InitRequest(
             msg_id=next(self._msg_ids),
             protocol_version=PROTOCOL_VERSION,
@@ -403,7 +404,8 @@ class Cluster(AdapterProcess):
             if isinstance(reply, EventReply):
                 wanted.append(reply)
             elif isinstance(reply, ErrorReply):
-                position, node = positions[number], requests[number].node
+                position = positions[number]
+                node = requests[number].node
                 if self.age and position == RESET:
                     fault = self.failed(f"at a reset to {self.age}: {reply.text}", reply)
                     is_refusal = reply.code == ErrorReply.NOT_SUPPORTED
@@ -419,7 +421,8 @@ class Cluster(AdapterProcess):
     def _require_shape(self, node: NodeId, reply: ImpossibleReply) -> None:
         """Raise `AdapterFailed` if a reply with an impossible number is also malformed. The server
         is blamed for the number only if the rest of the reply is valid."""
-        mended, provided = reply.mended, self.init.provided
+        mended = reply.mended
+        provided = self.init.provided
         try:
             observed_state(mended.state, mended.fingerprint, provided, custom=self.init.custom)
             for message in mended.messages:
@@ -447,7 +450,8 @@ class Cluster(AdapterProcess):
 
     def _request_for(self, node: NodeId, event: AdapterEvent) -> NodeRequest:
         if isinstance(event, Arrival):
-            source, payload = event.message.source, event.message.payload
+            source = event.message.source
+            payload = event.message.payload
             return DeliverRequest(
                 msg_id=next(self._msg_ids), node=node, source=source, payload=payload
             )

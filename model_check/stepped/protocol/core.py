@@ -165,7 +165,8 @@ class _Servers:
         return self._take(node, request)
 
     def _take(self, node: int, request: _Part) -> _Part:
-        place, event = self._places[node], _event(request)
+        place = self._places[node]
+        event = _event(request)
         # The core is a function, and a checker repeats histories to return to a state.
         key = node, place.shown["fingerprint"], request.get("payload", event)
         if (known := self._steps.get(key)) is None:

@@ -204,7 +204,8 @@ def observed_event(event: AdapterEvent, state: NodeState | None = None) -> Obser
         return custom.for_rules if (custom := as_custom(event)) else event
     message = understood(event.message) or relayed_read(event.message)
     if message is None:
-        source, kind = event.message.source, event.message.kind
+        source = event.message.source
+        kind = event.message.kind
         if kind == TERMLESS_HEARTBEAT:
             return TermlessHeartbeat(source, kind)
         is_harmless = isinstance(state, ObservedState) and kind in state.harmless_kinds

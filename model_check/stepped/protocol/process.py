@@ -124,7 +124,8 @@ class AdapterProcess:
 
     def __init__(self, command: Sequence[str], step_timeout: float = STEP_TIMEOUT) -> None:
         require("adapters")
-        self._command, self._timeout = tuple(command), step_timeout
+        self._command = tuple(command)
+        self._timeout = step_timeout
         try:
             # A deadline may raise before any caller holds this object, so it must close itself.
             with interrupts_deferred():
@@ -166,7 +167,8 @@ class AdapterProcess:
         """
         written = [*map(encode_request, requests)]
         started = time.monotonic()
-        self._requests, self._exchanged = requests, []
+        self._requests = requests
+        self._exchanged = []
         self._write(b"".join(written))
         replies: list[AnyReply] = []
         for position, request in enumerate(requests):
@@ -219,7 +221,8 @@ class AdapterProcess:
         """Close standard input, and wait for the exit, at which coverage tools write their data."""
         assert self._process.stdin is not None
         self._process.stdin.close()
-        deadline, outputs = time.monotonic() + EXIT_TIMEOUT, select.poll()
+        deadline = time.monotonic() + EXIT_TIMEOUT
+        outputs = select.poll()
         for pipe in (open_pipes := {self._stdout, self._stderr}):
             outputs.register(pipe, select.POLLIN)
         printed = b""

@@ -307,7 +307,8 @@ class ImpossibleReply(ErrorReply, frozen=True, kw_only=True):
 def _reply_to(kind: EventKind) -> type[EventReply]:
     if kind.type is ClientRequest:
         return ProposeOk
-    name, doc = f"{published_stem(kind)}Ok", f"The reply to ``{kind.name}``."
+    name = f"{published_stem(kind)}Ok"
+    doc = f"The reply to ``{kind.name}``."
     return subtype(EventReply, name, f"{kind.name}_ok", doc)
 
 

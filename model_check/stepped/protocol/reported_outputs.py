@@ -157,10 +157,8 @@ def lost_reads(
         AdapterProtocolError: if it answers or keeps a read that was not pending. Nothing could
             check the answer to such a read.
     """
-    had, has = (
-        (NO_READS if isinstance(event, Restart) else before.reads).pending,
-        after.reads.pending,
-    )
+    had = (NO_READS if isinstance(event, Restart) else before.reads).pending
+    has = after.reads.pending
     is_new = isinstance(event, ReadRequest) and event.id not in had
     if not (answers or is_new) and had == has:
         return ()

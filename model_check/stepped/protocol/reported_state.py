@@ -109,7 +109,8 @@ def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[Ad
     key = _encoded(part), provided
     if (known := _DISKS.get(key)) is not None:
         return known
-    writes, waiting = [], []
+    writes = []
+    waiting = []
     for number, write in enumerate(part.writes):
         stored = durable_state(f"state.disk.writes[{number}].durable", write.durable, provided)
         messages = [adapter_message(each, each.source) for each in write.messages]

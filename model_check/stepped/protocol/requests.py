@@ -134,7 +134,9 @@ def like_part(event: CustomEvent) -> StandardEventPart | UnsetType:
 def event_request(event: EnvironmentEvent, msg_id: int, node: int) -> NodeRequest:
     """The request that causes ``event``."""
     if custom := as_custom(event):
-        name, argument, like = custom.name, custom.argument or 0, like_part(custom)
+        name = custom.name
+        argument = custom.argument or 0
+        like = like_part(custom)
         return CustomRequest(msg_id=msg_id, node=node, name=name, argument=argument, like=like)
     return EVENT_REQUESTS.part(event, msg_id=msg_id, node=node)
 
@@ -276,7 +278,8 @@ def _impossible(line: bytes, request: AnyRequest, reply_type: type) -> Impossibl
     found = impossible_number(line, reply_type)
     if found is None:
         return None
-    text, mended = found[0], _strictly(found[1], request)
+    text = found[0]
+    mended = _strictly(found[1], request)
     assert isinstance(mended, EventReply), "an error has none of the fields with such numbers"
     return ImpossibleReply(in_reply_to=request.msg_id, code=13, text=text, mended=mended)
 
@@ -291,7 +294,8 @@ def _strictly(line: bytes, request: AnyRequest) -> AnyReply:
             f"expected the reply to request {request.msg_id}, got a reply to request "
             f"{reply.in_reply_to}"
         )
-    asked, answered = request.__struct_config__.tag, reply.__struct_config__.tag
+    asked = request.__struct_config__.tag
+    answered = reply.__struct_config__.tag
     if answered not in (f"{asked}_ok", "error"):
         raise AdapterProtocolError(f"{answered} is not a reply to {asked}")
     return reply

@@ -86,7 +86,8 @@ def _fixed_for_process(adapter: Adapter) -> object:
 class _ReusableCluster(Cluster):
     """A process that becomes idle when it is closed, if it has answered every request."""
 
-    _is_sound, _is_released = True, False
+    _is_sound = True
+    _is_released = False
 
     def __init__(self, adapter: Adapter) -> None:
         self.fixed = _fixed_for_process(adapter)
@@ -123,7 +124,8 @@ class _ReusableCluster(Cluster):
             super().close()
             return
         # The next search gets a copy, so that closing this object again does not affect it.
-        idle, self._is_released = copy(self), True
+        idle = copy(self)
+        self._is_released = True
         with _lock:
             _idle.append(idle)
         end_idle_processes(kept=MOST_IDLE)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-SLOW_STEP, SLOW_START = 0.005, 3.0
+SLOW_STEP = 0.005
+SLOW_START = 3.0
 """The seconds above which the mean time of a step, or of a process's start, is worth a remark."""
 FEWEST_STEPS = 20
 """The number of steps below which their mean time says little."""

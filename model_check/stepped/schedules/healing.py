@@ -51,7 +51,8 @@ def replay_healed_schedule(setup: AdapterSetup, schedule: Schedule) -> ReplayRes
     without_rules = replace(setup, space=replace(setup.space, rules=False))
     if schedule.heal is None or replay_schedule(without_rules, schedule).verdict is not None:
         return replay_schedule(setup, schedule)
-    phase, fault = schedule.heal, schedule.heal.despite or None
+    phase = schedule.heal
+    fault = schedule.heal.despite or None
     healed = adapter_healing(setup, schedule.actions, phase.without, phase.workload, fault)
     actions = cast("tuple[AdapterAction, ...]", tuple(move.action for move in healed.run.moves))
     if healed.stall and healed.stall.is_limit:

@@ -92,14 +92,13 @@ class PlayedSchedule:
     def with_replay(self, replay: ReplayResult, schedule: TextSchedule) -> PlayedSchedule:
         """Return this result with the findings of ``replay``, the same run without accepted
         violations."""
-        verdict, reason = self.verdict_on_lines, self.reason
+        verdict = self.verdict_on_lines
+        reason = self.reason
         if replay.findings:
             verdict = "failed-step" if replay.findings[0].is_failure else "violates"
         elif verdict == "played" and self.line and self.line != schedule.lines[-1][0]:
-            verdict, reason = (
-                "inconclusive",
-                f"an accepted finding ends the run at line {self.line}",
-            )
+            verdict = "inconclusive"
+            reason = f"an accepted finding ends the run at line {self.line}"
         return replace(self, replay=replay, verdict=verdict, reason=reason)
 
 
@@ -108,7 +107,8 @@ class _EndOfRun(Exception):
 
     def __init__(self, verdict: ScheduleVerdict, reason: str) -> None:
         super().__init__(verdict, reason)
-        self.verdict, self.reason = verdict, reason
+        self.verdict = verdict
+        self.reason = reason
 
 
 class _Diverged(_EndOfRun):
@@ -143,10 +143,8 @@ def play_on(player: Player, setup: AdapterSetup, schedule: TextSchedule) -> Play
     setup = setup.declaring(player.reader.init.features)
     interpreter = _Interpreter(schedule, player.reader, setup)
     played = player.drive(interpreter.play_all, passes_rules=True)
-    run, verdict = (
-        replace(played.run, violation=played.run.violation or interpreter.stall),
-        interpreter.verdict,
-    )
+    run = replace(played.run, violation=played.run.violation or interpreter.stall)
+    verdict = interpreter.verdict
     replay = ReplayResult.of(setup, player.reader, run, played.breach, played.coverage.undecided)
     limits = tuple(limit_in(setup, run, stall) for stall in interpreter.limits)
     replay = replace(replay, availability_limits=limits)
@@ -170,16 +168,20 @@ class _Interpreter:
     _driver: RecordingDriver
 
     def __init__(self, schedule: TextSchedule, reader: StepReader, setup: AdapterSetup) -> None:
-        self._setup, self._lines, self._manual = setup, schedule.lines, schedule.manual
+        self._setup = setup
+        self._lines = schedule.lines
+        self._manual = schedule.manual
         self._features = reader.init.features
         self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
-        self._box, self._recorded = Mailbox(schedule.network), 0
+        self._box = Mailbox(schedule.network)
+        self._recorded = 0
         """The mailbox, and the number of moves that it has seen. `_mailbox` brings it up to date.
         """
         self.verdict: ScheduleVerdict = "played"
         self.line: int | None = None
         self.has_diverged = False
-        self.reason, self.skipped = "", list[int]()
+        self.reason = ""
+        self.skipped = list[int]()
         self.stall: Stall | None = None
         self.limits: list[Stall] = []
         """The stalls that are only limits of availability. Unlike `stall`, they do not end the run.
@@ -195,7 +197,8 @@ class _Interpreter:
 
     def play_all(self, driver: RecordingDriver) -> None:
         """Play the lines in order, until one ends the run."""
-        self._driver, driver.applies_wait = driver, APPLIES in self._manual
+        self._driver = driver
+        driver.applies_wait = APPLIES in self._manual
         driver.due_events_wait = True
         driver.writes_wait = lambda _: WRITES in self._manual
         for number, text, step, times in self._lines:
@@ -207,7 +210,8 @@ class _Interpreter:
                 for _ in range(times):
                     self._play(step)
             except _EndOfRun as end:
-                self.verdict, self.has_diverged = end.verdict, isinstance(end, _Diverged)
+                self.verdict = end.verdict
+                self.has_diverged = isinstance(end, _Diverged)
                 self.reason = f"line {number}, {text}: {end.reason}"
                 return
         self.line = None
@@ -254,7 +258,9 @@ class _Interpreter:
 
     def _cause(self, step: EventStep) -> None:
         """Cause the event of a line. An election timeout also gets the pre-votes that it needs."""
-        driver, node, start = self._driver, step.node, self._driver.now
+        driver = self._driver
+        node = step.node
+        start = self._driver.now
         if name := driver.unsupported(step.event):
             raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
         if isinstance(step.event, WriteCompleted) and not driver.state(node).outstanding_writes:
@@ -378,7 +384,8 @@ class _Interpreter:
             while (message := next(filter(is_wanted, self._mailbox.pending), None)) is not None:
                 yield delivery_of(self._in_network(message))
 
-        run, take = self._driver.run, self._take_in_link_order
+        run = self._driver.run
+        take = self._take_in_link_order
         return take_moves(run, deliveries(), limit=limit, until=until, take=take)
 
     def _in_network(self, message: AdapterMessage) -> SentMessage[AdapterMessage]:
@@ -390,7 +397,8 @@ class _Interpreter:
     def _take_in_link_order(self, move: AdapterMove) -> None:
         """Deliver or lose a message. The messages ahead of it on a FIFO link are lost first, or
         delivered if the network loses none."""
-        driver, (receiver, _, sent, is_lost) = self._driver, move
+        driver = self._driver
+        (receiver, _, sent, is_lost) = move
         assert sent is not None
         message = sent.message
         while head := driver.run.links.ahead_of(sent):

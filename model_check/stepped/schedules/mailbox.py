@@ -17,7 +17,8 @@ class Mailbox:
     """The messages of a run. Interpreter and writer share it, so a line means the same to both."""
 
     def __init__(self, network: NetworkPart) -> None:
-        self.is_fifo, self._capacity = network.name == "fifo", network.max_in_flight
+        self.is_fifo = network.name == "fifo"
+        self._capacity = network.max_in_flight
         # Each sending has a number, so that none of thousands is found by a scan.
         self._next_number = count().__next__
         self._pending: dict[int, AdapterMessage] = {}
@@ -59,7 +60,8 @@ class Mailbox:
 
     def selected(self, step: MessageStep) -> list[AdapterMessage]:
         """The messages that ``step`` describes."""
-        link, position = self._links[step.source, step.destination], step.position
+        link = self._links[step.source, step.destination]
+        position = step.position
         among = self._delivered.keys() if step.verb == "redeliver" else link.values()
         if position == -1:
             return [*islice(filter(step.matches, reversed(among)), 1)]

@@ -213,7 +213,8 @@ def _age(words: list[str]) -> ClusterAge:
 
 
 def _event_step(words: list[str], servers: int) -> EventStep:
-    server, kind = partial(_server, servers), EVENT_WORDS[words[0]]
+    server = partial(_server, servers)
+    kind = EVENT_WORDS[words[0]]
     is_server = kind.argument_kind is Kind.SERVER
     match words:
         case ["change", node, *rest]:
@@ -234,10 +235,13 @@ def _event_step(words: list[str], servers: int) -> EventStep:
 def _custom_step(words: list[str], servers: int) -> EventStep:
     """The step of a line such as ``custom 1 ProposeBatch 2 as request v3``."""
     end = words.index("as", 3) if "as" in words[3:] else len(words)
-    own, standard = words[1:end], words[end + 1 :]
+    own = words[1:end]
+    standard = words[end + 1 :]
     if len(own) not in (2, 3) or end == len(words) - 1:
         raise _wrong_form(words)
-    node, name, argument = _server(servers, own[0]), _text(own[1]), None
+    node = _server(servers, own[0])
+    name = _text(own[1])
+    argument = None
     require_name("event", name)
     for word in own[2:]:
         is_server = _SERVER.fullmatch(word)
@@ -257,7 +261,8 @@ def _custom_step(words: list[str], servers: int) -> EventStep:
 
 def _lasting_fault(words: list[str], servers: int) -> LastingFault:
     """The fault in the ``words`` after ``heal despite``."""
-    server, is_required = partial(_server, servers), words[-1:] == ["required"]
+    server = partial(_server, servers)
+    is_required = words[-1:] == ["required"]
     words = words[:-1] if is_required else words
     if len(words) == 2 and words[0] in _SERVER_FAULTS:
         faulty = _SERVER_FAULTS[words[0]], server(words[1])

@@ -88,7 +88,8 @@ def members_words(members: Members) -> str:
 
 def _text(space: Setup, settings: Iterable[str], run: RaftReplay | AdapterReplay) -> str:
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
-    mailbox, steps = Mailbox(network), []
+    mailbox = Mailbox(network)
+    steps = []
     manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
     states = (moment.outcome.state for moment in run.moments if moment.outcome is not None)
     if any(isinstance(state, ObservedState) and state.backlog for state in states):
@@ -201,7 +202,8 @@ def _describing(
     action: Deliver[AdapterMessage] | Lose[AdapterMessage], mailbox: Mailbox, *, is_in_burst: bool
 ) -> MessageStep:
     """A step that selects the message of ``action``."""
-    message, fields = action.message, fields_of(action.message)
+    message = action.message
+    fields = fields_of(action.message)
     effect: list[str] = [name for name in ("term", "vote_granted", "success") if name in fields]
     effect += ["name"] if own_name(message) else []
     tests = (FieldTest(name, "=", fields[name]) for name in effect)

@@ -63,7 +63,8 @@ CHECKS: dict[AdapterCheck, str] = {
 NO_MESSAGE = "no server sent a message: election_timeout must start an election"
 
 CUT_SHORT = "only some runs were repeated, since the adapter is too slow for this --budget"
-RECORDING_SHARE, LEAST_RECORDING_SECONDS = 0.03, 1.5
+RECORDING_SHARE = 0.03
+LEAST_RECORDING_SECONDS = 1.5
 """The share of the budget, and the least seconds, after which no more runs are recorded, and only
 the first is repeated. The plan has over 50 times the steps, so it could only fail, not pass."""
 RANDOM_RUNS = 3
@@ -160,7 +161,8 @@ def self_test(
         OutOfTime: at the deadline.
     """
     deadline = deadline or Deadline()
-    result, check_time = SelfTest(adapter=adapter), deadline.check
+    result = SelfTest(adapter=adapter)
+    check_time = deadline.check
     start = start or type(adapter).start
     try:
         with closing(start(adapter)) as cluster:
@@ -172,7 +174,8 @@ def self_test(
             is_cut = is_slow()
             if cluster.init.events and not (failed or is_cut):
                 steps, failure_text = _record_custom_events(cluster, reader.initial, check_time)
-                runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
+                runs = [*runs, steps]
+                result = replace(result, custom_failure=failure_text)
             if SLOW_START in cluster.init.provided and not (adapter.reuses_processes or is_cut):
                 cluster.discard()  # a shared process would not show a fault at its exit
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
@@ -182,7 +185,8 @@ def self_test(
         else:
             result = replace(result, shortfalls=(*_shortfalls(result), *refused))
         if is_cut:
-            runs, result = runs[:1], replace(result, shortfalls=(*result.shortfalls, CUT_SHORT))
+            runs = runs[:1]
+            result = replace(result, shortfalls=(*result.shortfalls, CUT_SHORT))
         with closing(start(adapter)) as cluster:
             repeater = StepRepeater(adapter, cluster, reader.initial, check_time)
             for name in repeater.checks(runs):
@@ -228,7 +232,8 @@ def with_five_servers(result: SelfTest) -> SelfTest:
 def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
     """Try the defaults and each preset, and return a message for each that the adapter refuses. A
     search would skip them silently. Afterwards, the servers are new, with their first settings."""
-    declared, refused = cluster.init.settings, []
+    declared = cluster.init.settings
+    refused = []
     if not declared:
         return []
     # A setting that the user has pinned may rule a preset out.

@@ -82,7 +82,8 @@ _REMEDIES = {
 def with_effects(result: SelfTest) -> SelfTest:
     """Return ``result``, made inconclusive if a declared event or feature has no effect. A result
     that has not passed is returned unchanged."""
-    adapter, init = result.adapter, result.init
+    adapter = result.adapter
+    init = result.init
     if result.verdict != "passed" or init is None or len(adapter.initial_voters) < LEAST_VOTERS:
         return result
     idle = (_EVENTS.keys() & init.provided) - _MAY_DO_NOTHING
@@ -135,7 +136,8 @@ def _without_effect(names: set[str], steps: Sequence[RecordedStep], servers: int
 
 
 def _in_core_terms(step: RecordedStep, servers: int) -> RaftStep:
-    event, after = step.history[-1], step.result.state
+    event = step.history[-1]
+    after = step.result.state
     outputs = outcome_of(step.before, event, step.result, servers).outputs
     return cast("RaftStep", monitored_step(step.node, step.before, event, after, outputs))
 
@@ -156,7 +158,8 @@ def _idle_in_further_runs(adapter: Adapter, init: InitOk, idle: set[str]) -> set
 def _settings_to_try(adapter: Adapter, init: InitOk) -> Iterator[ChosenSettings]:
     """Yield the present settings, the presets, each value alone, and some random combinations."""
     yield adapter.settings
-    free, chance = free_settings(init.settings, dict(adapter.options)), Random(1)  # noqa: S311
+    free = free_settings(init.settings, dict(adapter.options))
+    chance = Random(1)  # noqa: S311
     if not free:
         return
     yield from (((BASE, name),) for name in (DEFAULTS, *preset_names(free)))

@@ -21,7 +21,8 @@ from model_check.stepped.protocol.step_failure import StepFailed
 from raft_ref import ElectionTimeout, NodeId
 from raft_ref.features import MEMBERSHIP
 
-_MANY, _FEW = 7, 2
+_MANY = 7
+_FEW = 2
 """The cluster sizes to try. `_FEW` is for a Raft that cannot start servers beyond its list."""
 
 

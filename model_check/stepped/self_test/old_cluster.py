@@ -16,7 +16,8 @@ from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.self_test.recording import RecordedStep
 from raft_ref import Restart
 
-TERM, INDEX = 85, 70
+TERM = 85
+INDEX = 70
 """Too low to overflow anything, so that such a bug of the Raft is not blamed on the adapter."""
 
 

@@ -104,7 +104,8 @@ class RunRecorder:
     def changing(self) -> Iterator[RecordedStep]:
         """The last server leaves, becomes a learner, and gets a vote; then all servers restart.
         If ids must be unique, it leaves last."""
-        everyone, last = frozenset(self._states), frozenset({len(self._states)})
+        everyone = frozenset(self._states)
+        last = frozenset({len(self._states)})
         others = everyone - last
         yield from self._at_first_server("election_timeout", "propose", "heartbeat_timeout")
         goals = [Members(others), Members(others, learners=last), Members(everyone)]

@@ -48,7 +48,9 @@ class StepRepeater:
         initial: tuple[ObservedState, ...],
         check_time: Callable[[], None],
     ) -> None:
-        self._adapter, self._cluster, self._check_time = adapter, cluster, check_time
+        self._adapter = adapter
+        self._cluster = cluster
+        self._check_time = check_time
         self._events: list[tuple[NodeId, AdapterEvent]] = []
         """The events of the last run that was repeated, as far as it has come."""
         self._initial = dict(enumerate(map(AdapterStep, initial), start=1))

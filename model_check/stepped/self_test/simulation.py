@@ -37,8 +37,11 @@ class _TimedSimulation(SimulationSearch):
     def low_speed(self) -> float | None:
         """Return the best measured speed in steps a second, if it is far below the declared speed.
         Return None otherwise, or if a server hangs or exits, since that distorts the time."""
-        servers, coverage, best = self._servers, self.coverage, 0.0
-        cluster, end = servers.process.cluster, perf_counter() + WARM_UP_SECONDS
+        servers = self._servers
+        coverage = self.coverage
+        best = 0.0
+        cluster = servers.process.cluster
+        end = perf_counter() + WARM_UP_SECONDS
         while (start := perf_counter()) < end:
             before = coverage.simulated_steps
             # About 0.1 s of steps, which outweigh the cost of the request itself.

@@ -68,7 +68,9 @@ def visibility_after(tested: SelfTest) -> Visibility | None:
     if tested.init is None or tested.failure:
         return None
     declared = visibility(tested.init.provided, tested.init.features)
-    sent, costs, invisible = core_kinds(tested.kinds), {**declared.costs}, []
+    sent = core_kinds(tested.kinds)
+    costs = {**declared.costs}
+    invisible = []
     for bug in harmful_mutants(tested.init.features):
         lacks = [f"the message {kind}" for kind in _unsent_kinds(bug, sent)]
         if tested.lacks_five and MUTANTS[bug].bounds.servers > tested.adapter.servers:
@@ -82,7 +84,8 @@ def visibility_after(tested: SelfTest) -> Visibility | None:
 
 def _unsent_kinds(bug: str, sent: frozenset[str]) -> list[str]:
     """The kinds that were not ``sent``, but that the run of ``bug`` delivers or its rule reads."""
-    run, rule = recorded_runs().get(bug, ()), MUTANTS[bug].breaks
+    run = recorded_runs().get(bug, ())
+    rule = MUTANTS[bug].breaks
     needed = {kind_name(type(action.message)) for action in run if isinstance(action, Deliver)}
     if rule and sent.isdisjoint(read := kinds_read_by(rule)):
         needed.update(read[:1])

@@ -109,7 +109,8 @@ class AdapterServers(Servers[AdapterMessage]):
     """
 
     def __init__(self, setup: AdapterSetup, *, shortcuts: bool = False) -> None:
-        self.given, self._adapter = setup, setup.adapter
+        self.given = setup
+        self._adapter = setup.adapter
         self.process = SharedProcess(self._adapter)
         self._memoized: list[MemoizedServers] = []
         """The last result of `memoized`, if any. Servers of all ages share this list."""
@@ -132,7 +133,8 @@ class AdapterServers(Servers[AdapterMessage]):
             checker = self._checkers[key] = setup.checker(reader.hidden)
         # The settings that the user has not fixed, and that a run may therefore draw.
         self._free = free_settings(reader.init.settings, dict(self._adapter.options))
-        self.setup, self.settings = setup.space, tuple(setting.in_force for setting in self._free)
+        self.setup = setup.space
+        self.settings = tuple(setting.in_force for setting in self._free)
         noted = (RESET_BY_REFUSED_CANDIDATE,) if reader.initial[0].reports_timer else ()
         self.checks = Checks(
             checker=checker,
@@ -162,7 +164,9 @@ class AdapterServers(Servers[AdapterMessage]):
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         """Set the attributes that depend on the initial states, which ``reader`` has just read."""
-        self.reader, self.initial, self._age = reader, reader.initial, self._cluster.age
+        self.reader = reader
+        self.initial = reader.initial
+        self._age = self._cluster.age
         fingerprints = [state.fingerprint for state in reader.initial]
         self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
 
@@ -227,7 +231,8 @@ class AdapterServers(Servers[AdapterMessage]):
         if (reader := self.process.begin_at(age, chosen)) is None:
             return None
         other = copy(self)
-        other.given, other.setup = self.given.aged(age), replace(self.setup, age=age)
+        other.given = self.given.aged(age)
+        other.setup = replace(self.setup, age=age)
         if chosen != self._chosen:
             if len(self._adapter.initial_voters) == 1 and not allows_sole_voter(reader.initial[0]):
                 return None
@@ -455,9 +460,11 @@ class MemoizedServers(AdapterServers):
     def _step(
         self, node: NodeId, state: ObservedState, event: AdapterEvent
     ) -> Stepped[AdapterMessage]:
-        key, before = (node, state.fingerprint, event), state.fingerprint
+        key = (node, state.fingerprint, event)
+        before = state.fingerprint
         if (stepped := self._known.get(key)) is not None:
-            after, ahead = _fingerprint_after(stepped), self._ahead.get(node)
+            after = _fingerprint_after(stepped)
+            ahead = self._ahead.get(node)
             if after != before and ahead is not None and ahead[0] == before:
                 self._ahead[node] = after, (*ahead[1], event)
             return stepped

@@ -62,7 +62,8 @@ class AdapterBuild:
     def __init__(
         self, command: tuple[str, ...] | None = None, differences: BaseDifferences = _ALIKE
     ) -> None:
-        self._command, self._differences = command, differences
+        self._command = command
+        self._differences = differences
         self._root: AdapterServers | None = None
         """The servers with which the process has started."""
 
@@ -132,8 +133,11 @@ def compare_finding(
     """Return which violations in the run of ``finding`` the base of ``setup`` shows too. With
     ``is_thorough``, variations of the run are tried as well."""
     assert setup.base is not None
-    judge, name, old = setup.base.of_new_run(), finding.violation.property, list[RuleViolation]()
-    judge.is_thorough, signatures = is_thorough, signatures_in(finding.run, checker)
+    judge = setup.base.of_new_run()
+    name = finding.violation.property
+    old = list[RuleViolation]()
+    judge.is_thorough = is_thorough
+    signatures = signatures_in(finding.run, checker)
     with closing(AdapterServers(setup)) as servers:
         actions: list[Any] = [moment.action for moment in finding.run.moments]
         run = Run.of(servers, actions)
@@ -142,7 +146,8 @@ def compare_finding(
         if judge.shows(signature):
             old.append(breach)
     judge.follow(run)
-    monitor, violation = run.checker.baseline_monitor, finding.violation
+    monitor = run.checker.baseline_monitor
+    violation = finding.violation
     # The finding is a broken rule; or a crash, a stall or a broken promise; or a violated property.
     if own := [breach for breach, _ in signatures.breaches if breach.rule.id == name]:
         is_old = all(breach in old for breach in own)

@@ -29,7 +29,9 @@ class Prefetch:
         states: Sequence[NodeState],
         expected: Iterator[LocalEvent],
     ) -> None:
-        self._past, self._taken, self._expected = past, list[LocalEvent](), expected
+        self._past = past
+        self._taken = list[LocalEvent]()
+        self._expected = expected
         self.states = [*states]
         """The states that the run has reached."""
         self.events: deque[LocalEvent] = deque()

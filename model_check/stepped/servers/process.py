@@ -28,7 +28,8 @@ class SharedProcess:
     """A process of ``adapter``, which is replaced when a failure has ended or damaged it."""
 
     def __init__(self, adapter: Adapter) -> None:
-        self._adapter, self.cluster = adapter, start_or_reuse(adapter)
+        self._adapter = adapter
+        self.cluster = start_or_reuse(adapter)
         self.failed: StepFailed | None = None
         """The last crash or hang of a server in the current process, which may have damaged it."""
         self.waste = 0
@@ -103,4 +104,5 @@ class SharedProcess:
         """End the process, and start another."""
         self.generation += 1
         self.cluster.discard()
-        self.cluster, self.failed = self._adapter.start(), None
+        self.cluster = self._adapter.start()
+        self.failed = None

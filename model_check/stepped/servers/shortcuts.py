@@ -30,13 +30,15 @@ class Shortcuts:
     def add(self, node: NodeId, before: str, event: AdapterEvent, after: str) -> None:
         """Note a step between two fingerprints; the first must have been reached before."""
         ways = self._ways[node - 1]
-        earlier, known = ways[before], ways.get(after)
+        earlier = ways[before]
+        known = ways.get(after)
         if known is None or earlier.length + 1 < known.length:
             ways[after] = _Way(earlier.length + 1, event, earlier)
 
     def to(self, node: NodeId, fingerprint: str) -> list[AdapterEvent]:
         """Events that lead a server from its initial state to that fingerprint."""
-        way, events = self._ways[node - 1][fingerprint], []
+        way = self._ways[node - 1][fingerprint]
+        events = []
         while way.last is not None and way.earlier is not None:
             events.append(way.last)
             way = way.earlier

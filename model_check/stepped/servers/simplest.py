@@ -29,7 +29,8 @@ def simplest_settings(
     Raises:
         AdapterFailed: if the adapter is at fault.
     """
-    own, options = settings_of(finding.run.initial), setup.adapter.options
+    own = settings_of(finding.run.initial)
+    options = setup.adapter.options
     if BASE in dict(options) or not changed_settings(own):
         return ()
     declared = {setting.option for setting in own}

@@ -41,8 +41,10 @@ def _settled(do: str, at: ActionTarget = "leader") -> SimulationScript:
     return (SimulatedAction(do, at, "all"),)
 
 
-_LEADER, _FOLLOWER = _at_once("choose", "leader"), _at_once("choose", "follower")
-_ISOLATE, _COMMIT = _at_once("isolate"), _settled("propose")
+_LEADER = _at_once("choose", "leader")
+_FOLLOWER = _at_once("choose", "follower")
+_ISOLATE = _at_once("isolate")
+_COMMIT = _settled("propose")
 _REJOIN = _at_once("connect") + _begun("heartbeat_timeout", "leader")
 _REPLACE = _settled("elect", "other")
 _SNAPSHOT = _COMMIT + _settled("compact") + _REJOIN
@@ -233,7 +235,8 @@ _THEMES: Sequence[set[str]] = (
 """The groups of actions on which a run may concentrate, since most bugs need several of a kind."""
 THEME_FACTOR = 6
 """The factor on the weight of each script that has an action of the run's theme."""
-FRESH_MOVES, EXTENDING_MOVES = 45, 30
+FRESH_MOVES = 45
+EXTENDING_MOVES = 30
 """The number of moves for each server in a new run, and in the extension of a run."""
 EXTENDING_SHARE = 0.5
 """The share of the runs that continue an earlier run from a rare step, brief runs aside."""
@@ -289,7 +292,9 @@ def draw_mix(
     workload = chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0]
     if chance.random() < BRIEF_SHARE:
         factors = [len(script) ** 2 for script in scripts]
-        extends, length, workload = False, 1, workload or "none"
+        extends = False
+        length = 1
+        workload = workload or "none"
     return MixPart(
         scripts=[weight * factor for weight, factor in zip(scripts.values(), factors, strict=True)],
         # A listed event is seldom possible, so it does not crowd out the others.

@@ -60,9 +60,11 @@ def replayed_moves(
     except AdapterProtocolError as error:
         raise AdapterFailed(f"the moves of a simulated run are malformed: {error}") from None
     sent: list[SentMessage[AdapterMessage]] = []
-    is_traced, prefetched = returned.surprise == TRACED, 0
+    is_traced = returned.surprise == TRACED
+    prefetched = 0
     for number, part in enumerate(parts, start=1):
-        is_last, lacks_result = number == len(parts), part.after is None and part.lose is None
+        is_last = number == len(parts)
+        lacks_result = part.after is None and part.lose is None
         try:
             move = _move(part, run, sent)
             if lacks_result and not (is_last or is_traced):
@@ -145,7 +147,8 @@ def _move(
     number = part.deliver if part.lose is None else part.lose
     if number is None or number >= len(sent) or sent[number].link[1] != part.node:
         raise AdapterProtocolError("no such message was sent to that server")
-    message, links = sent[number], run.links
+    message = sent[number]
+    links = run.links
     if run.network != "replayable" and (not links.is_pending(message) or links.ahead_of(message)):
         raise AdapterProtocolError(f"that message cannot come next on a {run.network} network")
     if part.lose is not None and run.network != "fifo":

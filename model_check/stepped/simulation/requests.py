@@ -66,7 +66,8 @@ class SimulationRequests:
         # A slow machine may be the only reason. With a trace, each move has the whole timeout.
         self._traces = True
         self._repeat_history(process)
-        cluster, reply = process.cluster, self.reply_to(request, servers)
+        cluster = process.cluster
+        reply = self.reply_to(request, servers)
         if cluster is process.cluster and not first.how.startswith(NO_ANSWER):
             raise _failed(first, "during a simulation, but not when that was repeated")
         return reply
@@ -75,7 +76,8 @@ class SimulationRequests:
         servers.restore((), servers.initial)
         cluster = servers.process.cluster
         if cluster is not self._counting or len(self._history) >= MOST_REMEMBERED:
-            self._counting, self._history = cluster, []
+            self._counting = cluster
+            self._history = []
         request = structs.replace(request, forget=not self._history)
         reply = self._send(request, cluster, traces=self._traces)
         self._history.append(zlib.compress(json.encode((cluster.settings, request)), 1))
@@ -100,7 +102,8 @@ class SimulationRequests:
         self._counting = process.cluster
 
     def _send(self, request: SimulateRequest, cluster: Cluster, *, traces: bool) -> SimulateOk:
-        self._moves, self._lines_left = [], request.steps + MOST_EXTRA_LINES
+        self._moves = []
+        self._lines_left = request.steps + MOST_EXTRA_LINES
         return cluster.simulate(request, self._note_line if traces else None)
 
     def _note_line(self, line: bytes) -> None:

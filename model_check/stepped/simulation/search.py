@@ -70,7 +70,8 @@ def drawn_request(
     chance: Random, servers: AdapterServers, steps: int, min_surprise: float, scale: float = 1
 ) -> SimulateRequest:
     """Return a request to simulate, with a random seed and random rates; see `draw_mix`."""
-    size, events = len(servers.initial), servers.custom_events.values()
+    size = len(servers.initial)
+    events = servers.custom_events.values()
     scripts = scripts_for(servers.reader.init.provided)
     return SimulateRequest(
         msg_id=0,
@@ -121,7 +122,8 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
         self, servers: AdapterServers, seed: str, before_each: Callable[[], None], simulated: int
     ) -> None:
         super().__init__(servers, seed, before_each)
-        self._simulated, self._requests = simulated, SimulationRequests()
+        self._simulated = simulated
+        self._requests = SimulationRequests()
         # A second's work at the most, so that a slow Raft answers within the step timeout.
         self._request_steps = max(
             1, min(REQUEST_STEPS, simulated, servers.reader.init.simulation_speed)
@@ -137,7 +139,8 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[AdapterMessage]]:
         """Yield the replayed runs, which have about this many ``steps``, or more if many runs are
         suspect or very surprising."""
-        count, waiting = ceil(self._simulated / self._request_steps), self._waiting
+        count = ceil(self._simulated / self._request_steps)
+        waiting = self._waiting
         self._request(self._servers, TRIAL_STEPS, min_surprise=0)
         while waiting:
             yield self._replay(*waiting.pop())
@@ -162,7 +165,8 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
 
     def _simulate(self, scale: float = 1) -> None:
         """Send one request with drawn settings. Slower settings get fewer steps."""
-        servers, waiting = self._servers.drawn(self._chance), self._waiting
+        servers = self._servers.drawn(self._chance)
+        waiting = self._waiting
         if not can_simulate(servers.reader.init, servers.setup):
             servers = self._servers
         speed = servers.reader.init.simulation_speed / self._servers.reader.init.simulation_speed
@@ -177,7 +181,8 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
         """Send one request, and add the returned runs to the waiting runs."""
         self._before_each()
         request = drawn_request(self._chance, servers, steps, min_surprise, scale)
-        reply, waiting = self._requests.reply_to(request, servers), self._waiting
+        reply = self._requests.reply_to(request, servers)
+        waiting = self._waiting
         self.coverage.simulated_steps += reply.steps
         waiting += (_WaitingRun(returned, servers) for returned in reply.returned)
         waiting.sort(key=lambda run: run.priority)
@@ -185,8 +190,10 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
 
     def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[AdapterMessage]:
         """Replay a simulated run with all checks. A suspected stall gets a fault-free phase."""
-        run, coverage = self._begin(servers).resume(), self.coverage
-        milestones, situations = self._unreached_milestones(run), run.observer(SituationObserver)
+        run = self._begin(servers).resume()
+        coverage = self.coverage
+        milestones = self._unreached_milestones(run)
+        situations = run.observer(SituationObserver)
         for move in replayed_moves(returned, run):
             self._before_each()
             situation = situations.of_move(run, move)

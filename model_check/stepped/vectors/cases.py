@@ -70,7 +70,8 @@ class CaseMaker:
     def step(self, taken: TakenStep, place: PlacePart) -> StepCase:
         """The case of a step that a trace takes in ``place``."""
         config = part_of(encode(self._configs[taken.before.id]), ConfigPart)
-        pre, event = part_of(encode(taken.before.state), NodeStatePart), _event(taken)
+        pre = part_of(encode(taken.before.state), NodeStatePart)
+        event = _event(taken)
         wrong = self._bugs.wrong_answers(taken)
         return StepCase(
             id=step_id(config, pre, event),

@@ -83,7 +83,8 @@ def _unreached_bounds(written: Written) -> Iterator[Problem]:
 def _wrong_step(case: StepCase | PathCase) -> str | None:
     """Describe how the core's answer differs from the answer in ``case``."""
     config = decode_config(data_of(case.config))
-    pre, event = decode_state(data_of(case.pre)), decode_event(data_of(case.event))
+    pre = decode_state(data_of(case.pre))
+    event = decode_event(data_of(case.event))
     return _difference(step(config, pre, event), answer_of(case))
 
 
@@ -96,7 +97,8 @@ def _wrong_trace(case: TraceCase) -> str | None:
     for number, action in enumerate(case.actions):
         if action.node > len(configs):
             return f"action {number}: there is no server {action.node}"
-        index, event = action.node - 1, decode_event(data_of(action.event))
+        index = action.node - 1
+        event = decode_event(data_of(action.event))
         answer = step(configs[index], states[index], event)
         what = _difference(answer, answer_of(action))
         if what is not None:

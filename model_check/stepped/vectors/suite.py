@@ -81,7 +81,8 @@ class Suite:
 
 def make_suite(bounds: Bounds, on_progress: Callable[[Figures], None] = ignore) -> Suite:
     """Make the cases that cover the local steps of the core within ``bounds``."""
-    cases, makers = _Cases(), Memo(CaseMaker)
+    cases = _Cases()
+    makers = Memo(CaseMaker)
     for run in cover(bounds, on_progress).runs:
         cases.add(makers[cluster_of(bounds)], run)
     covering = len(cases.steps), len(cases.traces)

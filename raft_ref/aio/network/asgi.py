@@ -23,7 +23,8 @@ def http_bytes(start: str, headers: Iterable[tuple[bytes, bytes]], body: bytes) 
 
 async def serve_asgi(app: Any, port: int) -> None:
     """Run the startup of ``app``, and then listen."""
-    loop, events = running(), asyncio.Queue[Json]()
+    loop = running()
+    events = asyncio.Queue[Json]()
     state: Json = {}
     started = asyncio.Event()
 
@@ -46,7 +47,8 @@ async def serve_asgi(app: Any, port: int) -> None:
 
 class _Handler(asyncio.Protocol):
     def __init__(self, app: Any, state: Json) -> None:
-        self._app, self._state = app, state
+        self._app = app
+        self._state = state
 
     def connection_made(self, transport: Any) -> None:
         self._transport = transport

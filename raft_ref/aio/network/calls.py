@@ -25,7 +25,8 @@ class Calls:
     """The calls from and to one server."""
 
     def __init__(self, outbox: Outbox, decoder: Decoder) -> None:
-        self._outbox, self._decoder = outbox, decoder
+        self._outbox = outbox
+        self._decoder = decoder
         self._open: dict[str, tuple[int, asyncio.Future[Any]]] = {}
         self.handle: Callable[..., Awaitable[Any]] = outbox.server.handle
         self.is_served = False
@@ -45,7 +46,8 @@ class Calls:
 
     def call(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> Awaitable[Any]:
         """Send a request, and return the future of its result."""
-        request, future = self.send(to, method, args, kwargs), self._outbox.loop.create_future()
+        request = self.send(to, method, args, kwargs)
+        future = self._outbox.loop.create_future()
         request.packet["call"] = token = self._outbox.token(request)
         self._open[token] = request.peer, future
         return future
@@ -92,7 +94,8 @@ class Calls:
 class _Pickler(pickle.Pickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, type):
-            module, name = value.__module__, value.__qualname__
+            module = value.__module__
+            name = value.__qualname__
             if module != "builtins" and getattr(sys.modules.get(module), name, None) is not value:
                 _classes[f"{module}.{name}"] = value
                 return _class, (f"{module}.{name}",)

@@ -19,8 +19,12 @@ class Endpoint(asyncio.DatagramTransport):
     ) -> None:
         own = outbox.member.address(outbox.member.id)[0], port
         super().__init__({"sockname": own, "peername": remote, "socket": SocketStandIn(own)})
-        self._outbox, self._decoder, self._protocol = outbox, decoder, protocol
-        self._port, self._remote, self._is_closed = port, remote, False
+        self._outbox = outbox
+        self._decoder = decoder
+        self._protocol = protocol
+        self._port = port
+        self._remote = remote
+        self._is_closed = False
         self._senders: dict[tuple[str, int], int] = {}
         protocol.connection_made(self)
 

@@ -48,7 +48,8 @@ def parse_http(data: bytes) -> HttpMessage | None:
     headers = [(name.lower(), value.strip()) for name, _, value in parts]
     end = len(head) + 4
     if (b"transfer-encoding", b"chunked") in headers:
-        body, size = b"", -1
+        body = b""
+        size = -1
         while size:
             if (line_end := data.find(b"\r\n", end)) < 0:
                 return None
@@ -57,7 +58,8 @@ def parse_http(data: bytes) -> HttpMessage | None:
             body += data[line_end + 2 : end - 2]
     else:
         size = int(dict(headers).get(b"content-length") or 0)
-        body, end = data[end : end + size], end + size
+        body = data[end : end + size]
+        end = end + size
     message = HttpMessage(start.decode("latin-1").split(" ", 2), headers, body, end)
     return message if complete and end <= len(data) else None
 
@@ -143,7 +145,8 @@ class Decoder:
             return None
         if (b"upgrade", b"websocket") in message.headers:
             refuse_here("opens a WebSocket", "Replace the transport by self.call() or self.send()")
-        is_response, headers = message.start[0].startswith("HTTP"), dict(message.headers)
+        is_response = message.start[0].startswith("HTTP")
+        headers = dict(message.headers)
         has_length = headers.keys() & {b"content-length", b"transfer-encoding"}
         if is_response and not has_length and not re.fullmatch("1..|[23]04", message.start[1]):
             return None  # it ends with the stream

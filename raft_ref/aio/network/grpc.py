@@ -55,13 +55,15 @@ def _also_call_failed(kind: type) -> type:
 
 def _error(kind: Callable[..., Exception], status: Status) -> Exception:
     grpc = sys.modules["grpc"]
-    code, metadata = getattr(grpc.StatusCode, status.code), grpc.aio.Metadata
+    code = getattr(grpc.StatusCode, status.code)
+    metadata = grpc.aio.Metadata
     return kind(code, metadata(), metadata(*status.metadata), status.details)
 
 
 class _Channel:
     def __init__(self, target: str, interceptors: Sequence[Any]) -> None:
-        self._target, self._interceptors = target, interceptors
+        self._target = target
+        self._interceptors = interceptors
 
     def unary_unary(self, method: str, *_: object, **__: object) -> Callable[..., _Call]:
         def call(request: object, *, timeout: Any = None, metadata: Any = None, **_: Any) -> _Call:
@@ -119,15 +121,20 @@ class _Call:
     """A ``grpc.aio.UnaryUnaryCall``, whose ``reply`` is a response or an encoded `Status`."""
 
     def __init__(self, reply: asyncio.Future[Any], timeout: float | None) -> None:
-        self._reply, self._timeout, self._began = reply, timeout, running().now
-        self.cancel, self.cancelled, self.done = reply.cancel, reply.cancelled, reply.done
+        self._reply = reply
+        self._timeout = timeout
+        self._began = running().now
+        self.cancel = reply.cancel
+        self.cancelled = reply.cancelled
+        self.done = reply.done
 
     def __await__(self) -> Generator[Any, None, Any]:
         try:
             response = yield from self._reply.__await__()
             status = Status.decode(response)
         except TimeoutError:
-            response, status = None, Status.without_reply(self._timeout)
+            response = None
+            status = Status.without_reply(self._timeout)
         if status:
             raise _error(sys.modules["grpc"].aio.AioRpcError, status) from CallFailed()
         return response

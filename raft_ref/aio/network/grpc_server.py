@@ -56,7 +56,8 @@ class _Context:
     cancellation were late."""
 
     def __init__(self, metadata: Sequence[tuple[str, str | bytes]], *, is_async: bool) -> None:
-        self.status, self.is_aborted = Status("OK"), False
+        self.status = Status("OK")
+        self.is_aborted = False
         self._metadata = metadata
         self.abort = self._abort_later if is_async else self._abort
 
@@ -120,7 +121,8 @@ class Server:
         **__: object,
     ) -> None:
         calls = running().network.calls
-        self._services, self._interceptors = list(handlers or ()), list(interceptors or ())
+        self._services = list(handlers or ())
+        self._interceptors = list(interceptors or ())
         # A Raft may have a second server, for its clients.
         self._handle_other, calls.handle = calls.handle, self._handle
 

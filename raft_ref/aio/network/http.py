@@ -40,7 +40,8 @@ def _patch_httpx(httpx: Any) -> None:
         return None
 
     async def handle(_: object, request: Any) -> Any:
-        url, body = request.url, await request.aread()
+        url = request.url
+        body = await request.aread()
         port = url.port or (443 if url.scheme == "https" else 80)
         reader, writer = await asyncio.open_connection(url.host, port)
         start = f"{request.method} {url.raw_path.decode()} HTTP/1.1"

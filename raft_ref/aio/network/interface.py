@@ -28,8 +28,10 @@ class Network(SocketCalls):
 
     def __init__(self, outbox: Outbox) -> None:
         super().__init__()
-        self._outbox, self.decoder = outbox, Decoder(outbox.server)
-        self.calls, self.streams = Calls(outbox, self.decoder), Streams(outbox, self.decoder)
+        self._outbox = outbox
+        self.decoder = Decoder(outbox.server)
+        self.calls = Calls(outbox, self.decoder)
+        self.streams = Streams(outbox, self.decoder)
         self._endpoints: dict[int, Endpoint] = {}
         self.has_clients = False
 

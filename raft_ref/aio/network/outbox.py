@@ -29,11 +29,14 @@ class Outbox:
         tokens: Counter[str],
         on_send: Callable[[Message], None],
     ) -> None:
-        self.server, self.loop, self.traits = server, loop, traits
+        self.server = server
+        self.loop = loop
+        self.traits = traits
         self.member = server._member
         self.states = StateReader(server, traits, tokens)
         self.messages = MessageReader(self.states, traits)
-        self.tokens, self._on_send = tokens, on_send
+        self.tokens = tokens
+        self._on_send = on_send
 
     def resolve(self, name: Any) -> int:
         """The server with a number, name or address, which the running task is about to contact."""
@@ -85,7 +88,8 @@ class Outbox:
             self.tokens[_DUPLICATE] = 1
 
     def _note_vote(self, message: Message) -> None:
-        term, last = message.fields.get("term", 0), self.states.cast_vote or (0, 0)
+        term = message.fields.get("term", 0)
+        last = self.states.cast_vote or (0, 0)
         if message.kind == VOTE and term > last[0]:
             self.states.cast_vote = term, self.member.id
         elif message.kind == VOTE_REPLY and message.agrees and term >= last[0]:

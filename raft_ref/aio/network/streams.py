@@ -51,11 +51,13 @@ class Connection(StreamTransport):
         port: int | None,
         early: Link | None = None,
     ) -> None:
-        self._streams, self._outbox = streams, streams.outbox
+        self._streams = streams
+        self._outbox = streams.outbox
         own, other = map(self._outbox.member.address, (self._outbox.member.id, peer))
         other = other[0], port or 32768 + next(self._outbox.loop.numbers) % 32768
         super().__init__(protocol, own, other)
-        self.peer, self._port = peer, port
+        self.peer = peer
+        self._port = port
         self._link = Link(self._outbox.member.id, peer, port or 0)
         self.token: str | None = None
         self.listener: Listener | None = None
@@ -87,7 +89,8 @@ class Connection(StreamTransport):
         """Be an end of a connection that both servers open at each of their starts."""
         self.token = token = ".".join(map(str, link))
         self._streams.connections[token, self._port is not None] = self
-        self._count, tokens = f"sent {token}", self._outbox.tokens
+        self._count = f"sent {token}"
+        tokens = self._outbox.tokens
         self._sent = tokens[self._count]
         self._received = tokens[f"received {token} {None if self._port else link.port}"]
 
@@ -107,7 +110,8 @@ class Connection(StreamTransport):
             self._outbox.note_contact(self.peer)
             self._go_on(data)
             self.unsent += data
-            self._rest, self._streams.written[self] = rest, None
+            self._rest = rest
+            self._streams.written[self] = None
 
     def _go_on(self, data: bytes) -> None:
         """If ``data`` is not the rest of a short send, the peer gets the torn frame as it is."""
@@ -117,7 +121,8 @@ class Connection(StreamTransport):
             self._send(len(self.unsent), self.unsent)
 
     def _take(self, length: int) -> str:
-        data, self.unsent = self.unsent[:length], self.unsent[length:]
+        data = self.unsent[:length]
+        self.unsent = self.unsent[length:]
         self._ends = [end - length for end in self._ends if end > length]
         return data.decode("latin-1")
 
@@ -125,7 +130,8 @@ class Connection(StreamTransport):
         if self._last and self._ends and not self.unsent[: self._ends[0]].strip(b"\r\n"):
             length -= self._ends[0]  # the last frame's newline had a write of its own
             self._append_to_last(self._ends[0])
-        data, self._sent = self._take(length), self._sent + 1
+        data = self._take(length)
+        self._sent = self._sent + 1
         packet = {"data": data, "number": self._sent, "port": self._port, "gap": self._has_gap}
         if self._count:
             self._outbox.tokens[self._count] = self._sent
@@ -135,13 +141,15 @@ class Connection(StreamTransport):
         if self.token is None:
             self.token = self._outbox.token(message)
             self._streams.connections[self.token, True] = self
-        packet["connection"], self._owes_response = self.token, False
+        packet["connection"] = self.token
+        self._owes_response = False
         is_first = self._port and self._sent == 1 and message.kind == OTHER
         if is_first and not _NO_GREETING.search(data):
             self._greeting.append(data)
             self._outbox.traits.silent.discard(self._link)
         elif message.kind not in REPLIES:
-            self.unanswered, self.asked = self.unanswered + 1, message.kind
+            self.unanswered = self.unanswered + 1
+            self.asked = message.kind
         if message.request and message.request.channel is self and self._outbox.traits.is_learning:
             self._outbox.traits.replies_on_connection = True
 
@@ -181,7 +189,8 @@ class Connection(StreamTransport):
 
     def receive(self, message: Message) -> None:
         """Pass a frame to the protocol."""
-        packet, call_soon = message.packet, self._outbox.loop.call_soon
+        packet = message.packet
+        call_soon = self._outbox.loop.call_soon
         if self.is_dead:
             return
         for key in self.wait_keys():
@@ -195,7 +204,8 @@ class Connection(StreamTransport):
                 return
             self.unanswered -= 1
         self._outbox.messages.receive(message, self)
-        frame, traits = packet["data"], self._outbox.traits
+        frame = packet["data"]
+        traits = self._outbox.traits
         self._owes_response = not self._port and " HTTP/1." in frame
         traits.uses_streams |= traits.is_learning and bool(frame) and "HTTP/1." not in frame
         first, *others = self._pieces(frame)
@@ -266,7 +276,8 @@ class Streams:
     """The listeners and connections of one server."""
 
     def __init__(self, outbox: Outbox, decoder: Decoder) -> None:
-        self.outbox, self.decoder = outbox, decoder
+        self.outbox = outbox
+        self.decoder = decoder
         self.listeners: dict[int, Listener] = {}
         self.connections: dict[tuple[str | None, bool], Connection] = {}
         """By their token, and by whether this end has connected."""
@@ -300,7 +311,8 @@ class Streams:
             if is_for_us and (listener := self.listeners.get(link.port)):
                 self._awaited.remove(link)
                 connection = Connection(self, link.dialer, listener.factory(), None, early=link)
-                connection.listener, listener.clients[connection] = listener, None
+                connection.listener = listener
+                listener.clients[connection] = None
                 return True
         return False
 
@@ -319,8 +331,10 @@ class Streams:
                 )
             if listener.is_serving():
                 connection = Connection(self, message.peer, listener.factory(), None)
-                connection.token, self.connections[token, False] = token, connection
-                connection.listener, listener.clients[connection] = listener, None
+                connection.token = token
+                self.connections[token, False] = connection
+                connection.listener = listener
+                listener.clients[connection] = None
         if connection:
             connection.receive(message)
 

@@ -12,7 +12,9 @@ from raft_ref.aio.loop import running
 class SocketStandIn:
     """The socket of a transport, for code that reads its address or sets options."""
 
-    family, type, proto = 2, 1, 0
+    family = 2
+    type = 1
+    proto = 0
 
     def __init__(self, address: tuple[str, int]) -> None:
         self._address = address
@@ -33,7 +35,8 @@ class Listener(asyncio.AbstractServer):
     """The result of ``create_server``."""
 
     def __init__(self, factory: Callable[[], Any], address: tuple[str, int]) -> None:
-        self.factory, self.sockets = factory, (SocketStandIn(address),)
+        self.factory = factory
+        self.sockets = (SocketStandIn(address),)
         self.clients: dict[StreamTransport, None] = {}
         """The open connections that it has accepted."""
         self._closed = asyncio.Event()
@@ -72,7 +75,9 @@ class StreamTransport(asyncio.Transport):
 
     def __init__(self, protocol: Any, own: Any, other: Any) -> None:
         super().__init__({"sockname": own, "peername": other, "socket": SocketStandIn(own)})
-        self._protocol, self._is_closed, self._has_ended = protocol, False, False
+        self._protocol = protocol
+        self._is_closed = False
+        self._has_ended = False
 
     def abort(self) -> None:
         self.close()
@@ -107,7 +112,8 @@ class Loopback(StreamTransport):
     def connect(client: Any, source: Any, server: Any, address: Any) -> Loopback:
         """Join two protocols with these addresses, and return the end of the ``client``."""
         first, second = Loopback(client, source, address), Loopback(server, address, source)
-        first._other, second._other = second, first
+        first._other = second
+        second._other = first
         server.connection_made(second)
         client.connection_made(first)
         return first

@@ -11,7 +11,8 @@ from raft_ref.aio.loop import running
 from raft_ref.aio.sandbox.patching import replace_in_servers, set_attributes, wrap
 
 _EPOCH = 1_700_000_000
-_MOST_SLEEPS, _MOST_SLEEPS_OF_JOB = 1000, 20
+_MOST_SLEEPS = 1000
+_MOST_SLEEPS_OF_JOB = 20
 
 
 def install() -> None:
@@ -60,6 +61,7 @@ def _sleep(seconds: float) -> None:
     ):
         thread.sleep(seconds)
         return
-    loop.now, loop.sleeps = loop.now + seconds, loop.sleeps + 1
+    loop.now = loop.now + seconds
+    loop.sleeps = loop.sleeps + 1
     if loop.sleeps > _MOST_SLEEPS:
         refuse_here("blocks the event loop", "Use `await asyncio.sleep()` in a loop")

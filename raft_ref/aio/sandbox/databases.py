@@ -15,14 +15,16 @@ from raft_ref.aio.sandbox import sqlite_syncs
 from raft_ref.aio.sandbox.file_faults import note_unmodelled
 
 # The actions that SQLite asks an authorizer about; see sqlite3_set_authorizer().
-_ATTACH, _PRAGMA = 24, 19
+_ATTACH = 24
+_PRAGMA = 19
 _READING = 20, 21, 22, 31, 32, 33  # read, select, transaction, function, savepoint, recursive
 _ADVICE = "The database is unchanged. Open each with sqlite3.connect(), in start() or later"
 
 
 def connect(files: Files, real: Any, database: Any, *args: Any, **named: Any) -> Any:
     """Open the private counterpart of a database."""
-    name, private = os.fsdecode(database), ""
+    name = os.fsdecode(database)
+    private = ""
     if _is_file(name):
         scheme = "file:" if name.startswith("file:") else ""
         path, mark, query = name.removeprefix(scheme).removeprefix("//").partition("?")

@@ -112,7 +112,8 @@ def open_path(
     _before_write(files)
 
     def open_file() -> _Result:
-        is_new, writer = not os.path.lexists(path), calling_place()
+        is_new = not os.path.lexists(path)
+        writer = calling_place()
         unsynced.before_change(path)
         opened = call()
         if is_new:
@@ -270,9 +271,11 @@ def _write(
 
     if not (file := _known(files, descriptor)) or not (data := bytes(data)):
         return put(data)
-    faults, size = files.faults, os.fstat(descriptor).st_size
+    faults = files.faults
+    size = os.fstat(descriptor).st_size
     flags = fcntl.fcntl(descriptor, fcntl.F_GETFL)
-    has_append_flag, syncs = flags & os.O_APPEND, syncs or bool(flags & (os.O_SYNC | os.O_DSYNC))
+    has_append_flag = flags & os.O_APPEND
+    syncs = syncs or bool(flags & (os.O_SYNC | os.O_DSYNC))
     if file.synced is None and not syncs:
         files.unsynced.before_change(absolute(descriptor))
     start = size if has_append_flag else _position(descriptor) if offset is None else offset
@@ -326,7 +329,8 @@ class _Watched:
     """The methods of a `io.FileIO`. It is held weakly, since its destructor closes it."""
 
     def __init__(self, files: Files, raw: io.FileIO, *, is_buffered: bool) -> None:
-        self._files, self._is_buffered = files, is_buffered
+        self._files = files
+        self._is_buffered = is_buffered
         self._raw: Callable[[], Any] = weakref.ref(raw)
         self._written = b""
         """The effect of a failed write. A buffer retries all of its bytes, and must skip these."""

@@ -242,7 +242,8 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
             files.handles.add(handle := real(file, mode, *args, **named))
         file_faults.watch(files, handle)
         return handle
-    if opener := named.pop("opener", None):  # it calls os.open, which redirects
+    opener = named.pop("opener", None)
+    if opener:  # it calls os.open, which redirects
         private = using(files)(lambda _, flags: opener(os.fspath(file), flags))
         handle = real(path := files.root, mode, *args, opener=private, **named)  # path is audited
         files.descriptors.discard(handle.fileno())
@@ -283,7 +284,8 @@ def _open_descriptor(
     if os.path.isdir(private) and not os.path.islink(private):  # to list it, or to sync it
         private = _locate(files, private, writes=True)
     stores = flags & WRITING and private.startswith(files.root)
-    opening, syncs = partial(real, private, flags, mode, dir_fd=dir_fd), os.O_SYNC | os.O_DSYNC
+    opening = partial(real, private, flags, mode, dir_fd=dir_fd)
+    syncs = os.O_SYNC | os.O_DSYNC
     descriptor: int = file_faults.open_path(
         files, private, opening, writes=bool(stores), syncs=bool(flags & syncs)
     )

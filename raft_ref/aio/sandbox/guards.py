@@ -55,7 +55,9 @@ _C_FUNCTION = re.compile(
 """Matches the functions of the C library that the user's code must not call by ctypes. They report
 a denial only by their result."""
 _C_SYNCS = "fsync", "fdatasync", "msync", "sync", "syncfs"
-_MOST_PROCESSOR_SECONDS, _MOST_IDLE_CHECKS, _CHECK_SECONDS = 1.0, 40, 0.1
+_MOST_PROCESSOR_SECONDS = 1.0
+_MOST_IDLE_CHECKS = 40
+_CHECK_SECONDS = 0.1
 _SECONDS_OF_BUSY_LOOP = 0.03
 
 
@@ -135,7 +137,8 @@ class Watchdog:
         """Begins with the real processor times. In a server, every clock is virtual."""
         self._callback: object = None
         self._instruction: object = None
-        self._since, self._idle_checks = 0.0, 0
+        self._since = 0.0
+        self._idle_checks = 0
 
     def __enter__(self) -> None:
         signal.signal(signal.SIGALRM, self._check)
@@ -145,17 +148,22 @@ class Watchdog:
         signal.setitimer(signal.ITIMER_REAL, 0)
 
     def _check(self, _: int, frame: FrameType | None) -> None:
-        loop, now = current.loop, sum(self._usage()[:2])
+        loop = current.loop
+        now = sum(self._usage()[:2])
         if loop is None or frame is None:
             return
         # A thread has a longer limit, so its time must not count for the callback that has run it.
-        callback, instruction = (loop, loop.callbacks, loop.thread), (frame.f_code, frame.f_lasti)
+        callback = (loop, loop.callbacks, loop.thread)
+        instruction = (frame.f_code, frame.f_lasti)
         files = (each.f_code.co_filename for each, _ in traceback.walk_stack(frame))
         if callback != self._callback or "<frozen importlib._bootstrap>" in files:
-            self._callback, self._since, self._instruction = callback, now, None
+            self._callback = callback
+            self._since = now
+            self._instruction = None
         self._idle_checks = self._idle_checks + 1 if instruction == self._instruction else 0
         self._instruction = instruction
-        thread, seconds = loop.thread, now - self._since
+        thread = loop.thread
+        seconds = now - self._since
         if thread and seconds > _SECONDS_OF_BUSY_LOOP and thread.interrupt(frame):
             self._since = now
         elif (

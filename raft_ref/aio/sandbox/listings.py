@@ -18,7 +18,8 @@ def in_chosen_order(files: Files, directory: Any, found: Iterable[Any]) -> list[
     """Return the names or entries ``found`` in a ``directory``, which may be a descriptor."""
     if not ((loop := current.loop) and absolute(directory).startswith(files.root)):
         return [*found]
-    traits, server = loop.threads.traits, loop.network.streams.outbox.member.id
+    traits = loop.threads.traits
+    server = loop.network.streams.outbox.member.id
     traits.lists_directories |= traits.is_learning
     entries = loop.choices.ordered(found, _name_of, server)
     names = [*map(_name_of, entries)]
@@ -37,7 +38,8 @@ class _Entry:
     """An `os.DirEntry` of a private directory, which the server calls ``directory``."""
 
     def __init__(self, directory: Any, entry: os.DirEntry[Any]) -> None:
-        self.name, self.path = entry.name, os.path.join(directory, entry.name)
+        self.name = entry.name
+        self.path = os.path.join(directory, entry.name)
         self._entry = entry
 
     def __fspath__(self) -> Any:

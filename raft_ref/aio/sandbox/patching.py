@@ -58,7 +58,9 @@ def replace_methods(owner: type, methods: dict[str, Callable[..., Any]]) -> None
         return choose
 
     # Locks are used even after Python has emptied this module.
-    state, real_threads, kit_thread = current, _thread, _kit_thread
+    state = current
+    real_threads = _thread
+    kit_thread = _kit_thread
     names = filter(partial(hasattr, owner), methods)
     set_attributes(owner, {name: chooser(getattr(owner, name), methods[name]) for name in names})
 
@@ -134,7 +136,9 @@ def when_imported(name: str, patch: Callable[[Any], None]) -> None:
 
 class _PatchingFinder:
     def __init__(self, name: str, patch: Callable[[Any], None]) -> None:
-        self._name, self._patch, self._is_finding = name, patch, False
+        self._name = name
+        self._patch = patch
+        self._is_finding = False
 
     def find_spec(self, name: str, path: object, target: object = None) -> ModuleSpec | None:
         if name != self._name or self._is_finding:

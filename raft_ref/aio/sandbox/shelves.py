@@ -27,11 +27,13 @@ _SYNCS = {
 
 def patch(dbm: Any) -> None:
     """Replace the functions that open a database."""
-    dumb, usual = import_module(_DUMB), _first_available(dbm._names)
+    dumb = import_module(_DUMB)
+    usual = _first_available(dbm._names)
     methods = {
         name: partialmethod(_sync_after, getattr(dumb._Database, name)) for name in _SYNCS[usual][0]
     }
-    syncing, real = type("_Database", (dumb._Database,), methods), dumb.open
+    syncing = type("_Database", (dumb._Database,), methods)
+    real = dumb.open
 
     def open_usual(*args: Any, **named: Any) -> Any:
         database = _open(usual, real, *args, **named)

@@ -25,7 +25,9 @@ from raft_ref.aio.errors import calling_place
 from raft_ref.aio.files import Files, using
 from raft_ref.aio.sandbox.patching import replace_methods
 
-_OFF, _NORMAL, _FULL = 0, 1, 2
+_OFF = 0
+_NORMAL = 1
+_FULL = 2
 _EXECUTING = "execute", "executemany", "executescript"
 _ENDING = "commit", "rollback", "__exit__"
 _SELECT = re.compile(r"\s*select\b", re.IGNORECASE)
@@ -52,7 +54,8 @@ def track(files: Files, connection: Any, path: str) -> None:
 
 
 def _call(name: str, real: Any, target: Any, /, *args: Any) -> Any:
-    connection, text = getattr(target, "connection", target), str(args[0]) if args else ""
+    connection = getattr(target, "connection", target)
+    text = str(args[0]) if args else ""
     is_script = name == "executescript"
     if name in _EXECUTING and not is_script and _SELECT.match(text):
         return real(target, *args)
@@ -100,7 +103,8 @@ def _look(connection: Any, settings_of: Callable[[], _Settings]) -> None:
     """If a call has changed the files of a database, make durable what SQLite has synced."""
     files = Files.current
     assert files is not None
-    unsynced, path = files.unsynced, files.database_paths[connection]
+    unsynced = files.unsynced
+    path = files.database_paths[connection]
     with using(None):
         database = unsynced.databases.at(path)
         if files.is_down or not database or (contents := database.contents()) == database.seen:

@@ -34,5 +34,7 @@ def _patch_aiosqlite(aiosqlite: Any) -> None:
             self._connection = None
 
     connection = aiosqlite.Connection
-    connection._max_workers, connection._execute, connection.close = 1, execute, close
+    connection._max_workers = 1
+    connection._execute = execute
+    connection.close = close
     connection.__await__ = lambda self: connect(self).__await__()

@@ -84,7 +84,8 @@ class Variables:
             return
         record_initial_values()  # an import happens only once, so its effects must last
         for number, owner in _owners.items():
-            names, (values, mutable) = vars(owner), _last_seen.get(number, ((), ()))
+            names = vars(owner)
+            (values, mutable) = _last_seen.get(number, ((), ()))
             if len(names) != len(values) or not all(map(operator.is_, names.values(), values)):
                 mutable = [
                     it for it in names if names[it] is not _initial.get((number, it), _UNSET)
@@ -101,14 +102,18 @@ class Variables:
 def record_initial_values() -> None:
     """Note the variables of the project's modules, if there is a new one among these."""
     global _imported
-    is_new, _imported = len(sys.modules) != _imported, len(sys.modules)
+    is_new = len(sys.modules) != _imported
+    _imported = len(sys.modules)
     modules = dict(_project_modules()) if is_new else {}
     if all(id(each) in _owners for each in modules.values()):
         return
     _last_seen.clear()
-    waiting, copies, seen = list[Any](modules.values()), dict[int, Any](), set[int]()
+    waiting = list[Any](modules.values())
+    copies = dict[int, Any]()
+    seen = set[int]()
     while waiting:
-        if id(owner := waiting.pop()) in seen:
+        owner = waiting.pop()
+        if id(owner) in seen:
             continue
         seen.add(id(owner))
         _owners[id(owner)] = owner
@@ -193,5 +198,6 @@ def _differs(first: Any, now: Any, depth: int = _DEEPEST) -> bool:
     if not _is_collection(now) or len(first) != len(now):
         return True
     if isinstance(now, dict):
-        first, now = [*first, *first.values()], [*now, *now.values()]
+        first = [*first, *first.values()]
+        now = [*now, *now.values()]
     return any(map(_differs, first, now, itertools.repeat(depth - 1)))

@@ -134,7 +134,8 @@ def _detach_open_files(private: str) -> None:
     kept = databases.protect_open_connections()
     for descriptor in map(int, os.listdir("/dev/fd") if os.path.isdir("/dev/fd") else ()):
         with suppress(OSError):  # such as that of the listing itself
-            status, flags = os.fstat(descriptor), fcntl.fcntl(descriptor, fcntl.F_GETFL)
+            status = os.fstat(descriptor)
+            flags = fcntl.fcntl(descriptor, fcntl.F_GETFL)
             is_file = stat.S_ISREG(status.st_mode) and status.st_nlink
             if not is_file or not flags & (os.O_WRONLY | os.O_RDWR):
                 continue

@@ -41,7 +41,9 @@ class BusyLoops:
     """The trace functions of one thread. It calls ``give_way`` in each round of a busy loop."""
 
     def __init__(self, thread: Thread, entry: object, give_way: Callable[[Thread], None]) -> None:
-        self._thread, self._entry, self._give_way = thread, entry, give_way
+        self._thread = thread
+        self._entry = entry
+        self._give_way = give_way
         self._outer: Any = None
         self._slice = self._searched = 0
         self._lines = 0
@@ -56,7 +58,9 @@ class BusyLoops:
         """Look for the loop that the running thread is in. Return False if that was tried."""
         if self._searched == self._thread.slices:
             return False
-        self._searched, self._lines, self._jumps = self._thread.slices, _LINES_OF_A_SEARCH, {}
+        self._searched = self._thread.slices
+        self._lines = _LINES_OF_A_SEARCH
+        self._jumps = {}
         for each, _ in traceback.walk_stack(frame):
             if not is_ours(each.f_code.co_filename):
                 if getattr(each.f_trace, "__module__", None) != __name__:
@@ -68,12 +72,14 @@ class BusyLoops:
         return True
 
     def _begin_slice(self) -> Callable[[], None]:
-        self._outer, self._is_tracing = sys.gettrace(), True
+        self._outer = sys.gettrace()
+        self._is_tracing = True
         sys.settrace(self._on_call)
         return self._end_slice
 
     def _end_slice(self) -> None:
-        self._lines, self._is_tracing = 0, False
+        self._lines = 0
+        self._is_tracing = False
         sys.settrace(self._outer)
 
     def _on_call(self, frame: FrameType, event: str, argument: object) -> Any:
@@ -84,14 +90,16 @@ class BusyLoops:
         return self._frame_tracer(frame, inner)
 
     def _frame_tracer(self, first: FrameType, inner: Any) -> Any:
-        last, function = first.f_lasti, _function(first)
+        last = first.f_lasti
+        function = _function(first)
 
         def trace(frame: FrameType, event: str, argument: object) -> Any:
             nonlocal last
             if inner:
                 inner(frame, event, argument)
             if event == "line":
-                is_back, last = frame.f_lasti <= last, frame.f_lasti
+                is_back = frame.f_lasti <= last
+                last = frame.f_lasti
                 if is_back and last in _loops.get(function, ()):
                     self._end_round()
                 elif self._lines:

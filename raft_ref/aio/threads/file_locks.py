@@ -61,7 +61,8 @@ def _call(name: str, real: Any, target: Any, /, *args: Any) -> Any:
             raise
     if name == "executemany" and len(args) == 2:
         args = args[0], [*args[1]]
-    until, changes = running().now + timeouts[connection], connection.total_changes
+    until = running().now + timeouts[connection]
+    changes = connection.total_changes
     while True:
         try:
             result = real(target, *args)

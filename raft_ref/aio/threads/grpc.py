@@ -70,7 +70,8 @@ class _Future(Future[Any]):
 
 class _Call:
     def __init__(self, target: str, method: str) -> None:
-        self._target, self._method = target, method
+        self._target = target
+        self._method = method
 
     def __call__(
         self,
@@ -138,7 +139,8 @@ class _Server(Server):
         if interceptors:
             _refuse()
         super().__init__(None, handlers)
-        self._pool, self._stopped = thread_pool, threading.Event()
+        self._pool = thread_pool
+        self._stopped = threading.Event()
 
     def start(self) -> None:  # type: ignore[override]
         running().network.calls.is_served = True

@@ -190,7 +190,9 @@ def _patch_uvicorn(uvicorn: Any) -> None:
             await real(server, sockets)
             return
         config = server.config
-        config.http, config.ws, config.date_header = "h11", "none", False
+        config.http = "h11"
+        config.ws = "none"
+        config.date_header = False
         config.load()
         config.loaded_app = partial(_report_errors, config.loaded_app)
         await server._serve()

@@ -43,7 +43,8 @@ def _enter(local: Any) -> None:
         state.user = _OUTSIDE
     if state.user is user:
         return
-    state.others[state.user], state.user = names.copy(), user
+    state.others[state.user] = names.copy()
+    state.user = user
     own = state.others.pop(user, None)
     names.clear()
     names.update(own or {_STATE: state})

@@ -34,7 +34,9 @@ class _Held:
     __slots__ = "count", "is_section", "lent", "owner", "site", "waiters"
 
     def __init__(self, owner: Thread | None, is_section: bool) -> None:
-        self.owner, self.count, self.lent = owner, 1, 0
+        self.owner = owner
+        self.count = 1
+        self.lent = 0
         self.is_section = is_section
         """Whether the owner will release it. Otherwise it is a signal, as in a `Condition`."""
         self.site: Site | None = None
@@ -55,7 +57,8 @@ def install() -> None:
     replace_methods(_REENTRANT, shared | private)
     for each in gc.get_objects():  # these hold bound methods of their locks
         if issubclass(type(each), threading.Condition):
-            lock, names = each._lock, vars(each)
+            lock = each._lock
+            names = vars(each)
             names.update({name: getattr(lock, name) for name in _OF_CONDITION if name in names})
 
 
@@ -70,7 +73,8 @@ def _acquire(_: Any, lock: Any, blocking: bool = True, timeout: float = -1) -> b
     if timeout != -1 and (timeout < 0 or not blocking):
         raise ValueError("a timeout must not be negative, and needs a blocking call")
     caller = sys._getframe(2)
-    code, threads = caller.f_code, scheduler()
+    code = caller.f_code
+    threads = scheduler()
     site = code.co_filename, caller.f_lineno
     is_section = (
         type(lock) is _REENTRANT
@@ -99,7 +103,8 @@ def _releases(code: CodeType, offset: int) -> bool:
 
 def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bool) -> bool:
     threads = scheduler()
-    thread, is_users = threads.loop.thread, not is_ours(caller.f_code.co_filename)
+    thread = threads.loop.thread
+    is_users = not is_ours(caller.f_code.co_filename)
     if thread and is_users:
         thread.check_alive()  # no code runs after a real crash, and all servers may share the lock
         is_own = lock in threads.locks and threads.locks[lock].owner is thread
@@ -115,7 +120,9 @@ def _take(lock: Any, timeout: float | None, caller: FrameType, *, is_section: bo
         held.lent += 1
         return True
     elif _wait_for(held, thread, timeout):
-        held.owner, held.count, held.is_section = thread, 1, is_section
+        held.owner = thread
+        held.count = 1
+        held.is_section = is_section
         if thread and caller.f_code is _WAIT_FOR_CONDITION:
             threads.preemption.stops_applier(thread)
     else:
@@ -167,7 +174,9 @@ def _release(real: Any, lock: Any, *exception: object) -> None:
                 threads.traits.passes_locks.add(held.site)
         held.site = None
         if held.waiters:
-            held.owner, held.count, held.is_section = held.waiters.pop(0), 0, False
+            held.owner = held.waiters.pop(0)
+            held.count = 0
+            held.is_section = False
             held.owner.wake()
         else:
             del threads.locks[lock]

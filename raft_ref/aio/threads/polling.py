@@ -19,7 +19,9 @@ from raft_ref.aio.sandbox.patching import replace_in_servers, wrap
 from raft_ref.aio.threads.scheduler import notify, scheduler
 from raft_ref.aio.threads.socket_ends import End
 
-_READ, _WRITE, _INVALID = 1, 4, 32
+_READ = 1
+_WRITE = 4
+_INVALID = 32
 """The events of both ``poll`` and ``epoll``."""
 _real = {"poll": getattr(select, "poll", None)}
 
@@ -69,7 +71,8 @@ def _select(reading: Any, writing: Any, failing: Any, timeout: float | None = No
     if timeout is not None and timeout < 0:
         raise ValueError("timeout must be non-negative")
     files = [*((each, _READ) for each in reading), *((each, _WRITE) for each in writing)]
-    threads, wanted = scheduler(), [(_descriptor(file), kind) for file, kind in files]
+    threads = scheduler()
+    wanted = [(_descriptor(file), kind) for file, kind in files]
     if any(_events(threads, *each) == _INVALID for each in wanted):
         raise OSError(errno.EBADF, os.strerror(errno.EBADF))
 

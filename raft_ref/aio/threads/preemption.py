@@ -53,7 +53,9 @@ class Preemption:
     """The preemption of one server's threads."""
 
     def __init__(self, loop: VirtualLoop, traits: Traits, state: Observed) -> None:
-        self._loop, self._traits, self._state = loop, traits, state
+        self._loop = loop
+        self._traits = traits
+        self._state = state
         self._chosen = Counter[int]()
         """For each point, the number of threads that will still stop there."""
         self._stops_of_applier = 0
@@ -118,7 +120,8 @@ class Preemption:
     def before_write(self) -> None:
         """With the fault ``reordered_completions``, let a thread's storage call take its time. It
         waits once for each piece of work, and only if no lock fixes the order."""
-        thread, faults = self._loop.thread, self._loop.faults
+        thread = self._loop.thread
+        faults = self._loop.faults
         if not thread or "reordered_completions" not in faults.faults:
             return
         is_worker = not (thread.is_job or thread.is_call or thread.face is threading.main_thread())

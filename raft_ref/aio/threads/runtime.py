@@ -21,7 +21,9 @@ from raft_ref.aio.traits import Traits
 
 _OBSERVERS = "state", "entry", "decode", "applied_state", "last_included"
 _FIRST_DESCRIPTOR = 100_000
-_POLLS_PER_TIMEOUT, _LONGEST_POLL, _MOST_ROUNDS = 20, 0.05, 16
+_POLLS_PER_TIMEOUT = 20
+_LONGEST_POLL = 0.05
+_MOST_ROUNDS = 16
 
 
 class Threads(Scheduler):
@@ -29,7 +31,8 @@ class Threads(Scheduler):
 
     def __init__(self, loop: VirtualLoop, server: Server, traits: Traits, state: Observed) -> None:
         super().__init__(loop)
-        self.traits, self._state = traits, state
+        self.traits = traits
+        self._state = state
         self.preemption = Preemption(loop, traits, state)
         methods = (getattr(server, name, None) for name in _OBSERVERS)
         self.observers = {getattr(each, "__code__", None) for each in methods}
@@ -69,7 +72,8 @@ class Threads(Scheduler):
     def run_job(self, work: Callable[[], None]) -> None:
         """Run a job of the event loop's executor at once, in a thread in which it may block."""
         thread = self._create(work, None, None)
-        thread.is_job, thread.event_loop = True, self.loop
+        thread.is_job = True
+        thread.event_loop = self.loop
         self.loop.call_soon(thread.resume)
 
     def call(
@@ -149,7 +153,8 @@ class Threads(Scheduler):
         loop, and returns the state."""
         if not self._pollers:
             return
-        idle_rounds, last = 0, (run(), self.progress)
+        idle_rounds = 0
+        last = (run(), self.progress)
         for _ in range(_MOST_ROUNDS):
             pollers, self._pollers = self._pollers, []
             callbacks = self.loop.callbacks + len(pollers)
@@ -157,6 +162,7 @@ class Threads(Scheduler):
                 thread.wake()
             now = run(), self.progress
             is_idle = now == last and self.loop.callbacks <= callbacks
-            idle_rounds, last = idle_rounds + 1 if is_idle else 0, now
+            idle_rounds = idle_rounds + 1 if is_idle else 0
+            last = now
             if idle_rounds >= len(self._pollers):  # one may have left work for another
                 return

@@ -26,7 +26,8 @@ from raft_ref.aio.errors import (
 from raft_ref.aio.loop import Activity, VirtualLoop, running
 
 _BLOCKING = "Make this call in a thread. For a Raft without asyncio, subclass ThreadedServer"
-_GENTLE_KILLS, _MOST_KILLS = 3, 8
+_GENTLE_KILLS = 3
+_MOST_KILLS = 8
 _asyncio_tasks: Any = asyncio.tasks
 _immortal: list[Thread] = []
 """The threads that have caught every attempt to end them. Freeing one would run it again."""
@@ -48,7 +49,8 @@ class Thread(Activity):
     ) -> None:
         Activity.__init__(self, scheduler.loop, next(scheduler.numbers))
         self.scheduler: Any = scheduler
-        self.face, self._function = face, function
+        self.face = face
+        self._function = function
         self.is_done = False
         self.slices = 0
         """How often it has begun to run."""
@@ -77,7 +79,8 @@ class Thread(Activity):
         self._own_trace: Any = None
         """A trace function that the thread has set, as one does that others can kill."""
         self._timer: asyncio.TimerHandle | None = None
-        self._is_waiting, self._kills = False, 0
+        self._is_waiting = False
+        self._kills = 0
         self._greenlet = scheduler.greenlet(self._main)
 
     def _main(self) -> None:
@@ -101,8 +104,10 @@ class Thread(Activity):
 
     def resume(self) -> None:
         """Run until the thread waits or ends."""
-        loop, outer = self.scheduler.loop, asyncio._get_running_loop()
-        loop.thread, self.slices = self, self.slices + 1
+        loop = self.scheduler.loop
+        outer = asyncio._get_running_loop()
+        loop.thread = self
+        self.slices = self.slices + 1
         asyncio._set_running_loop(self.event_loop)
         trace = sys.gettrace()
         if self._own_trace:
@@ -116,7 +121,8 @@ class Thread(Activity):
             if (own := sys.gettrace()) is not trace:
                 self._own_trace = own
                 sys.settrace(trace)
-            loop.thread, self.event_loop = None, asyncio._get_running_loop()
+            loop.thread = None
+            self.event_loop = asyncio._get_running_loop()
             asyncio._set_running_loop(outer)
 
     def suspend(self) -> None:
@@ -141,7 +147,9 @@ class Thread(Activity):
         self.suspend()
         if timer:
             timer.cancel()
-        is_woken, self._is_waiting, self._timer = not self._is_waiting, False, None
+        is_woken = not self._is_waiting
+        self._is_waiting = False
+        self._timer = None
         return is_woken
 
     def wake(self) -> None:
@@ -266,13 +274,15 @@ class Scheduler:
                     return True
             return bool(is_ready())
         finally:
-            thread.blocker, thread.is_ready = None, bool
+            thread.blocker = None
+            thread.is_ready = bool
             if thread in waiters:
                 waiters.remove(thread)
 
     def _block_loop(self, is_ready: Callable[[], object], timeout: float | None) -> bool:
         """Let a coroutine wait for threads. No other coroutine runs meanwhile."""
-        loop, task = self.loop, self.loop.task
+        loop = self.loop
+        task = self.loop.task
         outer = asyncio.current_task(loop)
         if outer:
             _asyncio_tasks._leave_task(loop, outer)

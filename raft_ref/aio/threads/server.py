@@ -39,7 +39,8 @@ class ThreadedServer(Server):
     def run_script(self, path: str, *arguments: object) -> ModuleType:
         """Run a file as ``python path arguments`` would, and return its module once it waits or
         ends. This server gets its own copy, as from `import_fresh`."""
-        threads, known = scheduler(), set(sys.modules)
+        threads = scheduler()
+        known = set(sys.modules)
         module = sys.modules["__main__"] = running().modules["__main__"] = ModuleType("__main__")
         module.__file__ = _script_path(path)
         sys.argv = threads.arguments = [path, *map(str, arguments)]

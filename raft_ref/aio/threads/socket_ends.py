@@ -132,4 +132,5 @@ class _Direct:
 def link(first: End, second: End) -> None:
     """Connect two sockets of the same server."""
     first.transport, second.transport = _Direct(second), _Direct(first)
-    first.peer, second.peer = second.own, first.own
+    first.peer = second.own
+    second.peer = first.own

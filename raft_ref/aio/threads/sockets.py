@@ -75,20 +75,24 @@ class Socket(socket.socket):
     type: Any = socket.SOCK_STREAM
     proto: Any = 0
     timeout: Any = None
-    _descriptor, _is_bound = -1, False
+    _descriptor = -1
+    _is_bound = False
     _closed: bool
 
     def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: Any = None):  # noqa: A002
         threads = scheduler()
         if fileno is not None and fileno not in threads.sockets:
             refuse_here("uses a real socket", SOCKET_ADVICE)
-        self._io_refs, self._closed, self._is_shut = 0, False, False
+        self._io_refs = 0
+        self._closed = False
+        self._is_shut = False
         self.family = socket.AF_INET if family == -1 else socket.AddressFamily(family)
         self.type = socket.SOCK_STREAM if type == -1 else socket.SocketKind(type & 0xF)
         self.timeout = socket.getdefaulttimeout()
         self._descriptor = next(threads.descriptors) if fileno is None else fileno
         self._end: End = threads.sockets.get(fileno) or End()
-        threads.sockets[self._descriptor], self._number = self._end, self._descriptor
+        threads.sockets[self._descriptor] = self._end
+        self._number = self._descriptor
 
     def __hash__(self) -> int:
         return int(self._number)
@@ -111,12 +115,14 @@ class Socket(socket.socket):
 
     def bind(self, address: Any) -> None:
         end = self._open_end()
-        end.own, self._is_bound = address, True
+        end.own = address
+        self._is_bound = True
         if self.type == socket.SOCK_DGRAM and self.family != socket.AF_UNIX:
             running().network.open_endpoint(end, address, end.peer)
 
     def listen(self, backlog: int = 0) -> None:
-        end, network = self._open_end(), running().network
+        end = self._open_end()
+        network = running().network
         if self.family != socket.AF_UNIX:
             port = end.own[1] or network.free_port()
             end.own = _address_of(end.own[0] or "0.0.0.0"), port  # noqa: S104 - no real socket
@@ -132,7 +138,8 @@ class Socket(socket.socket):
         return accepted, accepted._end.peer
 
     def connect(self, address: Any) -> None:
-        end, network = self._open_end(), running().network
+        end = self._open_end()
+        network = running().network
         if self.family == socket.AF_UNIX:
             refuse_here("connects to a Unix socket", "Nothing was sent. Use TCP, or self.call()")
         if self.type == socket.SOCK_DGRAM:
@@ -166,7 +173,8 @@ class Socket(socket.socket):
         limit = end.options.get((socket.SOL_SOCKET, socket.SO_RCVTIMEO), bytes(16))
         seconds, microseconds = struct.unpack_from("ll", limit)
         longest = (seconds + microseconds / 1e6 or None) if timeout is None else timeout
-        transport, threads = end.transport, end.threads
+        transport = end.transport
+        threads = end.threads
         if transport is None and self.type == socket.SOCK_STREAM and self.family != socket.AF_UNIX:
             raise _error(errno.ENOTCONN)
         is_call = isinstance(transport, Connection) and end.writer is threads.loop.thread
@@ -217,7 +225,8 @@ class Socket(socket.socket):
         return self._send(data, waits=self.timeout is None and not flags & socket.MSG_DONTWAIT)
 
     def _send(self, data: Any, *, waits: bool) -> int:
-        end, data = self._open_end(), bytes(memoryview(data))
+        end = self._open_end()
+        data = bytes(memoryview(data))
         running().network.finish_connecting(self)
         if self.type == socket.SOCK_DGRAM and end.peer:
             return self.sendto(data, end.peer)
@@ -244,7 +253,8 @@ class Socket(socket.socket):
     def sendto(self, data: Any, *flags_and_address: Any) -> int:
         if self.type == socket.SOCK_STREAM:
             return self.send(data)
-        end, data = self._open_end(), bytes(memoryview(data))
+        end = self._open_end()
+        data = bytes(memoryview(data))
         if end.transport is None:
             running().network.open_endpoint(end, None, end.peer)
         address = flags_and_address[-1]
@@ -266,12 +276,15 @@ class Socket(socket.socket):
 
     def _real_close(self) -> None:
         end = self._end
-        if end.threads.sockets.pop(self._descriptor, None) and end.transport:
+        was_open = end.threads.sockets.pop(self._descriptor, None)
+        if was_open and end.transport:
             end.transport.close()
         self._descriptor = -1
 
     def detach(self) -> int:
-        self._closed, descriptor, self._descriptor = True, self._descriptor, -1
+        descriptor = self._descriptor
+        self._closed = True
+        self._descriptor = -1
         return descriptor
 
     def dup(self) -> NoReturn:

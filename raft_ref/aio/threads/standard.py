@@ -29,7 +29,8 @@ from raft_ref.aio.threads.scheduler import Crash, Thread, notify, report, schedu
 
 _THREAD = "_raft_ref_thread"
 """The attribute of a `threading.Thread` that a server has started."""
-_NUMBER, _UNREAD = "_raft_ref_number", "_raft_ref_unread"
+_NUMBER = "_raft_ref_number"
+_UNREAD = "_raft_ref_unread"
 _FIRST_IDENT = 1 << 20
 
 

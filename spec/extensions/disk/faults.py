@@ -27,7 +27,8 @@ def left_by_reordering(
     votes = {(state.current_term, state.voted_for) for state in states}
     # A term may be stored before its vote, or be taken from the last entry at the start.
     votes |= {(term, None) for term, _ in votes if term > durable.current_term}
-    vote, log = (recovered.current_term, recovered.voted_for), recovered.log
+    vote = (recovered.current_term, recovered.voted_for)
+    log = recovered.log
     is_mix = any(state.log.base == log.base for state in states) and any(
         _is_left_of(state.log, durable.log, log) for state in states
     )

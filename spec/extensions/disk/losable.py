@@ -135,7 +135,9 @@ def acknowledged_at(
 def _before_election(started: NodeState, crashed: NodeState) -> PersistentState:
     """Return the state that a server has read, without the election that it began or won as it
     started."""
-    role, term, log = _last_role(started), started.current_term, started.log
+    role = _last_role(started)
+    term = started.current_term
+    log = started.log
     if not isinstance(role, Candidate | Leader):
         return started.persistent
     inherited = log.truncate_from(log.last_index_of(term - 1) + 1)
@@ -201,9 +203,11 @@ def _with_changes(losable: Losable, state: PersistentState) -> Losable:
     votes, logs, match_index, committed = losable
     if (vote := (state.current_term, state.voted_for)) != votes[-1]:
         if state.current_term != votes[-1][0]:  # a term may be stored before its vote
-            votes, match_index = (*votes, (state.current_term, None)), IndexMap()
+            votes = (*votes, (state.current_term, None))
+            match_index = IndexMap()
         votes = (*(old for old in dict.fromkeys(votes) if old != vote), vote)
-    (last, least), log = logs[-1], state.log
+    (last, least) = logs[-1]
+    log = state.log
     if log is not last:
         common = last_common_index(last, log)
         held = HeldLog(log, max(min(least, common), log.snapshot_index))

@@ -62,7 +62,8 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
     RequestVote."""
     # The log need not be: a server that restarts can only be elected in a later term, with the log
     # that it then has. And a leader does not count itself for entries that it has not written.
-    durable, own = step.after.durable, step.after.id
+    durable = step.after.durable
+    own = step.after.id
     for request, made_in in step.maybe_leaving(RequestVote):
         members = made_in.log.members_at(made_in.log.last_index)
         abstains = made_in.voted_for != own and members is not None and not members.is_voter(own)
@@ -177,7 +178,9 @@ def _unwritten_entry(
     server: MonitorState, reply: AppendEntriesReply, made_in: PersistentState
 ) -> Mismatch | None:
     """The first entry that the disk lacks, although the leader may count ``reply`` to commit it."""
-    made, durable, log = made_in.log, server.durable.log, server.state.log
+    made = made_in.log
+    durable = server.durable.log
+    log = server.state.log
     if not holds_base(made, durable) or durable.last_term > reply.term:
         return None  # a later snapshot or leader's log is durable, with all that can be committed
     # No quorum is counted again for a committed entry, not even after a change of members. A commit
@@ -211,7 +214,8 @@ def _deleted_entry(step: ObservedStep) -> Mismatch | None:
         return None
     if storage_of(step.after.state).has_error:  # a retry may first undo the write that has failed
         return None
-    stored, log = old.durable.log, step.after.state.log
+    stored = old.durable.log
+    log = step.after.state.log
     lost = min(write.persistent.log.last_index for write in new.writes) + 1
     if step.is_restart and new.durable.log.snapshot_index < stored.snapshot_index:
         # The start still has to cut the log to a snapshot. The log keeps no entry up to that.

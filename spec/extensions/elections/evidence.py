@@ -108,7 +108,8 @@ class EarlierCandidacy:
 def candidacy(value: tuple[int, ...], step: ElectionStep) -> tuple[int, ...]:
     """The term and index of the last entry with which the server has stood, until it leads, or
     another leader changes its log."""
-    role, last = step.after.role, (step.after.log.last_term, step.after.log.last_index)
+    role = step.after.role
+    last = (step.after.log.last_term, step.after.log.last_index)
     if isinstance(role, Leader):
         return NO_CANDIDACY
     if value == NO_CANDIDACY:

@@ -37,7 +37,9 @@ from spec.rule_text import (
 def prevote_no_effect(step: ObservedStep) -> Mismatch | None:
     """A server that receives a PreVote neither enters the proposed term nor records a vote."""
     # It may enter the term before the proposed one: that is the sender's current term.
-    request, before, after = step.received(PreVote), step.before.state, step.after.state
+    request = step.received(PreVote)
+    before = step.before.state
+    after = step.after.state
     if request is None:
         return None
     if not step.keeps_term and after.current_term >= request.term:
@@ -139,7 +141,9 @@ def _stays_candidate_in_adopted_term(step: ObservedStep) -> bool:
     A pre-vote and its grant carry a proposed term, which nobody need have entered."""
     if not isinstance(step.event, Receive) or any(step.sent(RequestVote)):
         return False
-    message, before, after = step.event.message, step.before.state, step.after.state
+    message = step.event.message
+    before = step.before.state
+    after = step.after.state
     is_grant = isinstance(message, PreVoteReply) and message.vote_granted
     is_entered = not (is_grant or isinstance(message, PreVote))
     stays = isinstance(before.role, Candidate) and isinstance(after.role, Candidate)

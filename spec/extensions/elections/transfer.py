@@ -88,7 +88,8 @@ def _premature(sender: MonitorState, request: TimeoutNow, earlier: Members) -> M
 
     It may have sent it by the ``earlier`` members, before it applied a change in the same step.
     """
-    state, target = sender.state, request.destination
+    state = sender.state
+    target = request.destination
     if not isinstance(state.role, Leader) or state.current_term != request.term:
         observed = f"{role_name(state.role)} in term {state.current_term}"
         return Mismatch(

@@ -42,7 +42,8 @@ class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseT
         return LeaseTimers()
 
     def fact(self, step: RaftStep) -> LeaseTimers | None:
-        fact, term = _NO_FACT, step.after.current_term
+        fact = _NO_FACT
+        term = step.after.current_term
         match step.event:
             case LeaseExpired(number) if isinstance(step.after.role, Leader):
                 fact = LeaseTimers(expired=frozenset({(term, number)}))
@@ -61,9 +62,11 @@ class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseT
     def remember(self, memory: LeaseTimers, fact: LeaseTimers) -> LeaseTimers:
         expired = dict(sorted(memory.expired | fact.expired))
         # Thousands of rounds may be running, and they end only if a lease expires.
-        running, unchecked = memory.received, fact.received
+        running = memory.received
+        unchecked = fact.received
         if fact.expired:
-            running, unchecked = frozenset(), running | unchecked
+            unchecked = running | unchecked
+            running = frozenset()
         new = [each for each in unchecked if each[2] > expired.get(each[1], 0)]
         received = running.union(new) if new else running
         early = fact.timed_out and fact.timed_out.intersection(map(itemgetter(0), received))

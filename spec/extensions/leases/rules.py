@@ -47,7 +47,9 @@ def lease_kept(step: ObservedStep) -> Mismatch | None:
     leader."""
     if _lease(step).is_unanswered:
         return None
-    promised, before, after = _lease(step).promised_term, step.before.state, step.after.state
+    promised = _lease(step).promised_term
+    before = step.before.state
+    after = step.after.state
     is_new = not step.keeps_term or before.voted_for != after.voted_for
     if promised is None or after.current_term <= promised or after.voted_for is None or not is_new:
         return None

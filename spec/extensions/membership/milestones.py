@@ -53,7 +53,8 @@ def _second(step: RaftStep) -> bool:
 
 
 def _truncated(step: RaftStep) -> bool:
-    index, log = _last_change(step.before.log), step.after.log
+    index = _last_change(step.before.log)
+    log = step.after.log
     return index > log.snapshot_index and log.entry_at(index) != step.before.log.entry_at(index)
 
 
@@ -83,7 +84,8 @@ def _leader_removed(step: RaftStep) -> bool:
 
 
 def _timeout_without_vote(step: RaftStep) -> bool:
-    log, index = step.before.log, step.before.commit_index
+    log = step.before.log
+    index = step.before.commit_index
     is_settled = isinstance(step.event, ElectionTimeout) and _last_change(log) <= index
     return is_settled and _has_no_vote(step.node, log, index)
 

@@ -156,7 +156,8 @@ def members_known_committed(step: ObservedStep) -> Mismatch | None:
     voters in its log, except the last, is committed."""
     if not (_stands(step) or (step.is_restart and step.leads)):
         return None
-    state, log = step.after.state, step.after.state.log
+    state = step.after.state
+    log = step.after.state.log
     previous = _last_change(step.after, _last_change(step.after, log.last_index) - 1)
     if previous <= max(state.commit_index, log.snapshot_index):
         return None
@@ -216,7 +217,8 @@ def campaign_applied(step: ObservedStep) -> Mismatch | None:
 def snapshot_members(step: ObservedStep) -> Mismatch | None:
     """A server's snapshot has the members as of its last entry: those of the server's own log, or
     those of the InstallSnapshot."""
-    index, request = step.after.state.log.snapshot_index, step.received(InstallSnapshot)
+    index = step.after.state.log.snapshot_index
+    request = step.received(InstallSnapshot)
     allowed = [] if step.replaces_log else [step.before.members_at(index)]
     if request is not None and request.members is not None and step.installs:
         allowed.append(request.members)
@@ -268,10 +270,12 @@ def members_applied(step: ObservedStep) -> Mismatch | None:
     """If a server reports its members, they are those of the last configuration that it has
     applied."""
     after = step.after
-    reported, index = reported_members(after.state), after.evidence.last_applied
+    reported = reported_members(after.state)
+    index = after.evidence.last_applied
     if reported is not None and not index:
         # After a restart, a durable state machine may be anywhere up to where it was.
-        log, index = after.state.log, after.settled_index
+        log = after.state.log
+        index = after.settled_index
         while index > log.snapshot_index and after.members_at(index) != reported:
             index = log.configuration_index(index - 1)
     is_replaying = reported == after.members_at(index)
@@ -311,7 +315,9 @@ def vote_stranger(step: ObservedStep) -> Mismatch | None:
     """A server without a leader votes for an up-to-date candidate of a later term, even if the
     server or the candidate is no voter in the server's configuration. Exception: a voter that
     adopts the term may refuse a log equal to its own, since it can campaign instead."""
-    request, before, after = step.received(RequestVote), step.before, step.after.state
+    request = step.received(RequestVote)
+    before = step.before
+    after = step.after.state
     if request is None or request.term <= before.state.current_term or step.has_leader:
         return None
     if isinstance(before.state.role, Follower) and before.state.role.in_contact:
@@ -319,7 +325,8 @@ def vote_stranger(step: ObservedStep) -> Mismatch | None:
     if before.evidence.in_possible_contact:
         return None
     log = before.state.log
-    theirs, own = (request.last_log_term, request.last_log_index), (log.last_term, log.last_index)
+    theirs = (request.last_log_term, request.last_log_index)
+    own = (log.last_term, log.last_index)
     if theirs == own and before.members.is_voter(before.id) and after.current_term == request.term:
         return None  # it may have a higher priority, and can campaign in the candidate's place
     are_voters = before.members.is_voter(request.source) and before.members.is_voter(before.id)

@@ -52,13 +52,15 @@ def begun_after(
     """``begun`` after a step that changes the evidence from ``before`` to ``after``."""
     if not after.pending:
         return ()
-    event, ended = step.event, (it for it in step.outputs if isinstance(it, (ReadReady, ReadLost)))
+    event = step.event
+    ended = (it for it in step.outputs if isinstance(it, (ReadReady, ReadLost)))
     begun = without_ids(begun, {*map(id_of, ended)})
     if isinstance(event, Receive) and isinstance(event.message, AppendEntriesReply):
         return _with_answer(begun, event.message)
     if isinstance(event, ReadRequest) and isinstance(step.after.role, Leader):
         for place in () if places_of(begun, {event.id}) else places_of(after.pending, {event.id}):
-            term, own = step.after.current_term, frozenset({step.id})
+            term = step.after.current_term
+            own = frozenset({step.id})
             index = max(after.pending[place].commit_index, after.inherited_index or 0)
             begun += (BegunRead(event.id, term, before.sent, index, step.members, own),)
     return begun
@@ -72,7 +74,8 @@ def _with_answer(begun: tuple[BegunRead, ...], reply: AppendEntriesReply) -> tup
         confirmers = read.confirmers | {reply.source}
         return changed(read, confirmers=confirmers) if read.counts(reply) else read
 
-    term, source = reply.term, reply.source
+    term = reply.term
+    source = reply.source
     start = first_where(begun, lambda it: (it.term, source not in it.confirmers) >= (term, True))
     end = first_where(begun, lambda it: (it.term, it.round) >= (term, reply.round), start)
     return mapped_between(begun, start, end, counted)

@@ -132,8 +132,11 @@ class LeaseEvidence:
 
     def updated(self, step: ReadStep) -> LeaseEvidence:
         """The evidence after a step."""
-        event, term = step.event, step.after.current_term
-        expired, is_transferee, transfers = self.expired, self.is_transferee, self.has_transferred
+        event = step.event
+        term = step.after.current_term
+        expired = self.expired
+        is_transferee = self.is_transferee
+        transfers = self.has_transferred
         if isinstance(event, Receive) and isinstance(request := event.message, TimeoutNow):
             is_transferee |= step.before.current_term <= request.term == term - 1
         if isinstance(step.after.role, Leader):
@@ -141,7 +144,8 @@ class LeaseEvidence:
                 expired = max(expired, event.round)
         elif isinstance(step.before.role, Leader) and step.before.current_term == term:
             expired = ALL_ROUNDS
-        promised, answers = self._promised_after(event, term), False
+        promised = self._promised_after(event, term)
+        answers = False
         for each in step.sent:
             transfers |= isinstance(each, TimeoutNow)
             if isinstance(each, AppendEntriesReply) and each.round and each.term == promised:
@@ -235,13 +239,16 @@ class ReadEvidence:
 
     def updated(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
         """The evidence after a step; ``lease`` is None if leases do not count."""
-        evidence, before, after = self, step.before, step.after
+        evidence = self
+        before = step.before
+        after = step.after
         if isinstance(before.role, Leader) and before.current_term == after.current_term:
             evidence = evidence._as_leader(before)  # it may be first seen as leader
         evidence = evidence._with_event(step)
         if isinstance(after.role, Leader):
             evidence = evidence._as_leader(after)
-        members, earlier = step.members, step.members_before
+        members = step.members
+        earlier = step.members_before
         if members is not earlier and members.halves != earlier.halves:
             evidence = evidence._with_new_voters(step, lease)
         for message in step.sent:
@@ -255,7 +262,8 @@ class ReadEvidence:
 
     def _with_waiting(self, step: ReadStep, lease: LeaseEvidence | None) -> ReadEvidence:
         ended = {each.id for each in step.outputs if isinstance(each, (ReadReady, ReadLost))}
-        pending, asked = without_ids(self.pending, ended), self.asked
+        pending = without_ids(self.pending, ended)
+        asked = self.asked
         if isinstance(step.after.role, Leader):
             is_alone = step.members.is_quorum(frozenset({step.id}))
             below = ALL_ROUNDS if is_alone or (lease and self._holds(lease)) else self.confirmed

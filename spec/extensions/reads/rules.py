@@ -42,10 +42,8 @@ def read_leader(step: ObservedStep) -> Mismatch | None:
     # still judges it.
     for _, read in step.answered_reads:
         if read.inherited_index is None and read.given_index is None:
-            where, role = (
-                f"the role of the server that answers read {read.id}",
-                step.after.state.role,
-            )
+            where = f"the role of the server that answers read {read.id}"
+            role = step.after.state.role
             if not read_evidence(step).last_request:
                 return Mismatch(where, "leader", role_name(role), key="reader-role")
             expected = f"leader, or one with a reply to a request after request {read.last_request}"
@@ -132,7 +130,8 @@ def read_confirmed(step: ObservedStep) -> Mismatch | None:
 def read_round(step: ObservedStep) -> Mismatch | None:
     """A server answers a round only in its current term, and only if it has received that round or
     a later one in that term."""
-    state, received = step.after.state, read_evidence(step).received
+    state = step.after.state
+    received = read_evidence(step).received
     for reply in step.sent(AppendEntriesReply):
         if reply.round and reply.term != state.current_term:
             where = f"the term of the answer to round {reply.round}"

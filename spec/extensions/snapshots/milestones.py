@@ -41,7 +41,8 @@ def _snapshot_outdated(step: RaftStep) -> bool:
 
 
 def _suffix_kept(step: RaftStep) -> bool:
-    request, log = _snapshot_in(step), step.after.log
+    request = _snapshot_in(step)
+    log = step.after.log
     return request is not None and (
         step.before.commit_index < request.last_included_index < log.last_index
     )

@@ -85,7 +85,8 @@ def snapshot_truthful(step: ObservedStep) -> Mismatch | None:
                 sender,
                 key="snapshot-sender",
             )
-        index, log = request.last_included_index, state.log
+        index = request.last_included_index
+        log = state.log
         committed = max(state.commit_index, step.applied_before, log.snapshot_index)
         if index > committed:
             most = f"at most {committed}, the last index known to be committed"
@@ -205,7 +206,8 @@ def without_discarded_heartbeats(step: ObservedStep) -> ObservedStep:
 
     A leader may also remember where its discarded terms end, and say so in a FetchDiverged.
     """
-    log, match_index = step.after.state.log, step.after.evidence.match_index
+    log = step.after.state.log
+    match_index = step.after.evidence.match_index
 
     def is_discarded(output: Output) -> bool:
         match output:

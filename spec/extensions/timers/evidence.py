@@ -97,7 +97,8 @@ class TimerStep(NamedTuple):
     @property
     def strict_cause(self) -> str | None:
         """The cause for which only a strict timer must be reset in this step, if there is one."""
-        message, after = self.received, self.after
+        message = self.received
+        after = self.after
         if isinstance(after.role, Candidate) and after.current_term > self.before.current_term:
             return "election"
         if message is None or message.term != after.current_term:
@@ -150,7 +151,9 @@ class TimerEvidence:
 
     def including(self, step: TimerStep) -> TimerEvidence:
         """Return the evidence with ``step``, even if that leaves the server idle."""
-        message, before, after = step.received, step.before, step.after
+        message = step.received
+        before = step.before
+        after = step.after
         pulls = self.pulls or step.fetches
         if isinstance(step.event, Restart) or isinstance(after.role, Leader):
             return TimerEvidence(allows_reset=True, may_have_reset=True, pulls=pulls)
@@ -190,7 +193,8 @@ _IDLE_AND_PULLING = TimerEvidence(pulls=True)
 
 
 def _matches(request: AppendEntries, state: NodeState) -> bool:
-    index, log = request.prev_log_index, state.log
+    index = request.prev_log_index
+    log = state.log
     return request.term == state.current_term and (
         index <= log.snapshot_index or log.term_at(index) == request.prev_log_term
     )
@@ -203,7 +207,9 @@ def _acknowledges(step: TimerStep) -> bool:
 def _votes(step: TimerStep) -> bool:
     """Return whether the step grants a new vote. A vote that the server only keeps from an earlier
     term, or records while it refuses, is none."""
-    before, after, message = step.before, step.after, step.received
+    before = step.before
+    after = step.after
+    message = step.received
     if (before.current_term, before.voted_for) == (after.current_term, after.voted_for):
         return False
     replies = [

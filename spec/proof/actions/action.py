@@ -35,7 +35,8 @@ from spec.proof.vocabulary import LEADER, destination
 
 SERVER = constant("server", "Node")
 """The server that acts."""
-RESTARTED, RECEIVED = constant("restarted", "Bool"), constant("received", "Bool")
+RESTARTED = constant("restarted", "Bool")
+RECEIVED = constant("received", "Bool")
 MESSAGE = constant("message", "Message")
 """The message received, if `RECEIVED`."""
 EVENT = SymbolicEvent(constant("timed_out", "Bool"), RESTARTED, RECEIVED, MESSAGE)

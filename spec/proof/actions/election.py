@@ -37,7 +37,8 @@ _NEW_ROLE = constant("new_role", "Int")
 def enter_term() -> ProofAction:
     """The term changes. Vote and evidence belonged to the old term, and are reset; the log is
     recorded as the one with which the server enters the new term. Unconfirmed reads begin anew."""
-    own, term = PRE.server(SERVER), constant("new_term", "Int")
+    own = PRE.server(SERVER)
+    term = constant("new_term", "Int")
 
     def is_entered(n: Expr, t: Expr) -> Expr:
         return And(Equal(n, SERVER), Equal(t, term))
@@ -81,7 +82,8 @@ def _enters(step: SymbolicStep) -> dict[str, Expr]:
 def vote() -> ProofAction:
     """The vote changes, within the term; or stays absent."""
     own = PRE.server(SERVER)
-    has_voted, candidate = constant("has_new_vote", "Bool"), constant("new_vote", "Node")
+    has_voted = constant("has_new_vote", "Bool")
+    candidate = constant("new_vote", "Node")
     post = replace(
         PRE,
         has_voted=updated(PRE.has_voted, has_voted),
@@ -110,11 +112,15 @@ def _is_no_leader(step: SymbolicStep) -> dict[str, Expr]:
 def win_election() -> ProofAction:
     """The role changes to leader: from now on, the server's log is the log of the leader of its
     term."""
-    own, quorum = PRE.server(SERVER), constant("voters", "Quorum")
-    term, log, known = own.current_term, own.log.whole, PRE.known_index(SERVER)
+    own = PRE.server(SERVER)
+    quorum = constant("voters", "Quorum")
+    term = own.current_term
+    log = own.log.whole
+    known = PRE.known_index(SERVER)
     step = step_to(replace(own, role=LEADER))
     raises_commit = PRE.leader_commit_index(term) < known
-    inherited, has_led = constant("last_inherited", "Int"), PRE.was_leader(SERVER, term)
+    inherited = constant("last_inherited", "Int")
+    has_led = PRE.was_leader(SERVER, term)
 
     def is_own(t: Expr) -> Expr:
         return Equal(t, term)

@@ -82,7 +82,8 @@ def log_definitions(step: SymbolicStep) -> dict[str, Expr]:
 def leader_has_known() -> dict[str, Expr]:
     """The lemma that lets a server pass over the part of a request that its snapshot covers: the
     leader of its term has all entries that it knows to be committed."""
-    term, known = PRE.current_term(SERVER), PRE.known_index(SERVER)
+    term = PRE.current_term(SERVER)
+    known = PRE.known_index(SERVER)
     has_them = PRE.leader_log(term).has_prefix(PRE.log(SERVER), known)
     has_base = PRE.log_base(SERVER) <= known
     return {"leader-has-known-entries": And(has_base, Implies(PRE.has_leader(term), has_them))}
@@ -108,7 +109,8 @@ def _is_append(step: SymbolicStep) -> dict[str, Expr]:
 
 def _append_lemmas(step: SymbolicStep) -> dict[str, Expr]:
     """Up to each entry, the new log is the old log, or the log of the leader that sent it."""
-    old, leader = step.before.log.whole, PRE.leader_log(message_term(MESSAGE))
+    old = step.before.log.whole
+    leader = PRE.leader_log(message_term(MESSAGE))
 
     def is_old(i: Expr) -> Expr:
         return And(i < step.first_removed, i <= old.length, Equal(NEW_LOG.at(i), old.at(i)))
@@ -167,7 +169,8 @@ def propose() -> ProofAction:
             And(i <= NEW_LOG.length, Equal(NEW_LOG.at(i), own.log.at(i))),
         ),
     )
-    does, lemmas = "changes its log as a leader", {"only-appends": only_appends}
+    does = "changes its log as a leader"
+    lemmas = {"only-appends": only_appends}
     return ProofAction("propose", does, step, post, _is_proposal, lemmas=lemmas)
 
 
@@ -182,14 +185,16 @@ def receive() -> ProofAction:
     own = PRE.server(SERVER)
     is_append = Equal(kind(MESSAGE), APPEND_ENTRIES)
     is_reply = Equal(kind(MESSAGE), APPEND_ENTRIES_REPLY)
-    is_snapshot, included = Equal(kind(MESSAGE), INSTALL_SNAPSHOT), last_included_index(MESSAGE)
+    is_snapshot = Equal(kind(MESSAGE), INSTALL_SNAPSHOT)
+    included = last_included_index(MESSAGE)
     confirms = Or(
         And(is_append, own.log.contains(MESSAGE)),
         And(is_snapshot, own.log.accepts(included, last_included_term(MESSAGE))),
     )
     confirmed = If(is_append, last_new_index(MESSAGE), included)
     claimed = If(is_append, leader_commit(MESSAGE), included)
-    sender, number = source(MESSAGE), message_round(MESSAGE)
+    sender = source(MESSAGE)
+    number = message_round(MESSAGE)
 
     def is_from(n: Expr, m: Expr) -> Expr:
         return And(Equal(n, SERVER), Equal(m, sender))

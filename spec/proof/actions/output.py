@@ -41,13 +41,15 @@ from spec.proof.vocabulary import (
 def commit() -> ProofAction:
     """The commit index changes: a leader counts replicas, another server follows its leader, or a
     restart resets it."""
-    own, term = PRE.server(SERVER), PRE.current_term(SERVER)
+    own = PRE.server(SERVER)
+    term = PRE.current_term(SERVER)
     index = constant("new_commit_index", "Int")
     step = step_to(replace(own, commit_index=index))
     replicas = counted_replicas(step)
     replicated, quorum = replicas.constants
     leads = step.commits_as_leader
-    learns, is_highest = PRE.known_index(SERVER) < index, PRE.highest_commit() < index
+    learns = PRE.known_index(SERVER) < index
+    is_highest = PRE.highest_commit() < index
     commit_term = If(learns, If(leads, term, PRE.leader_commit_term(term)), PRE.commit_term(SERVER))
 
     def raises_committed(t: Expr) -> Expr:
@@ -115,8 +117,10 @@ def send() -> ProofAction:
     """One message is sent, of all that a step may send."""
     message = constant("sent_message", "Message")
     step = step_to(PRE.server(SERVER), output=replace(NO_OUTPUT, is_send=TRUE, message=message))
-    asks, answers = step.sends(APPEND_ENTRIES), step.sends(APPEND_ENTRIES_REPLY)
-    term, number = message_term(message), message_round(message)
+    asks = step.sends(APPEND_ENTRIES)
+    answers = step.sends(APPEND_ENTRIES_REPLY)
+    term = message_term(message)
+    number = message_round(message)
     post = replace(
         PRE,
         sent=lambda m: Or(PRE.sent(m), Equal(m, message)),
@@ -130,7 +134,8 @@ def send() -> ProofAction:
 def apply() -> ProofAction:
     """One entry is applied, of all that a step may apply."""
     own = PRE.server(SERVER)
-    index, entry = constant("applied_index", "Int"), constant("applied_entry", "Entry")
+    index = constant("applied_index", "Int")
+    entry = constant("applied_entry", "Entry")
     output = replace(NO_OUTPUT, is_apply=TRUE, index=index, entry=entry)
 
     def is_applied(i: Expr, e: Expr) -> Expr:

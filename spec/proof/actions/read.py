@@ -92,9 +92,11 @@ def check_read(
         read_inherited_index=PRE.inherited_index(SERVER),
         read_is_confirmed=confirms(quorum),
     )
-    term, required_term = PRE.current_term(SERVER), PRE.required_term(SERVER, READ)
+    term = PRE.current_term(SERVER)
+    required_term = PRE.required_term(SERVER, READ)
     requires = expr_of(0) < PRE.required_index(SERVER, READ)
-    log, last = PRE.leader_log(term), PRE.committed_index(required_term)
+    log = PRE.leader_log(term)
+    last = PRE.committed_index(required_term)
     lemmas = {
         "no-later-term-is-required": Implies(
             And(requires, confirms(quorum)), required_term <= term

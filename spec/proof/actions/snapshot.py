@@ -17,7 +17,8 @@ from spec.proof.logic.formulas import FALSE, And, Equal, Expr, If, Implies, Max,
 from spec.proof.state import PRE, ClusterState
 from spec.proof.step import SymbolicStep
 
-_BASE, _BASE_TERM = constant("new_base", "Int"), constant("new_base_term", "Int")
+_BASE = constant("new_base", "Int")
+_BASE_TERM = constant("new_base_term", "Int")
 
 
 def _with_new_base(step: SymbolicStep) -> ClusterState:
@@ -61,8 +62,10 @@ def _is_compaction(step: SymbolicStep) -> dict[str, Expr]:
 def replace_log() -> ProofAction:
     """The base changes in any other way. The rules allow only that a snapshot from the leader
     replaces the log (Figure 13, receiver rule 7)."""
-    step, term = step_to_log(_BASE, _BASE_TERM), PRE.current_term(SERVER)
-    old, leader = PRE.log(SERVER), PRE.leader_log(term)
+    step = step_to_log(_BASE, _BASE_TERM)
+    term = PRE.current_term(SERVER)
+    old = PRE.log(SERVER)
+    leader = PRE.leader_log(term)
     is_leaders = And(
         step.installs,
         PRE.has_leader(term),

@@ -40,7 +40,8 @@ from spec.proof.logic.formulas import (
 from spec.proof.vocabulary import entry_term
 
 _ZERO = expr_of(0)
-voters, term_at = PRE.leader_voters, PRE.leader_term
+voters = PRE.leader_voters
+term_at = PRE.leader_term
 
 # --- definitions ---------------------------------------------------------------------------------
 
@@ -113,8 +114,10 @@ def later_positions_hold_entries(term: Expr, index: Expr, later: Expr, last: Exp
 @lemma("Int", "Node", by_induction=True)
 def logs_have_created_members(index: Expr, node: Expr) -> LemmaProof:
     """The members that a server reads from its log are those that the leaders had."""
-    log, base = PRE.log(node), PRE.log_base(node)
-    term, before = entry_term(log.at(index)), index - 1
+    log = PRE.log(node)
+    base = PRE.log_base(node)
+    term = entry_term(log.at(index))
+    before = index - 1
     earlier = PRE.members_in(PRE.leader_log(term), before)
     return LemmaProof(
         given=And(base <= index, index <= log.length),
@@ -139,7 +142,8 @@ def logs_have_created_members(index: Expr, node: Expr) -> LemmaProof:
 
 def has_basis(term: Expr, index: Expr) -> Expr:
     """Whether the basis of a position was counted, and has adjacent voters."""
-    at, change = basis(term, index), last_change(term, index)
+    at = basis(term, index)
+    change = last_change(term, index)
     old, new = voters(term, at), voters(term, index)
     is_own = And(at > _ZERO, Equal(term_at(term, at), term_at(term, change)))
     is_change = And(
@@ -161,7 +165,8 @@ def has_basis(term: Expr, index: Expr) -> Expr:
 
 def _copies_change(term: Expr, index: Expr) -> dict[str, Expr]:
     """Steps that carry the invariants over from the leader that appended the last change."""
-    at, change = basis(term, index), last_change(term, index)
+    at = basis(term, index)
+    change = last_change(term, index)
     creator = term_at(term, change)
 
     def are_same(i: Expr) -> Expr:
@@ -182,7 +187,8 @@ def _copies_change(term: Expr, index: Expr) -> dict[str, Expr]:
 @lemma("Int", "Int")
 def positions_have_basis(term: Expr, index: Expr) -> LemmaProof:
     """The basis of a position was counted, and has voters adjacent to those of the position."""
-    at, change = basis(term, index), last_change(term, index)
+    at = basis(term, index)
+    change = last_change(term, index)
     are_old = ForAll(
         ("Int",),
         lambda i: Implies(And(at <= i, i < change), Equal(voters(term, i), voters(term, at))),
@@ -210,8 +216,12 @@ def quorums_intersect_after_later_basis(
 ) -> LemmaProof:
     """On append, if a position holds the basis of another, and its own is no later, their quorums
     intersect."""
-    fork, first, second = basis(u, j), last_change(t, i), last_change(u, j)
-    parent, one, other = voters(u, fork), voters(t, i), voters(u, j)
+    fork = basis(u, j)
+    first = last_change(t, i)
+    second = last_change(u, j)
+    parent = voters(u, fork)
+    one = voters(t, i)
+    other = voters(u, j)
     are_direct = And(
         fork < first,
         second > _ZERO,

@@ -72,7 +72,9 @@ def step_hypotheses() -> dict[str, Expr]:
 
 def substeps() -> tuple[ExtendedSubstep, ...]:
     """The substeps of any step, in order."""
-    before, keeps_term, stands = _STEP.before, _STEP.keeps_term, is_active(_STEP.after.role)
+    before = _STEP.before
+    keeps_term = _STEP.keeps_term
+    stands = is_active(_STEP.after.role)
     in_term = replace(
         before,
         current_term=_STEP.after.current_term,
@@ -82,7 +84,8 @@ def substeps() -> tuple[ExtendedSubstep, ...]:
     )
     basic = [*map(_extended, decomposition.substeps_through(in_term))]
     elected = [each.action for each in basic].index("win-election")
-    logged, after = basic[elected].step.before, _STEP.after
+    logged = basic[elected].step.before
+    after = _STEP.after
     writes = replace(_staying_in(logged), write=replace(_STEP.write, is_submitted=TRUE))
     leaves = replace(_staying_in(after), leaving=replace(_STEP.leaving, is_leaving=TRUE))
     return (

@@ -28,7 +28,8 @@ from spec.proof.lemma import Lemma, LemmaProof, lemma
 from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not, Or, expr_of
 from spec.proof.vocabulary import LEADER
 
-_TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
+_TERM = PRE.current_term(SERVER)
+_LOG = PRE.log(SERVER)
 
 AS_OF = UNCHANGED.index_in_force
 """The index as of which the voters are in force."""
@@ -110,8 +111,10 @@ def overruling_quorums_meet_leader(index: Expr, quorum: Expr) -> LemmaProof:
     """Every quorum of a leader's voters has a server that elected the first leader to overrule an
     entry of its term. So that entry will never be counted."""
     later = PRE.overruled_in(_TERM, index)
-    elected, electors = PRE.elected_length(later), PRE.election_quorum(later)
-    theirs, settled = PRE.elected_as_of(later), PRE.elected_settled(later)
+    elected = PRE.elected_length(later)
+    electors = PRE.election_quorum(later)
+    theirs = PRE.elected_as_of(later)
+    settled = PRE.elected_settled(later)
     length = PRE.leader_length(_TERM)
 
     def share(last: Expr, *ends: Expr) -> Expr:

@@ -112,7 +112,8 @@ class ExtendedStep(SymbolicStep):
 
     def changes_voters(self, index: Expr) -> Expr:
         """Whether the entry at an index of the log after the step changes the voters."""
-        log, differ = self.after.log, Distinct(self.voters_at(index - 1), self.voters_at(index))
+        log = self.after.log
+        differ = Distinct(self.voters_at(index - 1), self.voters_at(index))
         return And(log.covers(index), is_configuration(log.at(index)), differ)
 
     def has_one_change_after(self, index: Expr) -> Expr:
@@ -135,7 +136,8 @@ class ExtendedStep(SymbolicStep):
     def follows_commit_index(self) -> Expr:
         """All that the proof uses of how a monitor updates the effective index: it is committed,
         and decreases only with the commit index or the log."""
-        after, index = self.after, self.effective_after
+        after = self.after
+        index = self.effective_after
         least = Min(self.effective_before, Min(after.commit_index, after.log.length))
         follows = Implies(ON_APPLY, And(_is_committed(after, index), least <= index))
         return And(self.effective_is_committed, follows)
@@ -196,7 +198,8 @@ class ExtendedStep(SymbolicStep):
     @property
     def is_durable(self) -> Expr:
         """Whether the disk has the persistent state after the step."""
-        after, durable = self.after, self.durable
+        after = self.after
+        durable = self.durable
         return And(
             Equal(durable.current_term, after.current_term),
             Equal(durable.has_voted, after.has_voted),
@@ -209,7 +212,8 @@ class ExtendedStep(SymbolicStep):
     @property
     def defines_first_unwritten(self) -> Expr:
         """The definition of `SymbolicLeaving.first_unwritten`, for logs that can be compared."""
-        made, durable = self.leaving.made_in.log, self.durable.log
+        made = self.leaving.made_in.log
+        durable = self.durable.log
         first = self.leaving.first_unwritten
         is_first = And(
             made.base < first,

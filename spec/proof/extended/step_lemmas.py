@@ -16,7 +16,8 @@ from spec.proof.logic.formulas import And, Equal, Expr, If, Implies, Max, Min, N
 from spec.proof.vocabulary import LEADER
 
 _STEP = ANY_EXTENDED_STEP
-_OLD, _NEW = _STEP.before.log, _STEP.after.log
+_OLD = _STEP.before.log
+_NEW = _STEP.after.log
 _BEFORE = replace(_STEP, after=_STEP.before, members_after=_STEP.members_before)
 _AFTER = replace(_STEP, before=_STEP.after, effective_before=_STEP.effective_after)
 

@@ -7,8 +7,11 @@ from spec.proof.step import SymbolicStep
 
 
 def apply_committed(step: SymbolicStep) -> Expr:
-    output, before, after = step.output, step.before.log, step.after.log
-    index, entry = output.index, output.entry
+    output = step.output
+    before = step.before.log
+    after = step.after.log
+    index = output.index
+    entry = output.entry
     is_committed = step.knows_committed(step.after, index)
     was_in_log = Or(before.has_discarded(index), before.has(index, entry))
     may_apply = And(

@@ -50,7 +50,8 @@ def follower_prev_match(step: SymbolicStep) -> Expr:
 
 
 def follower_splice_source(step: SymbolicStep) -> Expr:
-    request, after = step.event.message, step.after.log
+    request = step.event.message
+    after = step.after.log
 
     def is_sent(index: Expr) -> Expr:
         return And(
@@ -62,7 +63,9 @@ def follower_splice_source(step: SymbolicStep) -> Expr:
 
 
 def follower_splice_conflict(step: SymbolicStep) -> Expr:
-    request, before, after = step.event.message, step.before.log, step.after.log
+    request = step.event.message
+    before = step.before.log
+    after = step.after.log
 
     def conflicts(log: SymbolicLog, index: Expr) -> Expr:
         terms = entry_term(log.at(index)), entry_term(sent_entry(request, index))

@@ -34,7 +34,8 @@ def read_round(step: SymbolicStep) -> Expr:
 
 
 def read_applied(step: SymbolicStep) -> Expr:
-    index, last = step.output.index, step.evidence.last_applied
+    index = step.output.index
+    last = step.evidence.last_applied
     applied = If(Equal(last, 0), step.evidence.ever_applied, last)
     return Implies(step.output.is_answer, Or(index <= applied, index <= step.after.log.base))
 

@@ -13,7 +13,8 @@ def snapshot_committed(step: SymbolicStep) -> Expr:
 
 
 def snapshot_truthful(step: SymbolicStep) -> Expr:
-    request, after = step.output.message, step.after
+    request = step.output.message
+    after = step.after
     index = last_included_index(request)
     is_truthful = And(
         Equal(after.role, LEADER),

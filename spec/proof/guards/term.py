@@ -12,7 +12,8 @@ def term_monotonic(step: SymbolicStep) -> Expr:
 
 
 def term_adopt(step: SymbolicStep) -> Expr:
-    term, new = message_term(step.event.message), step.after.current_term
+    term = message_term(step.event.message)
+    new = step.after.current_term
     is_allowed = Or(
         step.event.is_timeout,
         And(step.event.is_receipt, Equal(term, new)),

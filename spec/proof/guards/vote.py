@@ -38,7 +38,8 @@ def vote_requested(step: SymbolicStep) -> Expr:
 
 
 def vote_up_to_date(step: SymbolicStep) -> Expr:
-    request, log = step.event.message, step.before.log
+    request = step.event.message
+    log = step.before.log
     return Implies(
         And(step.votes_for_another, step.received(REQUEST_VOTE)),
         is_up_to_date(last_log_term(request), last_log_index(request), log.last_term, log.length),
@@ -56,7 +57,8 @@ def vote_grant_term(step: SymbolicStep) -> Expr:
 
 
 def vote_request_truthful(step: SymbolicStep) -> Expr:
-    request, log = step.output.message, step.after.log
+    request = step.output.message
+    log = step.after.log
     is_not_overstated = is_up_to_date(
         log.last_term, log.length, last_log_term(request), last_log_index(request)
     )

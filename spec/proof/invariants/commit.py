@@ -60,7 +60,8 @@ def known_index_is_committed(state: ClusterState) -> Expr:
     an earlier one. This includes the entries that it has discarded."""
 
     def is_committed(n: Expr) -> Expr:
-        index, in_term = state.known_index(n), state.commit_term(n)
+        index = state.known_index(n)
+        in_term = state.commit_term(n)
         return _is_committed(state, state.log(n), index, in_term, state.current_term(n))
 
     return ForAll(("Node",), lambda n: Implies(expr_of(0) < state.known_index(n), is_committed(n)))
@@ -105,7 +106,8 @@ def leader_commit_index_is_committed(state: ClusterState) -> Expr:
     committed in that term or an earlier one."""
 
     def is_committed(t: Expr) -> Expr:
-        index, in_term = state.leader_commit_index(t), state.leader_commit_term(t)
+        index = state.leader_commit_index(t)
+        in_term = state.leader_commit_term(t)
         return _is_committed(state, state.leader_log(t), index, in_term, t)
 
     return ForAll(

@@ -16,7 +16,8 @@ from spec.proof.logic.formulas import And, Equal, Expr, ForAll, Implies, Or, con
 from spec.proof.state import ClusterState
 from spec.proof.vocabulary import SymbolicLog, entry_term, is_member
 
-T_STAR, I_STAR = constant("term_star", "Int"), constant("index_star", "Int")
+T_STAR = constant("term_star", "Int")
+I_STAR = constant("index_star", "Int")
 Q_STAR = constant("majority_star", "Quorum")
 
 

@@ -82,7 +82,8 @@ def leaders_have_majority(state: ClusterState) -> Expr:
     in its term. (A server that is a majority alone needs no vote.)"""
 
     def is_elected(n: Expr, t: Expr, m: Expr) -> Expr:
-        quorum, has_voted = state.election_quorum(t), Or(state.voted(m, t, n), is_majority_alone(n))
+        quorum = state.election_quorum(t)
+        has_voted = Or(state.voted(m, t, n), is_majority_alone(n))
         return And(is_electing(quorum), Implies(is_member(m, quorum), has_voted))
 
     return ForAll(

@@ -83,7 +83,8 @@ def rounds_are_sent_by_leaders(state: ClusterState) -> Expr:
     that it has sent them."""
 
     def is_shown(n: Expr) -> Expr:
-        term, sent = state.current_term(n), state.sent_round(n)
+        term = state.current_term(n)
+        sent = state.sent_round(n)
         has_sent_all = Implies(state.was_leader(n, term), state.leader_round(term) <= sent)
         return And(expr_of(0) <= sent, has_sent_all)
 
@@ -100,7 +101,8 @@ def rounds_in_messages_are_recorded(state: ClusterState) -> Expr:
     reply as answered by its sender."""
 
     def is_recorded(m: Expr) -> Expr:
-        term, number = message_term(m), message_round(m)
+        term = message_term(m)
+        number = message_round(m)
         answered = state.answered_round(source(m), term)
         return And(
             Implies(Equal(kind(m), APPEND_ENTRIES), number <= state.leader_round(term)),

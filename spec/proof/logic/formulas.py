@@ -52,7 +52,8 @@ class Expr:
         return Expr("Int", "-", (self, expr_of(other)))
 
 
-TRUE, FALSE = Expr("Bool", "true"), Expr("Bool", "false")
+TRUE = Expr("Bool", "true")
+FALSE = Expr("Bool", "false")
 
 _variable_numbers = count()
 

@@ -60,7 +60,8 @@ class _ServerClients(NamedTuple):
     crashes: int = 0
 
 
-_NO_REQUESTS, _NO_CLIENTS = _WriteRequests(), _ServerClients()
+_NO_REQUESTS = _WriteRequests()
+_NO_CLIENTS = _ServerClients()
 
 
 class WriteHistory:
@@ -79,7 +80,8 @@ class WriteHistory:
 
     def after(self, step: RaftStep) -> WriteHistory:
         """The history with one more step."""
-        write, commits = requested_write(step.event), self._commits(step)
+        write = requested_write(step.event)
+        commits = self._commits(step)
         answers = answers_in(step.event, step.after, step.outputs)
         is_restart = isinstance(step.event, Restart)
         if write is None and not (answers or commits or is_restart):
@@ -105,7 +107,9 @@ class WriteHistory:
 
     def _request(self, step: RaftStep, write: ClientWrite, answers: list[ClientAnswer]) -> None:
         """Note a request, and take its own answer out of ``answers``."""
-        node, clients, old = step.node, self._clients[step.node], self._of(write)
+        node = step.node
+        clients = self._clients[step.node]
+        old = self._of(write)
         if appended := next(_appended(step, write), None):
             self._origins = self._origins.put(appended, (node, clients.end))
         own = _take_own(answers, write, is_alone=not clients.unanswered, is_first=not old.total)
@@ -130,7 +134,9 @@ class WriteHistory:
         return self._requests.get(write) or _NO_REQUESTS
 
     def _answer_later(self, step: RaftStep, answer: ClientAnswer) -> None:
-        node, write, clients = step.node, answer.write, self._clients[step.node]
+        node = step.node
+        write = answer.write
+        clients = self._clients[step.node]
         if write is not None:
             self._answer_by_name(step, answer, write)
             return
@@ -199,7 +205,9 @@ class WriteHistory:
 
     def _commits(self, step: RaftStep) -> list[tuple[Index, Entry]]:
         """The entries that no server has committed or applied before."""
-        after, last, found = step.after, self._last_committed, []
+        after = step.after
+        last = self._last_committed
+        found = []
         if after.commit_index > last:
             found = [each for each in newly_committed(step) if each[0] > last]
             last = found[-1][0] if found else last
@@ -209,7 +217,8 @@ class WriteHistory:
     def _commit(self, index: Index, entry: Entry) -> None:
         if index <= self._last_committed:
             return
-        self._committed, self._last_committed = self._committed.put(index, entry), index
+        self._committed = self._committed.put(index, entry)
+        self._last_committed = index
         promises = self._promises.get(index) or ()
         for promise in filter(self._binds, promises):
             self._check_promise(promise, index, entry)
@@ -272,7 +281,8 @@ def _may_be_for_client(answer: ClientAnswer, log: Log) -> bool:
 
 
 def _appended(step: RaftStep, write: ClientWrite) -> Iterator[tuple[Index, Term]]:
-    log, first = step.after.log, step.before.log.last_index
+    log = step.after.log
+    first = step.before.log.last_index
     if log.snapshot_index > first:  # its entry may be compacted, and the next one look like it
         return
     for index, entry in enumerate(log.between(first, log.last_index), start=first + 1):

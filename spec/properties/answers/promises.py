@@ -21,7 +21,8 @@ class IndexPromise(NamedTuple):
     def is_broken_by(self, entry: Entry) -> bool:
         """Whether ``entry`` must not be committed at that index."""
         answer = self.answer
-        is_of_term, has_write = answer.term in (None, entry.term), carries(entry, answer.write)
+        is_of_term = answer.term in (None, entry.term)
+        has_write = carries(entry, answer.write)
         if answer.outcome == "committed":
             return not (is_of_term and has_write)
         return is_of_term and has_write == (answer.outcome == "refused")

@@ -8,7 +8,8 @@ from typing import Any, Generic, TypeAlias, TypeVar
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
 
-_BITS, _HASH_BITS = 5, 64
+_BITS = 5
+_HASH_BITS = 64
 _WIDTH = 1 << _BITS
 _TrieNode: TypeAlias = "dict[Any, Any] | list[_TrieNode]"
 
@@ -28,9 +29,11 @@ class SharedMap(Generic[K, V]):
 
     def get(self, key: K) -> V | None:
         """The value of ``key``, if it has one."""
-        node, rest = self._root, hash(key)
+        node = self._root
+        rest = hash(key)
         while isinstance(node, list):
-            node, rest = node[rest % _WIDTH], rest >> _BITS
+            node = node[rest % _WIDTH]
+            rest = rest >> _BITS
         return node.get(key)
 
     def put(self, key: K, value: V) -> SharedMap[K, V]:
@@ -40,7 +43,8 @@ class SharedMap(Generic[K, V]):
 
 def _put(node: _TrieNode, key: Hashable, value: object, shift: int) -> _TrieNode:
     if isinstance(node, list):
-        place, node = (hash(key) >> shift) % _WIDTH, [*node]
+        place = (hash(key) >> shift) % _WIDTH
+        node = [*node]
         node[place] = _put(node[place], key, value, shift + _BITS)
         return node
     node = {**node, key: value}

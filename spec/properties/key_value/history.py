@@ -36,7 +36,9 @@ from spec.properties.key_value.writes import (
     without_repetitions,
 )
 
-ANSWERS, READS, ORDER = "ClientAnswers", "LinearizableReads", "StateMachineOrder"
+ANSWERS = "ClientAnswers"
+READS = "LinearizableReads"
+ORDER = "StateMachineOrder"
 
 
 class _Replica(NamedTuple):
@@ -131,11 +133,14 @@ class StoreHistory:
             key, expected = (write.key, write.expected) if write else (None, None)
             request = _Request(key, value, expected, self._seen)
             if earlier := self._requests.get(step.event.command):
-                self._has_retry, self._has_gap = True, self._has_gap or earlier[:3] != request[:3]
+                self._has_retry = True
+                self._has_gap = self._has_gap or earlier[:3] != request[:3]
             self._requests = self._requests.put(step.event.command, request)
 
     def _note_state(self, step: RaftStep) -> None:
-        state, log, event = step.after, step.after.log, step.event
+        state = step.after
+        log = step.after.log
+        event = step.event
         if (start := step.before).commit_index > self._committed:  # a run may begin with commits
             self._committed = first = max(self._committed, start.log.snapshot_index)
             for index, entry in enumerate(start.log.between(first, start.commit_index), first + 1):
@@ -165,11 +170,13 @@ class StoreHistory:
     def _commit(self, index: Index, entry: Entry) -> None:
         if index <= self._committed:
             if (answered := self._anticipated.get(index)) and answered != entry:
-                lost, kept = indexed_entry(index, answered), indexed_entry(index, entry)
+                lost = indexed_entry(index, answered)
+                kept = indexed_entry(index, entry)
                 self._fail(ANSWERS, f"an answer relied on {lost}, but {kept} is committed")
             return
         self._has_gap |= index > self._committed + 1
-        self._committed, command = index, entry.payload
+        self._committed = index
+        command = entry.payload
         if command is not None and (request := self._requests.get(command)):
             is_again = self._first.get(command) is not None
             write = CommittedWrite(index, command, request.key, request.value, is_again, is_again)
@@ -183,7 +190,8 @@ class StoreHistory:
     def _commit_by_majority(self, step: RaftStep) -> None:
         """An entry is committed once its leader has replicated it on a majority (§5.3), even if
         that leader moves its commit index only later."""
-        log, term = step.after.log, step.after.current_term
+        log = step.after.log
+        term = step.after.current_term
         stored = sorted(self._stored.get((it, term)) or 0 for it in range(1, self._servers + 1))
         last, first = stored[(self._servers - 1) // 2], max(self._committed, log.snapshot_index)
         if last > first and log.term_at(last) == term:
@@ -217,7 +225,8 @@ class StoreHistory:
         if (position := self._first.get(command)) is None:
             self._fail(ANSWERS, f"S{step.node} acknowledged {command!r}, which is not committed")
             return
-        self._seen, request = max(self._seen, position), self._requests.get(command)
+        self._seen = max(self._seen, position)
+        request = self._requests.get(command)
         own = (it for it in self._writes[position - 1 :] if it.command == command)
         if request and request.expected and not any(it.key for it in own):
             problem = f"but {request.key} was not {request.expected} at its entry"
@@ -227,7 +236,9 @@ class StoreHistory:
 
     def _judge_failure(self, step: RaftStep, failure: FailedComparison) -> None:
         """A comparison may fail at its entry, or without one, as a read does."""
-        command, writes, state = failure.command, self._writes, step.after
+        command = failure.command
+        writes = self._writes
+        state = step.after
         if self._has_retry or not (request := self._requests.get(command)):
             return
         if own := [it for it in writes if it.command == command]:
@@ -272,8 +283,10 @@ class StoreHistory:
             self._fail(READS, f"{answered}, but a client had seen {missed!r} before the read began")
 
     def _judge_applied(self, node: NodeId, command: Command, *, exactly_once: bool) -> None:
-        replica, writes = self._replicas[node], self._writes
-        position, most = min(replica.applied), position_at(writes, replica.committed)
+        replica = self._replicas[node]
+        writes = self._writes
+        position = min(replica.applied)
+        most = position_at(writes, replica.committed)
         starts = replica.applied.union(range(position, position_at(writes, replica.loadable) + 1))
         following = frozenset(it for it in positions_after(writes, starts, command) if it <= most)
         if following:
@@ -294,7 +307,8 @@ class StoreHistory:
         self._fail(ORDER, f"S{node} applies {command!r} {problem}")
 
     def _judge_contents(self, step: RaftStep, contents: Contents) -> None:
-        replica, writes = self._replicas[step.node], self._writes
+        replica = self._replicas[step.node]
+        writes = self._writes
         if contents.values is None:
             positions = positions_of_commands(writes, contents.commands)
         else:

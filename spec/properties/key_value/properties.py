@@ -37,7 +37,8 @@ class _StoreProperty(HistoryProperty[NodeState, Event, Output, RaftStep, StoreHi
     observes = _OBSERVED
 
     def __init__(self, name: str, shared: _SharedHistory) -> None:
-        self._name, self._shared = name, shared
+        self._name = name
+        self._shared = shared
 
     @property
     def name(self) -> str:

@@ -33,7 +33,8 @@ class ElectionChooser(PartitionChooser[MessageT]):
     def _phase(self) -> ChosenMoves[MessageT]:
         """Connect a majority, hold an election if it has no leader, and cause `TURNS` events. After
         each event, some of the majority's messages may arrive."""
-        chance, servers = self._chance, self._nodes
+        chance = self._chance
+        servers = self._nodes
         connected = chance.sample(servers, chance.randint(len(servers) // 2 + 1, len(servers)))
         if chance.random() < 0.7:
             yield from self._hold_back_all()
@@ -49,7 +50,8 @@ class ElectionChooser(PartitionChooser[MessageT]):
 
     def _possible_events(self, node: NodeId) -> Iterator[EnvironmentEvent]:
         """The events that may happen next; those that are listed twice are twice as likely."""
-        bounds, request = self._bounds, NEW_COMMAND
+        bounds = self._bounds
+        request = NEW_COMMAND
         yield from (ElectionTimeout(), request)
         if not self._leads(node):
             return

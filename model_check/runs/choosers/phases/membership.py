@@ -41,7 +41,8 @@ class MembershipChooser(PartitionChooser[MessageT]):
 
     def _phase(self) -> ChosenMoves[MessageT]:
         """Elect a leader; replicate some changes to most servers, and later changes to few."""
-        chance, leader = self._chance, (yield from self._new_leader())
+        chance = self._chance
+        leader = yield from self._new_leader()
         if leader is None:
             return
         if chance.random() < 0.25:  # Ask before the leader has committed an entry of its term.
@@ -87,7 +88,8 @@ class MembershipChooser(PartitionChooser[MessageT]):
     def _request_change(self, leader: NodeId) -> ChosenMoves[MessageT]:
         """Ask for a change: mostly the valid next step towards a random configuration, and
         sometimes a jump straight to it, which the leader may have to refuse."""
-        chance, log = self._chance, self._state(leader).log
+        chance = self._chance
+        log = self._state(leader).log
         goal = random_members(self._nodes, chance)
         if self._bounds.membership == "none":
             self.unsupported.append(ChangeRequest(goal))
@@ -100,7 +102,8 @@ class MembershipChooser(PartitionChooser[MessageT]):
 
     def _use_features(self) -> ChosenMoves[MessageT]:
         """A compaction, read, transfer or timer at some of the servers."""
-        chance, features = self._chance, self._bounds.features
+        chance = self._chance
+        features = self._bounds.features
         kinds = [kind for kind in _LEADER_EVENTS if kind in self.run.servers.events]
         for node in self._nodes:
             if self._bounds.snapshots and chance.random() < 0.5:

@@ -43,7 +43,8 @@ REORDER_CHANCE = 0.2
 """The probability that a delivery overtakes other messages."""
 CRASH_CHANCE = 0.03
 """The probability that a server restarts before a delivery."""
-EARLY_HEARTBEAT, EARLY_CRASH = 0.1, 0.05
+EARLY_HEARTBEAT = 0.1
+EARLY_CRASH = 0.05
 """The probabilities that a heartbeat, or a crash, comes before the next write completes."""
 MAX_EXCHANGE = 40
 """The limit on the deliveries of one exchange, per server, and on the moves while waiting for a
@@ -61,7 +62,8 @@ class PartitionChooser(Generic[MessageT]):
 
     def __init__(self, run: Run[MessageT], chance: random.Random) -> None:
         self.run: Run[MessageT] = run
-        self._chance, self._bounds = chance, run.servers.setup.bounds
+        self._chance = chance
+        self._bounds = run.servers.setup.bounds
         self._nodes = [*run.nodes][: None if self.uses_spare_servers else self._bounds.voters]
         self.unsupported: list[EnvironmentEvent] = []
         """The events that were chosen, but that the servers do not support."""
@@ -73,7 +75,8 @@ class PartitionChooser(Generic[MessageT]):
 
     def _phase(self) -> ChosenMoves[MessageT]:
         """Elect a leader, give it commands, and let it replicate to a random subset for a while."""
-        chance, count = self._chance, len(self._nodes)
+        chance = self._chance
+        count = len(self._nodes)
         leader, others = yield from self._elect()
         for _ in range(chance.randint(1, 2) if self._leads(leader) else 0):
             yield from self._propose(leader, chance.randint(0, 2))
@@ -90,7 +93,8 @@ class PartitionChooser(Generic[MessageT]):
     ) -> Generator[RunMove[MessageT], None, tuple[NodeId, list[NodeId]]]:
         """Hold an election among a bare majority. Returns the candidate, which may have lost, and
         all other servers. With ``avoids_leader``, the old leader is left out of it if possible."""
-        chance, count = self._chance, len(self._nodes)
+        chance = self._chance
+        count = len(self._nodes)
 
         def rank(node: NodeId) -> tuple[bool, tuple[int, ...], float]:
             """The sort key of candidates. Leaders come last, since they do not time out. Without
@@ -180,7 +184,8 @@ class PartitionChooser(Generic[MessageT]):
 
         Returns the messages that can then arrive; none if the servers are quiet.
         """
-        run, chance = self.run, self._chance
+        run = self.run
+        chance = self._chance
         for _ in range(MAX_EXCHANGE):
             found = [
                 sent

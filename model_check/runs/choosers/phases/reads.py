@@ -33,7 +33,8 @@ class ReadChooser(PartitionChooser[MessageT]):
 
     def _phase(self) -> ChosenMoves[MessageT]:
         """Elect a leader, read there before and after it commits, then read elsewhere."""
-        chance, half = self._chance, len(self._nodes) // 2
+        chance = self._chance
+        half = len(self._nodes) // 2
         leader, others = yield from self._elect(avoids_leader=True)
         connected = {leader, *others[:half]}  # a deposed leader is the last of the others
         if chance.random() < 0.6:

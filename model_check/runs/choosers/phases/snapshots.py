@@ -29,7 +29,8 @@ class SnapshotChooser(PartitionChooser[MessageT]):
         if not self._leads(leader):
             return
         half = len(self._nodes) // 2
-        ahead, behind = others[:half], others[half:]
+        ahead = others[:half]
+        behind = others[half:]
         if self.run.network != "fifo" and chance.random() < 0.3:
             yield from self._overtake_snapshot(leader, ahead, behind)
         else:

@@ -35,7 +35,9 @@ class WalkChooser(PartitionChooser[MessageT]):
         return Counter()
 
     def _phase(self) -> ChosenMoves[MessageT]:
-        run, chance, node = self.run, self._chance, self._chance.choice(self._nodes)
+        run = self.run
+        chance = self._chance
+        node = self._chance.choice(self._nodes)
         leaders = [*filter(self._leads, self._nodes)]
         messages = (*run.deliverable(), *chance.sample(run.delivered, min(2, len(run.delivered))))
         possible: list[RunMove[MessageT]] = [
@@ -64,9 +66,7 @@ class WalkChooser(PartitionChooser[MessageT]):
 
     def _situation(self, move: RunMove[MessageT]) -> Situation:
         """The situation of the step that ``move`` would cause."""
-        state, event = (
-            self._state(move.node),
-            move.sent_message.arrival if move.sent_message else move.event,
-        )
+        state = self._state(move.node)
+        event = move.sent_message.arrival if move.sent_message else move.event
         assert event is not None
         return situation_of(state_class_of(state, has_reads=False), state, event)

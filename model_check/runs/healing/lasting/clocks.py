@@ -44,7 +44,9 @@ class RealTicks:
     """The clock of a server whose library keeps its own timers."""
 
     def __init__(self, run: Run[Any], node: NodeId, chance: Random) -> None:
-        self._run, self._node, self._chance = run, node, chance
+        self._run = run
+        self._node = node
+        self._chance = chance
         self._random = chance.randrange(RANDOM_RANGE)
 
     def tick(self) -> Iterator[EnvironmentEvent]:
@@ -62,7 +64,9 @@ class ScheduledTimers:
     """The timers of a server that has only the standard events for timeouts."""
 
     def __init__(self, run: Run[Any], node: NodeId, chance: Random) -> None:
-        self._run, self._node, self._chance = run, node, chance
+        self._run = run
+        self._node = node
+        self._chance = chance
         self._silence = 0
         """The ticks since the server last heard from a leader."""
         self._reset()
@@ -74,7 +78,8 @@ class ScheduledTimers:
     def tick(self) -> Iterator[EnvironmentEvent]:
         """Yield the timeouts that are due after another tick. Take each, with the messages that
         follow from it, before asking for the next."""
-        self._elapsed, self._silence = self._elapsed + 1, self._silence + 1
+        self._elapsed = self._elapsed + 1
+        self._silence = self._silence + 1
         if not self._leads():
             yield from self._non_leader_timeouts()
             return
@@ -86,7 +91,8 @@ class ScheduledTimers:
         return isinstance(self._run.states[self._node - 1].role, Leader)
 
     def _leader_timeouts(self) -> Iterator[EnvironmentEvent]:
-        run, phase = self._run, self._elapsed % TIMEOUT_TICKS
+        run = self._run
+        phase = self._elapsed % TIMEOUT_TICKS
         if phase % HEARTBEAT_TICKS == 0:
             yield from request_timeouts(run, self._node)
             yield HeartbeatTimeout()

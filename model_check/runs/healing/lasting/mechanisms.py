@@ -57,7 +57,8 @@ def _useless_leader(
 
 def _starved_timers(healthy: RunningCluster, steps: Sequence[MonitoredStep]) -> Mechanism | None:
     """Recognize voters that could win, but never time out between the requests that they refuse."""
-    electable, refused = healthy.electable(), set[NodeId]()
+    electable = healthy.electable()
+    refused = set[NodeId]()
     for step in (step for step in steps if step.node in electable):
         if not isinstance(step.after.role, Follower):
             return None

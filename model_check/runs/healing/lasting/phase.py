@@ -107,7 +107,9 @@ class _Phase(Generic[MessageT]):
         self, run: Run[MessageT], fault: LastingFault, before_each: Callable[[], None], seed: int
     ) -> None:
         self._run: Run[MessageT] = run
-        self._fault, self._before_each, self._begins = fault, before_each, len(run.moves)
+        self._fault = fault
+        self._before_each = before_each
+        self._begins = len(run.moves)
         self._chance = Random(seed)  # noqa: S311 - no secret
         for move in repairs(run, run.nodes):
             if run.violated is None:
@@ -129,7 +131,9 @@ class _Phase(Generic[MessageT]):
         if run.violated or not self._healthy.has_quorums():
             return self._ended(run, None if run.violated else exemptions.NO_QUORUM)
         self._begin()
-        middle, overflows, last_busy = timeouts * TIMEOUT_TICKS // 2, 0, 0
+        middle = timeouts * TIMEOUT_TICKS // 2
+        overflows = 0
+        last_busy = 0
         for now in range(1, 2 * middle + 1):
             if self._is_endless:
                 last_busy = now
@@ -143,11 +147,13 @@ class _Phase(Generic[MessageT]):
             if now == SHOWN_TIMEOUTS * TIMEOUT_TICKS:
                 shown = run.copy()
             if now == middle:  # only the second half explains a stall
-                self._steps, overflows = [], len(run.links.overflows)
+                self._steps = []
+                overflows = len(run.links.overflows)
         has_lost = not {*self._fault.cut}.issuperset(run.links.overflows[overflows:])
         if has_lost or last_busy > middle:  # the losses or the delays may be to blame
             return self._ended(run, exemptions.FULL_LINK if has_lost else NEVER_QUIET)
-        shown.violated, shown.stall = PROGRESS, self._stall(timeouts, self._last_commit > middle)
+        shown.stall = self._stall(timeouts, self._last_commit > middle)
+        shown.violated = PROGRESS
         return self._ended(shown)
 
     def _ended(self, run: Run[MessageT], undecided: str | None = None) -> Healing[MessageT]:
@@ -163,7 +169,8 @@ class _Phase(Generic[MessageT]):
 
     def _advance(self, node: NodeId, now: int) -> None:
         """Let a tick of true time pass at a server."""
-        fault, ticks = self._fault, 1
+        fault = self._fault
+        ticks = 1
         if fault.afflicts(node, "fast-clock"):
             ticks = CLOCK_FACTOR
         elif fault.afflicts(node, "slow-clock"):
@@ -185,14 +192,18 @@ class _Phase(Generic[MessageT]):
             commands = self._commands.setdefault((leader, term), _Commands(now))
             terms = sum(map(cluster.term, self._run.nodes))
             if now >= commands.due and commands.terms not in (None, terms):
-                commands.terms, commands.due = None, now + CONTESTED_TIMEOUTS * TIMEOUT_TICKS
+                commands.terms = None
+                commands.due = now + CONTESTED_TIMEOUTS * TIMEOUT_TICKS
             if now >= commands.due:
                 commands.index = commands.index or cluster.state(leader).log.last_index + 1
-                commands.terms, commands.due = None, now + TIMEOUT_TICKS
+                commands.terms = None
+                commands.due = now + TIMEOUT_TICKS
                 self._trigger(leader, NEW_COMMAND)
             if commands.index and self._is_committed(commands.index, term):
-                commands.index, commands.due = None, now + IDLE_TIMEOUTS * TIMEOUT_TICKS
-                commands.committed, self._last_commit = commands.committed + 1, now
+                commands.index = None
+                commands.due = now + IDLE_TIMEOUTS * TIMEOUT_TICKS
+                commands.committed = commands.committed + 1
+                self._last_commit = now
                 commands.terms = terms
             if commands.committed == 2:
                 return True
@@ -205,7 +216,8 @@ class _Phase(Generic[MessageT]):
 
     def _trigger(self, node: NodeId, event: EnvironmentEvent) -> None:
         """Give a server an event, and take all moves that follow from it."""
-        run, start = self._run, len(self._run.moves)
+        run = self._run
+        start = len(self._run.moves)
         limit = MOVES_PER_SERVER * len(run.nodes)
         take_moves(run, run.moves_for(node, event), limit=limit, take=self._take)
         if len(run.moves) > start and not self._is_endless:
@@ -213,7 +225,8 @@ class _Phase(Generic[MessageT]):
 
     def _stabilize(self, limit: int) -> None:
         """Take up to ``limit`` of the deliveries, writes and applies that the fault allows."""
-        run, crashed = self._run, set[NodeId]()
+        run = self._run
+        crashed = set[NodeId]()
 
         def is_possible(move: RunMove[MessageT]) -> bool:
             # A server that writes as it starts would crash again without end.
@@ -243,8 +256,10 @@ class _Phase(Generic[MessageT]):
             self._clocks[move.node].notice(move, step)
 
     def _stall(self, timeouts: int, still_commits: bool) -> Stall:
-        run, fault = self._run, self._fault
-        mechanism, owed = mechanism_of(self._healthy, fault, self._steps), why_owed(run, fault)
+        run = self._run
+        fault = self._fault
+        mechanism = mechanism_of(self._healthy, fault, self._steps)
+        owed = why_owed(run, fault)
         goal = "no leader stays in office" if still_commits else "commits stop"
         time = "real ticks" if TICK in run.servers.custom_events else "scheduled timers"
         facts = (

@@ -55,7 +55,8 @@ class ExtendedAction:
 def extended(action: ProofAction, *rules: str) -> ExtendedAction:
     """An action of `spec.proof.actions`, with the same effect and lemmas, that obeys some rules."""
     axioms = {name: each.axiom for name, each in action.skolem_constants.items()}
-    lemmas, is_read = plain(action.lemmas), action.lemma_layer == "read"
+    lemmas = plain(action.lemmas)
+    is_read = action.lemma_layer == "read"
     return ExtendedAction(
         action.name,
         action.does,

@@ -28,7 +28,8 @@ from spec.proof.logic.formulas import (
 from spec.proof.state import StateSymbol
 from spec.proof.vocabulary import FOLLOWER, entry_term, source
 
-_LOG, _DURABLE = PRE.log(SERVER), PRE.durable(SERVER)
+_LOG = PRE.log(SERVER)
+_DURABLE = PRE.durable(SERVER)
 _STORED = PRE.as_written(PRE.durable_write(SERVER))
 _KEEPS_TERM = Equal(_DURABLE.current_term, PRE.current_term(SERVER))
 
@@ -141,7 +142,8 @@ def _stays_matched(term: Expr, index: Expr) -> Expr:
 @lemma("Int", "Int")
 def _disk_has_prefix(led: Expr, index: Expr) -> LemmaProof:
     """A disk that has an entry of a leader's log has all entries before it."""
-    log, leader = _DURABLE.log.whole, PRE.leader_log(led)
+    log = _DURABLE.log.whole
+    leader = PRE.leader_log(led)
     return LemmaProof(
         given=And(PRE.has_leader(led), leader.covers(index), log.has(index, leader.at(index))),
         shows=log.has_prefix(leader, index),
@@ -152,7 +154,8 @@ def _disk_has_prefix(led: Expr, index: Expr) -> LemmaProof:
 def common_entries_may_be_kept(index: Expr) -> LemmaProof:
     """`crash` lets a server keep all up to the last index that its log has in common with its
     durable log, as a monitor does."""
-    log, durable = PRE.server(SERVER).log, _DURABLE.log
+    log = PRE.server(SERVER).log
+    durable = _DURABLE.log
     base = Max(log.base, durable.base)
     return LemmaProof(
         given=agree_up_to(log, durable, index),

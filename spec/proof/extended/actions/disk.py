@@ -31,7 +31,8 @@ from spec.proof.logic.formulas import (
 from spec.proof.state import StateSymbol
 from spec.proof.vocabulary import is_acknowledgement, match_index, message_term, source
 
-_LOG, _DURABLE = PRE.log(SERVER), PRE.durable(SERVER)
+_LOG = PRE.log(SERVER)
+_DURABLE = PRE.durable(SERVER)
 _LATEST = PRE.latest_write(SERVER)
 
 
@@ -52,7 +53,8 @@ def submit() -> ExtendedAction:
         )
 
     def with_log(name: str) -> StateSymbol:
-        current, previous = getattr(PRE, name), getattr(PRE.as_written(_LATEST), name)
+        current = getattr(PRE, name)
+        previous = getattr(PRE.as_written(_LATEST), name)
         return lambda *index: If(
             write.stores_log, current(SERVER, *index), previous(SERVER, *index)
         )
@@ -79,7 +81,8 @@ def submit() -> ExtendedAction:
 def enabling_lemmas() -> tuple[Lemma, ...]:
     """Lemmas that no invariant needs. They show that the actions allow what disks do: `submit` may
     always store the term and the vote that a server has, and `common_entries_may_be_kept`."""
-    own, step = PRE.server(SERVER), submit().step
+    own = PRE.server(SERVER)
+    step = submit().step
     write = replace(
         step.write, term=own.current_term, has_voted=own.has_voted, voted_for=own.voted_for
     )
@@ -122,16 +125,18 @@ def release() -> ExtendedAction:
 def _acknowledges_safely(index: Expr) -> LemmaProof:
     """An acknowledged entry that is neither committed nor overruled is still in memory. So it has
     not been replaced, and ACK-DURABLE asks for it on the disk, unless a later leader's log is."""
-    made, disk, term = _LEAVING.made_in.log, _DURABLE.log, message_term(_MESSAGE)
-    leader, known = (
-        PRE.leader_log(term),
-        Max(PRE.log_base(SERVER), PRE.received_leader_commit(SERVER)),
-    )
-    is_uncommitted, is_later = PRE.committed_index(term) < index, term < disk.last_term
+    made = _LEAVING.made_in.log
+    disk = _DURABLE.log
+    term = message_term(_MESSAGE)
+    leader = PRE.leader_log(term)
+    known = Max(PRE.log_base(SERVER), PRE.received_leader_commit(SERVER))
+    is_uncommitted = PRE.committed_index(term) < index
+    is_later = term < disk.last_term
     is_open = And(holds(leader, term, index), is_uncommitted, Not(PRE.overruled(term, index)))
     is_compared = And(is_open, HAS_ASYNCHRONOUS_DISKS, disk.base < index, Not(is_later))
     is_written = And(holds_base(disk, made), index < _LEAVING.first_unwritten)
-    is_durable, is_current = holds(disk.whole, term, index), Equal(term, PRE.current_term(SERVER))
+    is_durable = holds(disk.whole, term, index)
+    is_current = Equal(term, PRE.current_term(SERVER))
     return LemmaProof(
         given=And(
             Not(PRE.released(_MESSAGE)),

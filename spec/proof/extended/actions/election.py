@@ -17,7 +17,8 @@ from spec.proof.lemma import LemmaProof, lemma, plain
 from spec.proof.logic.formulas import And, Equal, Expr, If, Implies, Not, Or, expr_of
 from spec.proof.vocabulary import CANDIDATE, FOLLOWER, is_up_to_date, source
 
-_TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
+_TERM = PRE.current_term(SERVER)
+_LOG = PRE.log(SERVER)
 
 
 def enter_term() -> ExtendedAction:

@@ -30,8 +30,11 @@ from spec.proof.vocabulary import entry_term, last_new_index, message_term, prev
 new_members = FunctionSymbol("new_members", "Members", 1)
 """The members that the log defines as of an index, after the action."""
 
-_TERM, _LOG, _BASE = PRE.current_term(SERVER), PRE.log(SERVER), PRE.log_base(SERVER)
-_LEADER, _KNOWN = PRE.leader_log(_TERM), PRE.known_index(SERVER)
+_TERM = PRE.current_term(SERVER)
+_LOG = PRE.log(SERVER)
+_BASE = PRE.log_base(SERVER)
+_LEADER = PRE.leader_log(_TERM)
+_KNOWN = PRE.known_index(SERVER)
 
 
 def changing_entries(basic: ProofAction, *rules: str) -> ExtendedAction:
@@ -50,7 +53,8 @@ def changing_entries(basic: ProofAction, *rules: str) -> ExtendedAction:
 
 def _moving_base(basic: ProofAction, *rules: str) -> ExtendedAction:
     """An action that gives the log a new base, with its members."""
-    action, step = extended(basic, *rules, "SNAPSHOT-MEMBERS"), with_disk(basic.step, new_members)
+    action = extended(basic, *rules, "SNAPSHOT-MEMBERS")
+    step = with_disk(basic.step, new_members)
     members = updated(PRE.base_members, new_members(step.after.log.base))
     return replace(action, step=step, post=replace(action.post, base_members=members))
 
@@ -97,7 +101,9 @@ def append() -> ExtendedAction:
 
 def _request_lemmas(step: ExtendedStep) -> tuple[Lemma, ...]:
     """The rules on AppendEntries, of whole logs and in terms of the leader's."""
-    previous, last, first = prev_log_index(MESSAGE), last_new_index(MESSAGE), step.first_removed
+    previous = prev_log_index(MESSAGE)
+    last = last_new_index(MESSAGE)
+    first = step.first_removed
     is_request = And(
         step.changes_log_on_append,
         Equal(message_term(MESSAGE), _TERM),

@@ -19,7 +19,8 @@ from spec.proof.logic.formulas import And, Equal, Expr, ForAll, If, Implies, Not
 from spec.proof.state import StateSymbol
 from spec.proof.vocabulary import common_member, is_member
 
-_TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
+_TERM = PRE.current_term(SERVER)
+_LOG = PRE.log(SERVER)
 _VOTERS = PRE.leader_voters(_TERM, AS_OF)
 """The voters in force, if the server leads."""
 _HAS_VOTERS = leader_has_voters.proof().shows
@@ -47,7 +48,8 @@ def commit() -> ExtendedAction:
     """The commit index changes. A leader records how it has counted each entry."""
     rules = "COMMIT-QUORUM", "COMMIT-CURRENT-TERM", "COMMIT-CONFIRMED", "COMMIT-CLAIMED"
     action = extended(output.commit(), *rules, "COMMIT-MONOTONIC", "synchronous-is-durable")
-    step, replicas = action.step, output.counted_replicas(action.step)
+    step = action.step
+    replicas = output.counted_replicas(action.step)
     replicated, quorum = replicas.constants
 
     def is_new(t: Expr, i: Expr) -> Expr:
@@ -134,7 +136,8 @@ def send() -> ExtendedAction:
     message = action.step.output.message
 
     def made(name: str) -> StateSymbol:
-        own, old = getattr(PRE, name), getattr(PRE, f"made_{name}")
+        own = getattr(PRE, name)
+        old = getattr(PRE, f"made_{name}")
         return lambda m, *index: If(Equal(m, message), own(SERVER, *index), old(m, *index))
 
     names = ("current_term", "has_voted", "voted_for")
@@ -168,7 +171,8 @@ def _voters_have_moved_on(node: Expr, read: Expr, term: Expr) -> LemmaProof:
 def check_read() -> ExtendedAction:
     """The server leads while a read is unconfirmed, and counts the answers of its members."""
     basic = read.check_read(UNCHANGED.is_quorum)
-    action, confirmers = extended(basic), basic.skolem_constants["confirmers"]
+    action = extended(basic)
+    confirmers = basic.skolem_constants["confirmers"]
     (quorum,) = confirmers.constants
     electors = PRE.election_quorum(PRE.overruled_in(_TERM, NO_INDEX))
     shared = common_member(quorum, electors)

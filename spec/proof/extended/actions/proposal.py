@@ -29,7 +29,9 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.vocabulary import entry_term
 
-_TERM, _LOG, _BASE = PRE.current_term(SERVER), PRE.log(SERVER), PRE.log_base(SERVER)
+_TERM = PRE.current_term(SERVER)
+_LOG = PRE.log(SERVER)
+_BASE = PRE.log_base(SERVER)
 
 _ACTION = changing_entries(
     log.propose(),

@@ -38,16 +38,19 @@ from spec.proof.logic.formulas import (
 )
 from spec.proof.vocabulary import common_member, entry_term, is_member
 
-_TERM, _LOG = PRE.current_term(SERVER), PRE.log(SERVER)
+_TERM = PRE.current_term(SERVER)
+_LOG = PRE.log(SERVER)
 VOTERS = constant("voters", "Quorum")
 """The quorum that elects it."""
-_LAST, _LENGTH = _LOG.last_term, _LOG.length
+_LAST = _LOG.last_term
+_LENGTH = _LOG.length
 """The winner's log, as a position."""
 
 
 def election_lemmas() -> tuple[Lemma, ...]:
     """The lemmas of the action ``win-election``, in the order of their proofs."""
-    durable, recorded = PRE.durable(SERVER), PRE.leader_log(_TERM)
+    durable = PRE.durable(SERVER)
+    recorded = PRE.leader_log(_TERM)
 
     def of_voters(claim: Expr, m: Expr) -> Expr:
         return Implies(is_member(m, VOTERS), claim)
@@ -158,7 +161,8 @@ def _meets_quorum_on_append(term: Expr, index: Expr) -> LemmaProof:
     """The winner has the basis of the log by which that entry was counted, since the basis has a
     lower index."""
     length = PRE.counted_as_of(term, index)
-    theirs, own = basis(term, length), basis(_LAST, _LENGTH)
+    theirs = basis(term, length)
+    own = basis(_LAST, _LENGTH)
     change = last_change(term, length)
     return LemmaProof(
         given=And(Not(ON_APPLY), _is_needed(term, index)),
@@ -188,7 +192,8 @@ def _meets_quorum_on_append(term: Expr, index: Expr) -> LemmaProof:
 def _meets_quorum_on_apply(term: Expr, index: Expr) -> LemmaProof:
     """The winner holds the voters by which that entry was counted, since they were committed with
     a lower index. Its own voters are committed, so they precede the entry in that leader's log."""
-    theirs, settled = PRE.counted_as_of(term, index), PRE.counted_settled(term, index)
+    theirs = PRE.counted_as_of(term, index)
+    settled = PRE.counted_settled(term, index)
     first = Min(index, EFFECTIVE)
     return LemmaProof(
         given=And(ON_APPLY, _is_needed(term, index)),
@@ -213,7 +218,8 @@ def _has_counted_entries(index: Expr, term: Expr) -> LemmaProof:
     """Leader Completeness. If the winner lacked a counted entry, take the one of the lowest index.
     Its quorum shares a server with the winner's, which would not have voted for it."""
     quorum = PRE.counted_quorum(term, index)
-    lacks, shared = Not(holds(_LOG, term, index)), common_member(quorum, VOTERS)
+    lacks = Not(holds(_LOG, term, index))
+    shared = common_member(quorum, VOTERS)
     return LemmaProof(
         given=_is_needed(term, index),
         steps={
@@ -237,7 +243,8 @@ def _has_settled_entry() -> LemmaProof:
 @lemma()
 def _meets_electors_on_apply() -> LemmaProof:
     """Each of two winners of a term holds the other's voters, since these are committed."""
-    theirs, settled = PRE.elected_as_of(_TERM), PRE.elected_settled(_TERM)
+    theirs = PRE.elected_as_of(_TERM)
+    settled = PRE.elected_settled(_TERM)
     elected = PRE.elected_length(_TERM)
     steps = {
         "theirs-are-settled": And(
@@ -268,8 +275,10 @@ def _is_counted_before(index: Expr, term: Expr) -> Expr:
 def _no_other_leader() -> LemmaProof:
     """Election Safety. An earlier winner of the term has all counted entries, too, so their quorums
     share a server, which has only one vote."""
-    elected, electors = PRE.elected_length(_TERM), PRE.election_quorum(_TERM)
-    theirs, own = basis(_TERM, elected), basis(_LAST, _LENGTH)
+    elected = PRE.elected_length(_TERM)
+    electors = PRE.election_quorum(_TERM)
+    theirs = basis(_TERM, elected)
+    own = basis(_LAST, _LENGTH)
     counted = term_at(_TERM, theirs)
     return LemmaProof(
         given=PRE.has_leader(_TERM),

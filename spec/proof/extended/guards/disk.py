@@ -26,8 +26,10 @@ def vote_durable(step: ExtendedStep) -> Expr:
 
 
 def vote_request_durable(step: ExtendedStep) -> Expr:
-    leaving, durable = step.leaving, step.durable
-    request, term = leaving.message, message_term(leaving.message)
+    leaving = step.leaving
+    durable = step.durable
+    request = leaving.message
+    term = message_term(leaving.message)
     abstains = And(Not(leaving.made_in.has_vote_for(step.server)), leaving.was_no_voter)
     is_kept = Or(
         And(abstains, term <= durable.current_term), durable.keeps_vote(term, source(request))
@@ -41,8 +43,12 @@ def vote_request_durable(step: ExtendedStep) -> Expr:
 
 
 def ack_durable(step: ExtendedStep) -> Expr:
-    leaving, reply, term = step.leaving, step.leaving.message, message_term(step.leaving.message)
-    made, durable, log = leaving.made_in.log, step.durable.log, step.after.log
+    leaving = step.leaving
+    reply = step.leaving.message
+    term = message_term(step.leaving.message)
+    made = leaving.made_in.log
+    durable = step.durable.log
+    log = step.after.log
     is_superseded = Or(Not(holds_base(made, durable)), term < durable.last_term)
     first = first_promised(step)
     is_same = If(made.covers(first), log.has(first, made.at(first)), Not(log.covers(first)))
@@ -56,7 +62,8 @@ def ack_durable(step: ExtendedStep) -> Expr:
 def first_promised(step: ExtendedStep) -> Expr:
     """The first index of an acknowledgement's log that is neither durable nor known to be committed
     in its term."""
-    leaving, made = step.leaving, step.leaving.made_in.log
+    leaving = step.leaving
+    made = step.leaving.made_in.log
     written = If(holds_base(step.durable.log, made), leaving.first_unwritten - 1, made.base)
     is_current = Equal(message_term(leaving.message), step.after.current_term)
     committed = If(is_current, Max(step.after.log.base, step.evidence.leader_commit), 0)
@@ -64,7 +71,9 @@ def first_promised(step: ExtendedStep) -> Expr:
 
 
 def vote_stored_with_term(step: ExtendedStep) -> Expr:
-    write, previous, after = step.write, step.write.previous, step.after
+    write = step.write
+    previous = step.write.previous
+    after = step.after
 
     def is_vote_of(has_voted: Expr, candidate: Expr) -> Expr:
         is_same = Implies(has_voted, Equal(write.voted_for, candidate))
@@ -101,7 +110,8 @@ def synchronous_is_durable(step: ExtendedStep) -> Expr:
 
 def log_is_stored_with_term(step: ExtendedStep) -> Expr:
     """A write stores no term that the server has not reached, and a log only with its term."""
-    write, term = step.write, step.after.current_term
+    write = step.write
+    term = step.after.current_term
     is_allowed = And(write.term <= term, Implies(write.stores_log, Equal(write.term, term)))
     return Implies(write.is_submitted, is_allowed)
 

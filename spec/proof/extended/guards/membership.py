@@ -66,7 +66,8 @@ def members_known_committed(step: ExtendedStep) -> Expr:
 
 
 def campaign_applied(step: ExtendedStep) -> Expr:
-    log, known = step.after.log, Min(last_committed(step.before), step.effective_after)
+    log = step.after.log
+    known = Min(last_committed(step.before), step.effective_after)
 
     def is_known(i: Expr) -> Expr:
         is_new = And(known < i, i <= step.after.commit_index, log.covers(i))

@@ -70,7 +70,8 @@ def logs_keep_written_commits(state: ExtendedClusterState) -> Expr:
     write."""
 
     def is_kept(n: Expr, w: Expr) -> Expr:
-        known, log = state.written_known_index(n, w), state.written(n, w).log.whole
+        known = state.written_known_index(n, w)
+        log = state.written(n, w).log.whole
         return And(known <= state.known_index(n), state.log(n).has_prefix(log, known))
 
     return _of_writes(state, is_kept)
@@ -149,7 +150,8 @@ def waiting_acknowledgements_are_matched(state: ExtendedClusterState) -> Expr:
     discarded by then are committed in it."""
 
     def is_matched(m: Expr, i: Expr) -> Expr:
-        term, log = message_term(m), state.made_in(m).log
+        term = message_term(m)
+        log = state.made_in(m).log
         is_discarded = And(i <= log.base, Equal(state.leader_term(term, i), term))
         return Implies(
             And(state.sent(m), Not(state.released(m)), _acknowledges(m, i)),

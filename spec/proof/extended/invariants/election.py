@@ -151,7 +151,8 @@ def leaders_have_quorum_of_their_log(state: ExtendedClusterState) -> Expr:
     """A leader was elected by a quorum of the members that were in force then."""
 
     def has_quorum(t: Expr) -> Expr:
-        length, as_of = state.elected_length(t), state.elected_as_of(t)
+        length = state.elected_length(t)
+        as_of = state.elected_as_of(t)
         return And(
             expr_of(0) <= as_of,
             If(ON_APPLY, as_of <= length, Equal(as_of, length)),

@@ -43,7 +43,8 @@ def created_members_follow_entries(state: ExtendedClusterState) -> Expr:
     """The members as of an entry are those that it names, or else those before it."""
 
     def follow(t: Expr, i: Expr) -> Expr:
-        entry, earlier = state.leader_entry(t, i), state.members_in(state.leader_log(t), i - 1)
+        entry = state.leader_entry(t, i)
+        earlier = state.members_in(state.leader_log(t), i - 1)
         members = If(is_configuration(entry), entry_members(entry), earlier)
         return Equal(state.created_members(t, i), members)
 
@@ -145,7 +146,8 @@ def electing_voters_are_recent(state: ExtendedClusterState) -> Expr:
     winner's log."""
 
     def are_recent(t: Expr) -> Expr:
-        as_of, settled = state.elected_as_of(t), state.elected_settled(t)
+        as_of = state.elected_as_of(t)
+        settled = state.elected_settled(t)
         last = state.elected_length(t)
         return And(
             settled <= last, is_settled(state, t, as_of, settled), stay_close(state, t, as_of, last)
@@ -160,7 +162,8 @@ def counting_voters_are_recent(state: ExtendedClusterState) -> Expr:
     at most one change behind it."""
 
     def are_recent(t: Expr, i: Expr) -> Expr:
-        as_of, settled = state.counted_as_of(t, i), state.counted_settled(t, i)
+        as_of = state.counted_as_of(t, i)
+        settled = state.counted_settled(t, i)
         return And(
             settled < i, is_settled(state, t, as_of, settled), stay_close(state, t, as_of, i)
         )
