@@ -12,12 +12,12 @@ import click
 from model_check.cli.adjustments import adjustments
 from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, usable
 from model_check.conform.stepped import SteppedOutcome
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.outputs.failures import saving
 from model_check.outputs.kinds import SAVED_RUN
 from model_check.outputs.writer import is_stream, write
 from model_check.present.text.commands import replay_command
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.schedule import write_schedule
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup, schedule_of
@@ -62,7 +62,7 @@ def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
         if findings:
             _write(setup, findings[0], Path(target))
         return
-    for cause in outcome.causes or [Cause(findings=tuple(findings))]:
+    for cause in outcome.causes or [ViolationGroup(findings=tuple(findings))]:
         for finding, file in _files_of(cause, target):
             if _write(setup, finding, Path(file)):
                 click.echo(f"saved: {shlex.join(replay_command(setup, file))}", err=True)
@@ -81,7 +81,9 @@ def worst_run_files(outcome: SteppedOutcome, target: str | None) -> dict[int, st
     return {cause.number: next(_files_of(cause, target))[1] for cause in outcome.causes}
 
 
-def _files_of(cause: Cause[Finding], directory: str) -> Iterator[tuple[Finding, str]]:
+def _files_of(
+    cause: ViolationGroup[ReplayedViolation], directory: str
+) -> Iterator[tuple[ReplayedViolation, str]]:
     """Yield each finding with its file. The names begin with the number of the cause: ``02``, then
     ``02.2`` and so on."""
     for place, finding in enumerate(cause.findings, start=1):
@@ -89,7 +91,7 @@ def _files_of(cause: Cause[Finding], directory: str) -> Iterator[tuple[Finding, 
         yield finding, str(Path(directory, f"{number}-{finding.violation.property}.txt"))
 
 
-def _write(setup: AdapterSetup, finding: Finding, path: Path) -> bool:
+def _write(setup: AdapterSetup, finding: ReplayedViolation, path: Path) -> bool:
     run, is_json = finding.run, path.suffix == ".json" or adjustments().has_exact_schedules
     text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
     return save(path, SAVED_RUN, text)

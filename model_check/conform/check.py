@@ -29,7 +29,7 @@ from model_check.plan.baseline import entries_of_plan
 from model_check.plan.checking import PlanProgress, check_by_plan
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
@@ -138,7 +138,9 @@ def _run_plan(
                 subject.refuse_undeclared_size()
             subject.known_bugs, subject.added = known_bugs, options.added
 
-            def place_of_first(found: PlanResult[Finding], on_phase: Callable[[str], None]) -> str:
+            def place_of_first(
+                found: PlanResult[ReplayedViolation], on_phase: Callable[[str], None]
+            ) -> str:
                 seconds = sum(search.seconds for search in found.results)
                 # After a finding that risks no data, the time goes to the search for a worse one.
                 if options.baseline.extend or all(it.is_safe for it in found.search_findings):
@@ -175,12 +177,12 @@ def _run_plan(
 @contextmanager
 def _showing_findings(
     phase: AbstractContextManager[PlanProgress],
-    show: Callable[[AdapterSetup, SearchFinding[Finding]], None],
+    show: Callable[[AdapterSetup, SearchFinding[ReplayedViolation]], None],
     subject: AdapterSubject,
 ) -> Iterator[PlanProgress]:
     """Provide the progress of ``phase``, which also shows the findings of each search."""
 
-    def on_search(so_far: PlanResult[Finding]) -> None:
+    def on_search(so_far: PlanResult[ReplayedViolation]) -> None:
         for finding in so_far.results[-1].findings:
             show(subject.setup, finding)
         progress.on_search(so_far)
@@ -190,7 +192,10 @@ def _showing_findings(
 
 
 def _show_finding(
-    sightings: FirstSightings, adapter: Adapter, setup: AdapterSetup, found: SearchFinding[Finding]
+    sightings: FirstSightings,
+    adapter: Adapter,
+    setup: AdapterSetup,
+    found: SearchFinding[ReplayedViolation],
 ) -> None:
     """Add a finding to the ``sightings``. Its replay names the user's ``adapter``."""
     setup, name = replace(setup, adapter=adapter), f"{found.names[0]}.txt"

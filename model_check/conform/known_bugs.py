@@ -22,8 +22,8 @@ from functools import partial
 from typing import TypeAlias
 
 from model_check.findings.base import kind_of
-from model_check.findings.cause import Cause, numbered
 from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
+from model_check.findings.grouping import ViolationGroup, grouped, numbered
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
@@ -36,7 +36,7 @@ from model_check.plan.known import BugsOfRelease, signatures_to_explain
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.runs.against.comparison import BaseComparison
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.against import comparison_with
@@ -51,7 +51,7 @@ from model_check.targets.known_bugs import (
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target, target_of
 
-_Cause: TypeAlias = Cause[SearchFinding[Finding]]
+_Cause: TypeAlias = ViolationGroup[SearchFinding[ReplayedViolation]]
 
 
 class BugNames:
@@ -112,7 +112,7 @@ class BugNames:
         return tuple(bug.harm.replace("`", "") for bug in self._bugs if bug.name in names)
 
     def to_explain(
-        self, finding: SearchFinding[Finding]
+        self, finding: SearchFinding[ReplayedViolation]
     ) -> list[tuple[Signature, Sequence[SettingValue]]]:
         """Return the signatures by which ``finding`` is named, with the settings of its run."""
         return signatures_to_explain(self._bugs, finding)
@@ -167,8 +167,11 @@ def bugs_to_pass_over(
 
 
 def with_names(
-    result: PlanResult[Finding], subject: AdapterSubject, session: BuildSession, deadline: Deadline
-) -> PlanResult[Finding]:
+    result: PlanResult[ReplayedViolation],
+    subject: AdapterSubject,
+    session: BuildSession,
+    deadline: Deadline,
+) -> PlanResult[ReplayedViolation]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones. With a
     base, no cause is named: those that resemble its bugs come last instead."""
     if subject.base is not None:
@@ -206,7 +209,9 @@ def _signatures_of(cause: _Cause) -> list[Signature]:
     return [found for finding in cause.findings for found in finding.signatures.of_finding]
 
 
-def _with_old_kinds_last(result: PlanResult[Finding], base: BaseComparison) -> list[_Cause]:
+def _with_old_kinds_last(
+    result: PlanResult[ReplayedViolation], base: BaseComparison
+) -> list[_Cause]:
     """Return the new causes, beginning with those that resemble no old bug.
 
     A new bug leads to runs that the base cannot follow, so an old bug in such a run counts as new.
@@ -232,25 +237,27 @@ def _place_in_report(cause: _Cause) -> tuple[object, ...]:
 
 def _one_for_each_bug(causes: Iterable[_Cause]) -> list[_Cause]:
     """Merge the ``causes`` that have the same confirmed names, and keep the worst run first."""
-    merged: list[_Cause] = []
-    for cause in sorted(
-        causes, key=lambda it: (_consequence_of(it).order, len(_consequence_of(it).lesser))
-    ):
-        is_confirmed = cause.known and all(match.is_confirmed for match in cause.known)
-        for position, worse in enumerate(merged if is_confirmed else ()):
-            both = _consequence_of(worse).including(_consequence_of(cause))
-            # One cause's rule and another's unseen leader must not add up to a consequence.
-            if {*worse.known} == {*cause.known} and both.order == _consequence_of(worse).order:
-                findings = *worse.findings, *cause.findings
-                merged[position] = replace(worse, findings=findings, consequence=both)
-                break
-        else:
-            merged.append(cause)
-    return merged
+
+    def same_bug(new: _Cause, worse_causes: Sequence[_Cause]) -> list[_Cause]:
+        if not (new.known and all(match.is_confirmed for match in new.known)):
+            return []
+        namesakes = (it for it in worse_causes if {*it.known} == {*new.known})
+        # One cause's rule and another's unseen leader must not add up to a consequence.
+        return [
+            it
+            for it in namesakes
+            if _consequence_of(it.merged(new)).order == _consequence_of(it).order
+        ][:1]
+
+    def worst_first(cause: _Cause) -> tuple[object, ...]:
+        consequence = _consequence_of(cause)
+        return consequence.order, len(consequence.lesser)
+
+    return grouped(sorted(causes, key=worst_first), same_bug)
 
 
 def _are_shown_by(
-    findings: Sequence[SearchFinding[Finding]],
+    findings: Sequence[SearchFinding[ReplayedViolation]],
     subject: AdapterSubject,
     deadline: Deadline,
     command: tuple[str, ...],

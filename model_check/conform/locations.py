@@ -22,7 +22,7 @@ from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.location import CauseLocation
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.stop_reason import limit_of
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.setup import AdapterSetup
@@ -92,7 +92,7 @@ class CauseLocator:
         self.adapter, self._target = setup.adapter, target_of(setup.adapter)
         self._session, self._observer, self._base = session, observer, base
         self._locator: SourceLocator | None = None
-        self._first: tuple[Finding, CauseLocation] | None = None
+        self._first: tuple[ReplayedViolation, CauseLocation] | None = None
         """The finding that was located early, and its location."""
 
     def locates_early(self, deadline: Deadline, searched_seconds: float) -> bool:
@@ -101,7 +101,9 @@ class CauseLocator:
         is_cheap = self._target.has_sources and not self._target.builds_to_probe
         return is_slow and is_cheap and bool(deadline.left != 0 and not deadline.ended)
 
-    def locate_first(self, finding: Finding, setup: AdapterSetup, deadline: Deadline) -> str:
+    def locate_first(
+        self, finding: ReplayedViolation, setup: AdapterSetup, deadline: Deadline
+    ) -> str:
         """Locate ``finding``, and return its likeliest line; an empty string if there is none."""
         setup = replace(setup, adapter=self.adapter)
         runs = {1: (finding.run, finding.breach)} if finding.run.moments else {}

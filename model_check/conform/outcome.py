@@ -8,7 +8,7 @@ from typing import Generic, Literal, NamedTuple, TypeAlias
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
-from model_check.findings.cause import Cause, FindingT
+from model_check.findings.grouping import ViolationGroup, ViolationT
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import Baseline
 from model_check.targets.coverage.meter import CodeCoverage
@@ -78,12 +78,12 @@ class ReachedCode:
 
 
 @dataclass(frozen=True, kw_only=True)
-class CheckOutcome(Generic[FindingT]):
+class CheckOutcome(Generic[ViolationT]):
     """A verdict with its causes. A subclass for each kind of Raft adds what its searches did."""
 
     search_verdict: CheckVerdict
     """The verdict of the searches, which pass over accepted and old violations."""
-    causes: tuple[Cause[FindingT], ...] = ()
+    causes: tuple[ViolationGroup[ViolationT], ...] = ()
     """The presumed bugs, in the order of the report."""
     baseline: BaselineUse = BaselineUse()
     against: BaseResult | None = None

@@ -13,14 +13,14 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
 from model_check.conform.outcome import CheckOutcome, CheckStatus
-from model_check.findings.cause import Cause, numbered
 from model_check.findings.consequence import CONSEQUENCES, rank
+from model_check.findings.grouping import ViolationGroup, grouped, numbered, sharing_blame
 from model_check.findings.settings import SettingValue
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.verdict import PlanResult
 from model_check.runs.consequences.dependence import BlamedBreaches, blamed_breaches
 from model_check.stepped.confirming.determinism import diagnosed
-from model_check.stepped.confirming.finding import Finding, monitored_steps, verdict_on
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps, verdict_on
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
@@ -33,7 +33,7 @@ from model_check.targets.known_bugs import KnownBug
 class PlanRun(NamedTuple):
     """The result of the plan, with what its searches have learnt about the adapter."""
 
-    result: PlanResult[Finding]
+    result: PlanResult[ReplayedViolation]
     subject: AdapterSubject
 
 
@@ -47,7 +47,7 @@ SingleSearch: TypeAlias = Campaign | Conformance | ReplayResult | PlayedSchedule
 
 
 @dataclass(frozen=True, kw_only=True)
-class SteppedOutcome(CheckOutcome[Finding]):
+class SteppedOutcome(CheckOutcome[ReplayedViolation]):
     """The outcome of a check through an adapter."""
 
     setup: AdapterSetup
@@ -56,9 +56,9 @@ class SteppedOutcome(CheckOutcome[Finding]):
     """The work that was done; None if the adapter has failed before there was a result."""
     name: str = "the adapter"
     """The name that the adapter gives its Raft."""
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[ReplayedViolation, ...] = ()
     """The findings of all causes, in the order in which the details list them."""
-    unconfirmed: Finding | None = None
+    unconfirmed: ReplayedViolation | None = None
     """A finding that does not count, since there was no time to repeat its run."""
     failure: AdapterFailed | None = None
     """A fault of the adapter itself. Findings that were confirmed before it keep the verdict."""
@@ -84,11 +84,11 @@ class SteppedOutcome(CheckOutcome[Finding]):
             return "adapter-failed"
         return "inconclusive" if self.searched.result.why_worse_may_be_missed else "passed"
 
-    def cause_of(self, finding: Finding) -> Cause[Finding]:
+    def cause_of(self, finding: ReplayedViolation) -> ViolationGroup[ReplayedViolation]:
         """Return the cause of one of the `findings`."""
         return next(it for it in self.causes if any(own is finding for own in it.findings))
 
-    def blamed(self, finding: Finding) -> BlamedBreaches:
+    def blamed(self, finding: ReplayedViolation) -> BlamedBreaches:
         """Return the steps in the run of one of the `findings` that are to blame for it."""
         run, consequence = finding.run, self.cause_of(finding).consequence
         # A search does not name the rules that it has reported already, so a run may have a breach
@@ -102,7 +102,9 @@ class SteppedOutcome(CheckOutcome[Finding]):
         )
 
 
-def outcome_of_plan(result: PlanResult[Finding], subject: AdapterSubject) -> SteppedOutcome:
+def outcome_of_plan(
+    result: PlanResult[ReplayedViolation], subject: AdapterSubject
+) -> SteppedOutcome:
     """Return the outcome of the plan, whose causes have their consequences."""
     searched = PlanRun(result, subject)
     if subject.failure is not None and not result.search_findings:
@@ -153,14 +155,17 @@ def outcome_of_failure(
     )
 
 
-def _by_first_broken_rule(findings: Sequence[Finding]) -> tuple[Cause[Finding], ...]:
+def _by_first_broken_rule(
+    findings: Sequence[ReplayedViolation],
+) -> tuple[ViolationGroup[ReplayedViolation], ...]:
     """Return a cause for each rule that the runs of ``findings`` break first, the worst first."""
 
-    def worst_first(finding: Finding) -> tuple[int, bool]:
+    def worst_first(finding: ReplayedViolation) -> tuple[int, bool]:
         is_minor = bool(finding.breach and finding.breach.rule.serves_liveness)
         return rank(finding.violation.property), is_minor
 
-    groups: dict[str, list[Finding]] = {}
-    for finding in sorted(findings, key=worst_first):
-        groups.setdefault(finding.labels[-1], []).append(finding)
-    return numbered(Cause(findings=tuple(group)) for group in groups.values())
+    alone = (
+        ViolationGroup(findings=(finding,), blamed_on=finding.labels[-1:])
+        for finding in sorted(findings, key=worst_first)
+    )
+    return numbered(grouped(alone, sharing_blame))

@@ -16,17 +16,17 @@ from pathlib import Path
 import msgspec
 
 from model_check.conform.thread_suspects import SHORTENED, weighted_run
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import MIN_SAMPLES
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.runner.process import EndedRun, RunSpec, printed_text
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import start_run
 from model_check.recorded.threaded.search import seeds_from
 from model_check.recorded.threaded.sources import Crash
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.file_calls import DISK_CONDITIONS, REPORTING, file_clues
 from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.targets.base import BuiltBase
@@ -42,13 +42,13 @@ FEW_FAULTS = 12
 """A run with more faults was not shortened enough to show that it needs them."""
 
 
-def can_locate(group: FindingGroup) -> bool:
+def can_locate(group: SimilarViolations) -> bool:
     """Return whether the example of ``group`` has a stack, or can be repeated with probes."""
     return bool(group.run.world or _traceback(group))
 
 
 def thread_locations(
-    causes: Sequence[Cause[FindingGroup]],
+    causes: Sequence[ViolationGroup[SimilarViolations]],
     harness: Harness,
     build: ProbedBuild,
     base: BuiltBase | None,
@@ -69,7 +69,9 @@ def thread_locations(
         notes = map(msgspec.json.decode, ended.notes.get("spectrum", ()))
         return [ProbedStep(it["t"], it["server"], frozenset(it["blocks"])) for it in notes]
 
-    def location(cause: Cause[FindingGroup], usual: Set[frozenset[int]]) -> CauseLocation:
+    def location(
+        cause: ViolationGroup[SimilarViolations], usual: Set[frozenset[int]]
+    ) -> CauseLocation:
         run, crash, facts = evidence[cause.number]
         ranking = FunctionRanking(build.table, [*(usual or {*map(frozenset, run.steps)})])
         return places.location(cause.number, ranking, run, crash, facts)
@@ -108,7 +110,7 @@ def thread_locations(
 
 
 def _repeated(
-    group: FindingGroup, harness: Harness, scratch: Path, settings: Mapping[str, int]
+    group: SimilarViolations, harness: Harness, scratch: Path, settings: Mapping[str, int]
 ) -> tuple[EndedRun, bool]:
     """Return the example's run on ``harness``, and whether it is the same up to the finding."""
     run, finding = group.run, group.finding
@@ -121,7 +123,7 @@ def _repeated(
     return ended, not (difference and difference.time < min(finding.time, end))
 
 
-def _traceback(group: FindingGroup) -> str:
+def _traceback(group: SimilarViolations) -> str:
     """Return the text with the stack of the example's crash; empty if it has none."""
     for finding in filter(None, (group.finding, group.finding.harm)):
         if isinstance(finding.evidence, Crash) and group.run.world:

@@ -41,9 +41,9 @@ from model_check.conform.thread_locations import can_locate, thread_locations
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
-from model_check.findings.cause import Cause, numbered
 from model_check.findings.conditions import LOST_WRITE
 from model_check.findings.controls import why_inconclusive
+from model_check.findings.grouping import ViolationGroup, numbered
 from model_check.findings.known import known_text, unknown_first
 from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
@@ -52,7 +52,6 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.calm import CALM_RUNS, Calibration, calibrated
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.controls import control_results
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun, saved_text
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
@@ -67,6 +66,7 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.targets.base import BuiltBase
@@ -83,7 +83,7 @@ _MOST_UPDATES = 8
 
 
 @dataclass(frozen=True, kw_only=True)
-class ThreadedOutcome(CheckOutcome[FindingGroup]):
+class ThreadedOutcome(CheckOutcome[SimilarViolations]):
     """The outcome of a check through a harness."""
 
     target: Target
@@ -110,7 +110,7 @@ class ThreadedOutcome(CheckOutcome[FindingGroup]):
             return "inconclusive" if self.result.inconclusive_reasons else "passed"
         return super().status
 
-    def replay_command(self, group: FindingGroup, file: str | None = None) -> list[str]:
+    def replay_command(self, group: SimilarViolations, file: str | None = None) -> list[str]:
         """Return the command that shows the example of ``group`` again.
 
         It repeats a saved run, or its copy in ``file``. Without one, it checks the saved record
@@ -298,7 +298,7 @@ class ThreadedCheck:
             return LeftOut(what="upgrades", why="each such run has ended before its first")
         return LeftOut(what="upgrades", how="add --against REVISION")
 
-    def _show_finding(self, search: ThreadedSearch, group: FindingGroup, number: int) -> None:
+    def _show_finding(self, search: ThreadedSearch, group: SimilarViolations, number: int) -> None:
         """Show and save the first run of ``group``, the search's run of this ``number``."""
         if not (sightings := self.options.sightings):
             return
@@ -410,7 +410,7 @@ class ThreadedCheck:
         replay = shlex.join(["raft-ref", *words])
         return structs.replace(limit, settings=settings_phrase(run.settings), replay=replay)
 
-    def _build_probes(self, groups: Sequence[FindingGroup]) -> None:
+    def _build_probes(self, groups: Sequence[SimilarViolations]) -> None:
         """Make the build that locates ``groups``. Unlike shortening, it cannot be cut short."""
         if self.target.has_sources and groups:
             with suppress(TargetError, OSError):  # `_located` reports it
@@ -435,12 +435,12 @@ class ThreadedCheck:
 
 
 def _named(
-    cause: Cause[FindingGroup],
+    cause: ViolationGroup[SimilarViolations],
     names: BugNames,
     seen: frozenset[Signature],
     harness: Harness,
     deadline: Deadline,
-) -> Cause[FindingGroup]:
+) -> ViolationGroup[SimilarViolations]:
     """Return ``cause`` with the known bugs that it matches, given the findings ``seen`` in all
     runs. Only the conditions that all its runs have count."""
     group = cause.worst

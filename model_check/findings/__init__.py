@@ -11,7 +11,7 @@ the key in its `spec.rule_forms.Mismatch`; `stall` has the keys for missing prog
 has the keys for failed steps.
 
 **Severity.** `consequence` ranks the consequences that runs can show, such as a lost entry, and
-`severity` sorts findings into a few classes. A `cause` is a group of findings with one presumed
+`severity` sorts findings into a few classes. `grouping` joins the violations that have one presumed
 bug.
 
 **Baselines.** A baseline is a user's list of the signatures of accepted findings (`baseline_file`).

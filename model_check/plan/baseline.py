@@ -15,13 +15,13 @@ from model_check.findings.signature import Baseline, Signature, covering, widest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.variants import other_variants
 from model_check.plan.verdict import PlanResult
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.signatures import signatures_of
 from spec.rules import RULES_BY_ID
 
 
-def entries_of_plan(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
+def entries_of_plan(result: PlanResult[ReplayedViolation], deadline: Deadline) -> list[NewEntry]:
     """Return the new entries for the findings of the fixed plan of searches, and for their
     *variants*: other runs that reach the same violations under different conditions."""
     findings = [
@@ -53,7 +53,7 @@ def entries_of_runs(result: AdapterResult) -> list[NewEntry]:
 
 
 def _entry(
-    signature: Signature, finding: Finding, consequence: Consequence | None = None
+    signature: Signature, finding: ReplayedViolation, consequence: Consequence | None = None
 ) -> NewEntry:
     """Return an entry whose comments give the consequence, the rule and an example."""
 

@@ -7,7 +7,7 @@ whether each can lose data. So `with_consequences` takes these steps:
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
   search avoids the rules of other causes, so that a harmless bug is not blamed for another bug.
 - It searches once more with all causes together that did no damage alone.
-- It returns each `Cause` with its `Consequence`, such as "loses a committed entry".
+- It returns each `ViolationGroup` with its `Consequence`, such as "loses a committed entry".
 
 A cause is *open* while a worse consequence may still be found. *Routine* rules are broken even in a
 fault-free run, so no search can avoid them. A run is *unconvincing* if it violates a property with
@@ -22,7 +22,6 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any, Generic
 
-from model_check.findings.cause import Cause, numbered
 from model_check.findings.consequence import (
     CONSEQUENCES,
     DATA_DAMAGE,
@@ -31,12 +30,13 @@ from model_check.findings.consequence import (
     FailOn,
     rank,
 )
+from model_check.findings.grouping import ViolationGroup, numbered
 from model_check.findings.promises import is_promise
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.execution import Workers
-from model_check.plan.grouping import FindingGroup, FindingGroups
+from model_check.plan.grouping import AnalysedGroup, BlamedViolations, is_open
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.search import Depth
 from model_check.plan.speculation import ConsequenceSearchKey, SpeculativeSearches
@@ -137,7 +137,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         if stop_at_first and result.depth == "quick" and fail_on == "any":
             self._most_steps = min(self._most_steps, STEPS_AT_FIRST)
         self._deadline, self._withheld = deadline, withheld
-        self._groups = FindingGroups(result)
+        self._groups = BlamedViolations(result)
         self._speculation = SpeculativeSearches(result.subject, workers, deadline)
         self._steps_by_search: list[tuple[frozenset[str], int]] = []
         """For each search, the names of its cause and the number of steps that it took."""
@@ -151,11 +151,11 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         self._hides_commits = result.unjudged.keys() >= {LOST_COMMIT, DIVERGENCE}
         """Whether the subject shows too little of its state to check for damaged commits."""
 
-    def _is_searched(self, cause: FindingGroup[CounterexampleT]) -> bool:
+    def _is_searched(self, cause: AnalysedGroup[CounterexampleT]) -> bool:
         """Whether every part of ``cause`` has had its search. A new finding may have merged a cause
         that was searched with a cause that still waits, or shown an undocumented consequence of a
         known bug, which then needs a full search."""
-        names = {*cause.names}
+        names = {*cause.blamed_on}
         if names & self._cut_short and not self._is_known(cause):
             return False
         # A rule that only a search for consequences has added to the cause needs no further search.
@@ -164,7 +164,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         }
         return self._done >= (of_searches or names)
 
-    def _is_known(self, cause: FindingGroup[CounterexampleT]) -> bool:
+    def _is_known(self, cause: AnalysedGroup[CounterexampleT]) -> bool:
         """Whether ``cause`` is a documented bug, and this check gives such bugs less time."""
         findings = [found.reported for found in cause.findings]
         with self._deadline.finishing():  # the answer is also needed once the time is up
@@ -172,26 +172,26 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 self._subject.is_known(finding, Deadline()) for finding in findings
             )
 
-    def _combined_cause(self) -> list[FindingGroup[CounterexampleT]]:
+    def _combined_cause(self) -> list[AnalysedGroup[CounterexampleT]]:
         return [cause for cause in self._groups.combined_cause() if not self._is_known(cause)]
 
-    def causes(self, fail_on: FailOn) -> tuple[Cause[SearchFinding[CounterexampleT]], ...]:
+    def causes(self, fail_on: FailOn) -> tuple[ViolationGroup[SearchFinding[CounterexampleT]], ...]:
         """Return the causes with their consequences, the worst first."""
         groups = (group for group in self._groups.causes(all_causes) if group.findings)
         consequences = [
             (self._consequence(group), group) for group in map(self._groups.ranked, groups)
         ]
         return numbered(
-            Cause(
+            ViolationGroup(
                 findings=tuple(finding.reported for finding in group.findings),
                 consequence=replace(consequence, fail_on=fail_on),
             )
             for consequence, group in sorted(consequences, key=lambda pair: pair[0].order)
         )
 
-    def _consequence(self, cause: FindingGroup[CounterexampleT]) -> Consequence:
+    def _consequence(self, cause: AnalysedGroup[CounterexampleT]) -> Consequence:
         """Return the consequences of a ranked cause, and why worse ones may have been missed."""
-        names, findings, worst = cause.names, cause.findings, cause.findings[0]
+        names, findings, worst = cause.blamed_on, cause.findings, cause.findings[0]
         needs = [
             signature.needs
             for finding in findings
@@ -202,7 +202,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         # Reversed, so that each name keeps the consequence of its first, worst finding.
         best = {finding.name: finding.lesser_consequence for finding in reversed(findings)}
         return Consequence(
-            rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
+            rules=tuple(name for name in violated_by(cause.blamed_on) if name in RULES_BY_ID),
             violated=tuple(
                 dict.fromkeys(finding.name for finding in findings if finding.name in CONSEQUENCES)
             ),
@@ -211,7 +211,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 for searched_names, steps in self._steps_by_search
                 if searched_names.intersection(names)
             ),
-            stopped_by=self._why_incomplete(cause) if cause.is_open else None,
+            stopped_by=self._why_incomplete(cause) if is_open(cause) else None,
             needs=tuple(sorted(frozenset.intersection(*needs))) if needs else (),
             tolerated=self._subject.tolerated_in(worst.reported)
             if worst.name in CONSEQUENCES
@@ -225,14 +225,14 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             survives=bool(survived) and all(survived),
         )
 
-    def _why_incomplete(self, cause: FindingGroup[CounterexampleT]) -> str | None:
+    def _why_incomplete(self, cause: AnalysedGroup[CounterexampleT]) -> str | None:
         """Return why the search may have missed a worse consequence of ``cause``, or None."""
-        for name in cause.names:
+        for name in cause.blamed_on:
             if name in self._failed:
                 return self._failed[name]
         if self.stopped_by and not self._is_searched(cause):
             return self.stopped_by
-        if self._cut_short.intersection(cause.names):
+        if self._cut_short.intersection(cause.blamed_on):
             return CUT_SHORT
         return "the adapter does not show what is committed" if self._hides_commits else None
 
@@ -275,7 +275,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             with closing(servers):
                 self._groups.routine = routine_rules(servers, self._deadline.check)
         full_searches = sum(
-            not (are_liveness_rules(cause.violated) or self._is_known(cause))
+            not (are_liveness_rules(violated_by(cause.blamed_on)) or self._is_known(cause))
             for cause in self._groups.open_causes(single_causes)
         )
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, full_searches)
@@ -285,10 +285,10 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             if not self._is_searched(cause)
         ]:
             if known := [
-                name for cause in filter(self._is_known, unsearched) for name in cause.names
+                name for cause in filter(self._is_known, unsearched) for name in cause.blamed_on
             ]:
                 for cause in unsearched:  # a directed attempt is cheap enough for a known bug
-                    if stale_members.RULE in cause.violated and self._is_known(cause):
+                    if stale_members.RULE in violated_by(cause.blamed_on) and self._is_known(cause):
                         self._search(cause, stale_members.STEPS)
                 self._cut_short.update(known)
                 self._done.update(known)
@@ -296,17 +296,17 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             self._speculation.expect(
                 [*map(self._plan_search, [*unsearched[1:], *self._combined_cause()])]
             )
-            on_search(", ".join(unsearched[0].violated))
+            on_search(", ".join(violated_by(unsearched[0].blamed_on)))
             self._search(unsearched[0])
-            self._cut_short.difference_update(unsearched[0].names)
-            self._done.update(unsearched[0].names)
+            self._cut_short.difference_update(unsearched[0].blamed_on)
+            self._done.update(unsearched[0].blamed_on)
         self._speculation.expect([])
         for cause in self._combined_cause():
-            on_search(", ".join(cause.violated))
+            on_search(", ".join(violated_by(cause.blamed_on)))
             self._search(cause)
 
     def _plan_search(
-        self, cause: FindingGroup[CounterexampleT]
+        self, cause: AnalysedGroup[CounterexampleT]
     ) -> ConsequenceSearchKey[CounterexampleT]:
         """Return the search for one cause: the rules that it may break, and what it must avoid.
 
@@ -314,9 +314,11 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         break A and B, and A, B and C. Its search allows B, and forbids C. If it has already shown
         two leaders, only worse consequences (of a lower `rank`) are wanted.
         """
-        findings, rivals = cause.findings, self._groups.cause_names.rivals(cause.names)
+        findings, rivals = cause.findings, self._groups.cause_names.rivals(cause.blamed_on)
         # A rival is another cause that breaks the same rule. This cause may share its other rules.
-        bug_rules = frozenset(cause.violated).union(rival.violates for rival in rivals)
+        bug_rules = frozenset(violated_by(cause.blamed_on)).union(
+            rival.violates for rival in rivals
+        )
         all_blamed = {
             *violated_by(
                 name
@@ -365,9 +367,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             counterexample=shortest.reported.counterexample,
         )
 
-    def _search(self, cause: FindingGroup[CounterexampleT], limit: int | None = None) -> None:
+    def _search(self, cause: AnalysedGroup[CounterexampleT], limit: int | None = None) -> None:
         """Run the search for one cause, unless a worker has already run it and found nothing."""
-        planned, searched_names = self._plan_search(cause), frozenset(cause.names)
+        planned, searched_names = self._plan_search(cause), frozenset(cause.blamed_on)
         if (steps := self._speculation.steps_if_fruitless(planned)) is not None:
             self._steps_by_search.append((searched_names, steps))
             return
@@ -436,4 +438,4 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         if self._subject.would_clear(finding):
             return False
         involved = self._groups.add(finding)
-        return all(not searched_names.isdisjoint(cause.names) for cause in involved)
+        return all(not searched_names.isdisjoint(cause.blamed_on) for cause in involved)

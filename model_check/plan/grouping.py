@@ -1,4 +1,4 @@
-"""Groups the findings of a check by presumed bug, so that a report lists each bug once.
+"""Blames the findings of a stepped Raft on rules, by which `findings.grouping` groups them.
 
 1. List the breaches in a finding's run. Test which of them its end needs, by repeating the run with
    each repaired.
@@ -16,9 +16,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Generic
+from functools import reduce
+from typing import Generic, TypeAlias
 
 from model_check.findings.consequence import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_consequence
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.lesser_consequences import (
     MAY_NOT_CONVINCE,
     LesserConsequence,
@@ -32,7 +34,6 @@ from model_check.plan.verdict import PlanResult
 from model_check.runs.consequences.cause_names import CauseNames, violated_by
 from model_check.runs.consequences.causes import (
     Blame,
-    SharedCause,
     all_causes,
     are_liveness_rules,
     early_signs,
@@ -81,38 +82,21 @@ class AnalysedFinding(Generic[CounterexampleT]):
         return self.reported.names[0]
 
 
-@dataclass(frozen=True)
-class FindingGroup(Generic[CounterexampleT]):
-    """The findings that are so far blamed on one bug, and the names that `CauseNames` gives it.
-    The final groups become the `Cause`s of the check."""
-
-    names: tuple[str, ...]
-    findings: list[AnalysedFinding[CounterexampleT]]
-
-    @property
-    def violated(self) -> tuple[str, ...]:
-        """The rules, or other violations, that the names stand for."""
-        return violated_by(self.names)
-
-    @property
-    def is_open(self) -> bool:
-        """Whether a search may find a worse consequence. That is not so once damage to data is
-        shown, or if the cause is a crash, a stall or a broken promise of the library without a
-        broken rule."""
-        is_final = all(
-            is_failure(name) or is_stall(name) or is_promise(name) for name in self.violated
-        )
-        return (
-            bool(self.findings)
-            and not is_final
-            and all(
-                finding.name not in DATA_DAMAGE or finding.is_unconvincing
-                for finding in self.findings
-            )
-        )
+AnalysedGroup: TypeAlias = ViolationGroup[AnalysedFinding[CounterexampleT]]
+"""The findings that are so far blamed on one bug. `CauseNames` gives the names that are blamed."""
 
 
-class FindingGroups(Generic[CounterexampleT]):
+def is_open(cause: AnalysedGroup[CounterexampleT]) -> bool:
+    """Return whether a search may find a worse consequence. That is not so once damage to data is
+    shown, or if the cause is a crash, a stall or a broken promise of the library without a broken
+    rule."""
+    violated = violated_by(cause.blamed_on)
+    is_final = all(is_failure(name) or is_stall(name) or is_promise(name) for name in violated)
+    shows_damage = any(it.name in DATA_DAMAGE and not it.is_unconvincing for it in cause.findings)
+    return bool(cause.findings) and not (is_final or shows_damage)
+
+
+class BlamedViolations(Generic[CounterexampleT]):
     """The findings so far. Their causes are computed on demand, since each new finding can change
     the grouping."""
 
@@ -139,7 +123,7 @@ class FindingGroups(Generic[CounterexampleT]):
             if search_result.coverage
         )
 
-    def add(self, reported: SearchFinding[CounterexampleT]) -> list[FindingGroup[CounterexampleT]]:
+    def add(self, reported: SearchFinding[CounterexampleT]) -> list[AnalysedGroup[CounterexampleT]]:
         """Add a finding of a search for consequences, and return the causes that it involves."""
         for signature in reported.signatures.of_finding:
             self.cause_names.add(signature)
@@ -147,7 +131,7 @@ class FindingGroups(Generic[CounterexampleT]):
         return [
             cause
             for cause in self.causes(single_causes)
-            if {*cause.names} & {*self.blame(finding).blamed_on}
+            if {*cause.blamed_on} & {*self.blame(finding).blamed_on}
         ]
 
     def _analyse(
@@ -242,35 +226,33 @@ class FindingGroups(Generic[CounterexampleT]):
         return *rules, *[rule for rule in signs if rule in reported][:1]
 
     def causes(
-        self, group: Callable[[Sequence[Blame]], list[SharedCause]]
-    ) -> list[FindingGroup[CounterexampleT]]:
+        self, group: Callable[[Sequence[Blame]], list[ViolationGroup[int]]]
+    ) -> list[AnalysedGroup[CounterexampleT]]:
         """Return the causes into which the function ``group`` sorts the current findings."""
         found = group([*map(self.blame, self.findings)])
         return [
-            FindingGroup(names, [self.findings[position] for position in positions])
-            for names, positions in found
+            cause.with_findings(self.findings[position] for position in cause.findings)
+            for cause in found
         ]
 
     def open_causes(
-        self, group: Callable[[Sequence[Blame]], list[SharedCause]]
-    ) -> list[FindingGroup[CounterexampleT]]:
+        self, group: Callable[[Sequence[Blame]], list[ViolationGroup[int]]]
+    ) -> list[AnalysedGroup[CounterexampleT]]:
         """Return the `causes` for which a search may still find a worse consequence."""
-        return [cause for cause in self.causes(group) if cause.is_open]
+        return [cause for cause in self.causes(group) if is_open(cause)]
 
-    def combined_cause(self) -> list[FindingGroup[CounterexampleT]]:
+    def combined_cause(self) -> list[AnalysedGroup[CounterexampleT]]:
         """Return a list of one cause that merges all open causes that may affect safety; an empty
         list if there are fewer than two of them. Bugs that do no damage alone may do so
         together."""
         unsafe = [
             cause
             for cause in self.open_causes(all_causes)
-            if not are_liveness_rules(cause.violated)
+            if not are_liveness_rules(violated_by(cause.blamed_on))
         ]
-        names = tuple(name for cause in unsafe for name in cause.names)
-        findings = [finding for cause in unsafe for finding in cause.findings]
-        return [FindingGroup(names, findings)] if len(unsafe) > 1 else []
+        return [reduce(ViolationGroup.merged, unsafe)] if len(unsafe) > 1 else []
 
-    def ranked(self, cause: FindingGroup[CounterexampleT]) -> FindingGroup[CounterexampleT]:
+    def ranked(self, cause: AnalysedGroup[CounterexampleT]) -> AnalysedGroup[CounterexampleT]:
         """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
         cause. A finding of a search for consequences is dropped if an earlier finding has the same
         violation.
@@ -279,7 +261,7 @@ class FindingGroups(Generic[CounterexampleT]):
         """
 
         def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool, bool]:
-            is_shared = not {*cause.names}.issuperset(self.blame(finding).blamed_on)
+            is_shared = not {*cause.blamed_on}.issuperset(self.blame(finding).blamed_on)
             is_lesser = finding.lesser_consequence is not None
             return rank_of_consequence(finding.name, is_lesser=is_lesser), is_shared, is_lesser
 
@@ -287,4 +269,4 @@ class FindingGroups(Generic[CounterexampleT]):
         for finding in sorted(cause.findings, key=order):
             if finding.is_found_by_search or all(kept.name != finding.name for kept in findings):
                 findings.append(finding)
-        return FindingGroup(cause.names, findings)
+        return cause.with_findings(findings)

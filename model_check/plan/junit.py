@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.plan.notes import profile_notes
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.verdict import PlanResult
@@ -27,7 +27,7 @@ _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 def as_junit(
     result: PlanResult[CounterexampleT],
-    describe: Callable[[CounterexampleT, Cause[Any]], str],
+    describe: Callable[[CounterexampleT, ViolationGroup[Any]], str],
     error: str | None = None,
     against: AgainstPart | None = None,
 ) -> str:
@@ -72,7 +72,7 @@ def as_junit(
 
 def _with_consequences(
     result: PlanResult[CounterexampleT], findings: Sequence[SearchFinding[CounterexampleT]]
-) -> list[tuple[SearchFinding[CounterexampleT], Cause[Any]]]:
+) -> list[tuple[SearchFinding[CounterexampleT], ViolationGroup[Any]]]:
     """Return the later findings that show the consequences of a search's ``findings``, followed by
     ``findings`` themselves; each with its cause."""
     reported = [(finding, cause) for cause in result.causes for finding in cause.findings]

@@ -33,7 +33,7 @@ from model_check.runs.guided.continuing import ContinuingChecker
 from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened_within
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.settings import BASE, options_for
@@ -50,7 +50,7 @@ _UNREADABLE = ScheduleError, OSError, UnicodeError
 
 
 def signatures_to_explain(
-    bugs: Sequence[KnownBug], finding: SearchFinding[Finding]
+    bugs: Sequence[KnownBug], finding: SearchFinding[ReplayedViolation]
 ) -> list[tuple[Signature, Sequence[SettingValue]]]:
     """Return the signatures by which ``finding`` is named, with the settings of its run."""
     settings = settings_of(finding.counterexample.run.initial)
@@ -69,11 +69,11 @@ class BugsOfRelease(KnownBugs):
     release: tuple[str, ...] = ()
     """The command of that release's adapter; empty if the release itself is checked."""
     uses_stored_runs: bool = True
-    _compared: list[tuple[Finding, bool]] = field(default_factory=list)
+    _compared: list[tuple[ReplayedViolation, bool]] = field(default_factory=list)
     """The findings that were tried on the release, and whether it has shown them."""
 
     def includes(
-        self, finding: SearchFinding[Finding], subject: AdapterSubject, deadline: Deadline
+        self, finding: SearchFinding[ReplayedViolation], subject: AdapterSubject, deadline: Deadline
     ) -> bool:
         """Return whether the entries of the bugs fit ``finding``, and the release shows it."""
         matches = matching_bugs(self.bugs, signatures_to_explain(self.bugs, finding))
@@ -81,7 +81,7 @@ class BugsOfRelease(KnownBugs):
 
     def stored_finding(
         self, run: Run[AdapterMessage], subject: AdapterSubject, deadline: Deadline
-    ) -> SearchFinding[Finding] | None:
+    ) -> SearchFinding[ReplayedViolation] | None:
         """Return the finding of the stored run that stands in for ``run``. Return None unless
         exactly one known bug fits, and has a stored run to the same violation."""
         signatures = _last_signatures(run) if self.uses_stored_runs else []
@@ -116,7 +116,7 @@ class BugsOfRelease(KnownBugs):
         return [paths[name] for name in (bug.name, *bug.more_schedules) if name in paths]
 
     def _release_shows(
-        self, finding: SearchFinding[Finding], subject: AdapterSubject, deadline: Deadline
+        self, finding: SearchFinding[ReplayedViolation], subject: AdapterSubject, deadline: Deadline
     ) -> bool:
         if not self.release:
             return True
@@ -138,7 +138,7 @@ class BugsOfRelease(KnownBugs):
         found: Signature,
         subject: AdapterSubject,
         deadline: Deadline,
-    ) -> SearchFinding[Finding] | None:
+    ) -> SearchFinding[ReplayedViolation] | None:
         """Return the first finding in the stored runs of ``bug`` that has the label of the run
         ``like``, and the rule and key of the signature ``found``."""
         for path in self._runs_of(bug):
@@ -178,7 +178,7 @@ def _last_signatures(run: Run[AdapterMessage]) -> list[Signature]:
 
 def _finding_in(
     schedule: TextSchedule, like: Run[AdapterMessage], subject: AdapterSubject, deadline: Deadline
-) -> SearchFinding[Finding] | None:
+) -> SearchFinding[ReplayedViolation] | None:
     """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
     bounds = Bounds(servers=schedule.servers, voters=schedule.voters)
     setup = setup_for(subject.setup, bounds).aged(schedule.age)

@@ -32,7 +32,7 @@ from model_check.raft.feature_bounds import DECLARED_BOUNDS
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.situations import Situation, situation_of, state_class_of
-from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.protocol.process import STEP_TIMEOUT
@@ -71,10 +71,10 @@ def measure_cell(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -
     )
 
 
-def _last_situation(finding: CheckResult | Finding) -> Situation | None:
+def _last_situation(finding: CheckResult | ReplayedViolation) -> Situation | None:
     """Return the class of the step that shows ``finding``: the server's role, the event, and so on.
     Pending reads are ignored."""
-    if isinstance(finding, Finding):
+    if isinstance(finding, ReplayedViolation):
         *_, step = monitored_steps(finding.run)
     else:
         assert finding.counterexample is not None

@@ -18,7 +18,7 @@ from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.left_out import notes_on_left_out
 from model_check.present.text.notes import HarmfulDeviationNote, Note, UntestedNote, notes_on_unsent
 from model_check.present.text.summary import describe_vacuous, notes_on_limits
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.setup import judged_vacuously
 from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
@@ -109,7 +109,9 @@ def notes_on_uncombined(
         yield Note(text, caveat=("note", text, brief))
 
 
-def implementation_notes(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Note]:
+def implementation_notes(
+    result: PlanResult[ReplayedViolation], subject: AdapterSubject
+) -> Iterator[Note]:
     """Yield the notes on the plan, and on what the adapter or the network kept it from testing."""
     # A fingerprint is the adapter's digest of a server's state, by which states are merged.
     for warning in subject.tested.endless_fingerprints:
@@ -143,7 +145,9 @@ def implementation_notes(result: PlanResult[Finding], subject: AdapterSubject) -
     yield from notes_on_unsent(rules_without_messages(space, result.sent), vacuous, result.unjudged)
 
 
-def _notes_on_unreached(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Note]:
+def _notes_on_unreached(
+    result: PlanResult[ReplayedViolation], subject: AdapterSubject
+) -> Iterator[Note]:
     """Yield a note on the situations that no scene has brought about, and on the adapter's own
     faults that never occurred. An event that a server must offer may not apply to it."""
     drawn = {event.name for event in subject.init.events if not event.listed_only}

@@ -14,9 +14,9 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import ConsequenceKind
 from model_check.findings.controls import ControlResult
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
@@ -54,7 +54,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.setup import NetworkName
 from model_check.runs.guided.extent import RunExtent
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.play.selection import ScheduleKind
 from model_check.stepped.setup import ConformanceVerdict
@@ -281,7 +281,7 @@ def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
 
 
 def adapter_plan_report(
-    result: PlanResult[Finding], subject: AdapterSubject, verdict: str
+    result: PlanResult[ReplayedViolation], subject: AdapterSubject, verdict: str
 ) -> AdapterPlanReport:
     """Return the report of a plan on an implementation, without what is added after the searches:
     the notes, the baseline, the base, the locations and the code coverage."""
@@ -311,7 +311,7 @@ def adapter_plan_report(
     )
 
 
-def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
+def _played_part(result: PlanResult[ReplayedViolation], servers: int) -> PlayedPart:
     played = [
         search_result.source
         for search_result in result.results
@@ -366,7 +366,7 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
 
 def _finding_parts(
     result: PlanResult[CounterexampleT],
-    causes: Sequence[Cause[SearchFinding[CounterexampleT]]],
+    causes: Sequence[ViolationGroup[SearchFinding[CounterexampleT]]],
     part_of: Callable[[CounterexampleT], _FindingPartT],
     *,
     of_searches: bool,
@@ -386,7 +386,7 @@ def _finding_parts(
 def _cause_part(
     kind: type[_CausePartT],
     result: PlanResult[CounterexampleT],
-    cause: Cause[SearchFinding[CounterexampleT]],
+    cause: ViolationGroup[SearchFinding[CounterexampleT]],
     part_of: Callable[[CounterexampleT], _FindingPartT],
     **others: object,
 ) -> _CausePartT:

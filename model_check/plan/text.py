@@ -19,10 +19,10 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from model_check.findings.cause import Cause
 from model_check.findings.conditions import essential
 from model_check.findings.consequence import Consequence
 from model_check.findings.controls import describe_noticed
+from model_check.findings.grouping import ViolationGroup
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.adapter.subject import AdapterSubject
@@ -57,7 +57,7 @@ from model_check.present.text.verdict_text import (
 )
 from model_check.raft.check import CheckResult
 from model_check.runs.healing.exemptions import REMEDIES
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.step import kind_of_failure
 from model_check.stepped.describe_violation import plain_name
 from model_check.stepped.protocol.settings import free_settings, preset_names
@@ -259,7 +259,7 @@ def _describe_situations(result: PlanResult[CounterexampleT]) -> str:
     return f"{text}, but not these, which the core reaches: {shown}{more}"
 
 
-def describe_core_finding(finding: CheckResult, cause: Cause[Any]) -> str:
+def describe_core_finding(finding: CheckResult, cause: ViolationGroup[Any]) -> str:
     """Return the lines on a finding in a core: what is violated, and the consequence."""
     found = finding.exploration
     assert found.violation is not None
@@ -418,7 +418,9 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     return not result.search_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
 
 
-def text_of_adapter_plan(result: PlanResult[Finding], subject: AdapterSubject) -> VerdictText:
+def text_of_adapter_plan(
+    result: PlanResult[ReplayedViolation], subject: AdapterSubject
+) -> VerdictText:
     """Return the words on the searches of ``conform``."""
     setup = subject.setup
     rows = (
@@ -451,7 +453,9 @@ def text_of_adapter_plan(result: PlanResult[Finding], subject: AdapterSubject) -
     )
 
 
-def _share_caveats(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Caveat]:
+def _share_caveats(
+    result: PlanResult[ReplayedViolation], subject: AdapterSubject
+) -> Iterator[Caveat]:
     """Yield the row on a shorter plan, unless the check has failed anyway."""
     share = subject.share_at(result.depth)
     if share < 1 and result.planned and (result.is_tolerated or not result.search_findings):

@@ -27,9 +27,9 @@ from typing import Any, Generic, Literal, Self
 from model_check.adequacy import Adequacy
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
 from model_check.findings.controls import Control, ControlResult, why_inconclusive
+from model_check.findings.grouping import ViolationGroup
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
@@ -84,7 +84,7 @@ class PlanResult(Generic[CounterexampleT]):
     stopped_by: str | None = None
     missed_situations: Sequence[Situation] = ()
     """The classes of steps that the reference Raft often reaches, and the subject did not."""
-    causes: tuple[Cause[SearchFinding[CounterexampleT]], ...] = ()
+    causes: tuple[ViolationGroup[SearchFinding[CounterexampleT]], ...] = ()
     """The searches' findings by presumed bug, with further runs that show their consequences. Empty
     until `model_check.plan.consequences` has searched for the consequences."""
     unexplored: tuple[str, ...] = ()

@@ -7,7 +7,7 @@ import pytest
 
 from model_check.conform.locations import with_locations
 from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome
-from model_check.findings.cause import Cause, numbered
+from model_check.findings.grouping import ViolationGroup, numbered
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import OutOfTime
@@ -57,7 +57,7 @@ def test_locating_that_ends_early_keeps_the_verdict_and_its_locations(error, rea
         yield CauseLocation(cause=2)
         raise error
 
-    first, second = numbered(Cause(findings=(name,)) for name in ("crash", "stall"))
+    first, second = numbered(ViolationGroup(findings=(name,)) for name in ("crash", "stall"))
     outcome = CheckOutcome(search_verdict="violates", causes=(first, second))
     located = first, replace(second, location=CauseLocation(cause=2))
     expected = replace(outcome, causes=located, why_unlocated=reason)

@@ -6,8 +6,8 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.conform import known_bugs
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.signature import RunSignatures
 from model_check.kernel.deadline import Deadline
 from model_check.plan.results import SearchFinding
@@ -73,7 +73,7 @@ def cause_of(signature=KNOWN, *violated, **consequence):
         signatures=RunSignatures((signature,), breaches),
     )
     consequence = Consequence(**{"rules": ("VOTE-ONCE",), "violated": violated} | consequence)
-    return Cause(findings=(found,), consequence=consequence)
+    return ViolationGroup(findings=(found,), consequence=consequence)
 
 
 def named(checked, *causes):

@@ -17,7 +17,7 @@ _ACCEPTING = (
     *("stepped/servers/against.py", "stepped/confirming/signatures.py"),
     *("targets/base.py", "targets/loaders/library_base.py"),
     *("targets/known_bugs.py", "plan/baseline.py"),
-    *("recorded/threaded/against.py", "recorded/threaded/causes.py"),
+    *("recorded/threaded/against.py", "recorded/threaded/tally.py"),
     *("cli/against.py", "cli/baseline.py", "conform/baseline.py", "conform/known_bugs.py"),
     *("compat/files/baselines.py", "compat/files/harness_keys.py"),
 )

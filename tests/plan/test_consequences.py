@@ -15,8 +15,8 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.conform.known_bugs import _one_for_each_bug
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import CONSEQUENCES, DATA_DAMAGE, Consequence
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch
 from model_check.findings.promises import PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.kernel.actions import Occur
@@ -32,7 +32,7 @@ from model_check.plan.verdict import PlanResult
 from model_check.present.text.summary import STATEMENTS
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs.consequences.causes import grouped, rules_to_blame
+from model_check.runs.consequences.causes import rules_to_blame
 from model_check.runs.consequences.guides import known_guides
 from model_check.runs.consequences.search import ConsequenceSearch
 from model_check.runs.core import CoreServers, Swarm
@@ -152,7 +152,6 @@ def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
 def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
     run = breaches((1, 2, "RESTART-LOG"), (2, 1, "RESTART-VOTE"), (5, 1, "VOTE-ONCE"))
     assert rules_to_blame("VOTE-ONCE", run, run, ()) == ("RESTART-VOTE", "VOTE-ONCE")
-    assert grouped(["ab", "c", "d", "bd", "e"]) == [[0, 2, 3], [1], [4]]
 
 
 TWO_FAULTS = """
@@ -368,7 +367,7 @@ def test_stop_at_first_searches_briefly_unless_the_verdict_depends_on_it(steps, 
 def test_causes_with_one_confirmed_name_are_listed_once():
     def merged(*causes, is_confirmed=True):
         known = (KnownMatch("amnesia", "bug", is_confirmed),)
-        named = (Cause(findings=(each,), consequence=each, known=known) for each in causes)
+        named = (ViolationGroup(findings=(each,), consequence=each, known=known) for each in causes)
         return [(cause.consequence, [*cause.findings]) for cause in _one_for_each_bug(named)]
 
     rule = Consequence(rules=("VOTE-ONCE",), violated=(), needs=("restart",))

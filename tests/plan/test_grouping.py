@@ -75,7 +75,7 @@ def finding_of_rule(rule):
 def groups_of(*findings):
     """Return the groups of a check in which another run has stalled without any breach."""
     subject = Fake(observed=lambda run: (run, [], None))
-    groups = grouping.FindingGroups(Fake(subject=subject, search_findings=findings, results=()))
+    groups = grouping.BlamedViolations(Fake(subject=subject, search_findings=findings, results=()))
     groups._earlier_violations = Fake(sets={STALL: [frozenset()]})
     return groups
 
@@ -161,7 +161,7 @@ def test_a_lesser_consequence_keeps_the_search_open_only_if_it_may_not_convince(
 def test_only_causes_that_concern_safety_are_tried_together():
     def tried_together(*rules):
         groups = groups_of(*map(finding_of_rule, rules))
-        return [cause.names for cause in groups.combined_cause()]
+        return [cause.blamed_on for cause in groups.combined_cause()]
 
     assert tried_together(VOTE_ONCE, VOTE_SELF) == [(VOTE_ONCE, VOTE_SELF)]
     assert tried_together(VOTE_ONCE, PREVOTE_QUORUM) == []

@@ -239,10 +239,14 @@ def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(mo
     assert {"COMMIT-QUORUM", "COMMIT-STABLE"} <= {*consequences[0].rules}
 
 
+def names_and_positions(causes):
+    return [(cause.blamed_on, [*cause.findings]) for cause in causes]
+
+
 def test_a_run_with_two_bugs_goes_to_the_first_unless_the_other_does_as_much_harm_alone():
     one, other = "RESTART-VOTE", "COMMIT-QUORUM"
     blames = [Blame(one, (one,)), Blame(other, (other,)), Blame("LeaderCompleteness", (one, other))]
-    assert single_causes(blames) == [((one,), [0]), ((other,), [1])]
-    assert all_causes(blames) == [((one,), [0, 2]), ((other,), [1])]
+    assert names_and_positions(single_causes(blames)) == [((one,), [0]), ((other,), [1])]
+    assert names_and_positions(all_causes(blames)) == [((one,), [0, 2]), ((other,), [1])]
     blames.append(Blame("StateMachineSafety", (other,)))
-    assert all_causes(blames) == [((one,), [0]), ((other,), [1, 2, 3])]
+    assert names_and_positions(all_causes(blames)) == [((one,), [0]), ((other,), [1, 2, 3])]

@@ -8,8 +8,8 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.adequacy import OF_SEARCH, adequacy
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
+from model_check.findings.grouping import ViolationGroup
 from model_check.plan import verdict
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import ExhaustiveSearch, GuidedRuns, SimulatedRuns
@@ -93,8 +93,10 @@ def test_findings_are_tolerated_only_if_none_is_bad_enough():
     mild = Consequence(rules=("VOTE-SELF",), violated=(), fail_on="safety", stopped_by="a limit")
     found = SearchFinding(("VOTE-ONCE",), 1, "run")
     consequence = replace(found, counterexample="other")
-    tolerated = Cause(findings=(found,), consequence=mild)
-    harmful = Cause(findings=(consequence,), consequence=replace(mild, violated=("LogMatching",)))
+    tolerated = ViolationGroup(findings=(found,), consequence=mild)
+    harmful = ViolationGroup(
+        findings=(consequence,), consequence=replace(mild, violated=("LogMatching",))
+    )
     unjudged = dict.fromkeys(("VOTE-ONCE", "VOTE-SELF", "ACK-TERM"), ())
     result = plan(searched(findings=(found,), unjudged=unjudged), causes=(tolerated,))
     assert (result.outcome, result.is_tolerated) == ("failed", True)

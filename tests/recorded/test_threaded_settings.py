@@ -7,10 +7,10 @@ import pytest
 
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.tally import SimilarViolations
 
 ALL = dict.fromkeys("abcdefgh", "on")
 FINDING = RunFinding(
@@ -35,7 +35,7 @@ def reduced(findings_of, pinned=()):
         )
 
     run = make_run(0, ALL)
-    cause = FindingGroup(
+    cause = SimilarViolations(
         run=run,
         finding=run.findings[0],
         run_bits=1,

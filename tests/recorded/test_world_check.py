@@ -18,11 +18,11 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.outputs import writer
 from model_check.recorded.threaded import search
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.shorten import shorter_examples
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.judges import WorldRun
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.targets.target import CommandTarget
@@ -452,7 +452,7 @@ def shortest_of(first, shows, most_runs=120):
         world = WorldRun(checks=frozenset(), schedule=schedule._replace(patience=0))
         return HarnessRun(seed=0, findings=[finding] * shows(schedule), world=world, **fields)
 
-    group = FindingGroup(run=play(first), finding=finding, run_bits=1, needs=frozenset())
+    group = SimilarViolations(run=play(first), finding=finding, run_bits=1, needs=frozenset())
     *_, shortest = shorter_examples(group, play, most_runs)
     return shortest.run.world.schedule, len(runs) - 1
 

@@ -7,10 +7,10 @@ import pytest
 from model_check.conform.output.views.story import steps_of
 from model_check.findings.signature import Signature
 from model_check.present.text.layout import ENOUGH_STEPS, key_steps
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.shorten import shorter_examples, with_needed_losses
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.judges import WorldRun
 from model_check.recorded.threaded.world.notes import AimNote, LossNote, RunSchedule
 from tests.support.world_runs import healthy
@@ -52,7 +52,7 @@ def story(tmp_path):
         run = HarnessRun(
             findings=judged.found, files={"harness": output}, world=judged.world, **RUN
         )
-        group = FindingGroup(run=run, finding=judged.found[0], run_bits=1, needs=frozenset())
+        group = SimilarViolations(run=run, finding=judged.found[0], run_bits=1, needs=frozenset())
         lost = tuple(it for it in judged.world.losses if it.file in needed)
         group = replace(group, lost_files=lost, usual_output=f"[1.0 ms server 3] {usual}\n")
         return "\n".join(it.text for it in key_steps(steps_of(group), ENOUGH_STEPS))
@@ -118,7 +118,7 @@ def example(shows):
         return HarnessRun(findings=[finding] * is_shown, files={}, world=world, **RUN)
 
     run = play(RunSchedule(10**9, POWER))
-    return FindingGroup(run=run, finding=finding, run_bits=1, needs=frozenset()), play
+    return SimilarViolations(run=run, finding=finding, run_bits=1, needs=frozenset()), play
 
 
 def lost_by(group):

@@ -99,13 +99,13 @@ def test_joint_harm_merges_only_the_causes_that_it_needs():
         *(Blame(rule, (rule,)) for rule in (ONCE, SELF, MINOR)),
         Blame("LogMatching", (ONCE, SELF)),
     ]
-    assert [cause.positions for cause in causes.all_causes(blames)] == [[0, 1, 3], [2]]
+    assert [[*cause.findings] for cause in causes.all_causes(blames)] == [[0, 1, 3], [2]]
 
 
 def test_distinct_bugs_stay_apart_although_they_do_harm_together():
     rules = "RESTART-VOTE", "FOLLOWER-SPLICE-CONFLICT"
     blames = [*(Blame(rule, (rule,)) for rule in rules), Blame("LogMatching", rules[::-1])]
-    assert [cause.positions for cause in causes.all_causes(blames)] == [[0], [1, 2]]
+    assert [[*cause.findings] for cause in causes.all_causes(blames)] == [[0], [1, 2]]
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.findings.signature import Signature
-from model_check.plan.grouping import FindingGroups
+from model_check.plan.grouping import BlamedViolations
 from model_check.plan.results import SearchFinding
 from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
 from model_check.present.text.layout import FAILURE_LINES, fitted_answer
@@ -57,7 +57,7 @@ def causes_of(servers, **scripts):
         explained_rule(servers, script, rule.replace("_", "-")) for rule, script in scripts.items()
     ]
     subject = Fake(observed=lambda run: (run, [*core_steps(run.moments)], servers.checks.checker))
-    groups = FindingGroups(Fake(subject=subject, search_findings=findings, results=()))
+    groups = BlamedViolations(Fake(subject=subject, search_findings=findings, results=()))
     return [[finding.name for finding in cause.findings] for cause in groups.causes(all_causes)]
 
 

@@ -11,8 +11,8 @@ import pytest
 
 from model_check.conform import stepped
 from model_check.conform.output.views.stepped import details_of
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
+from model_check.findings.grouping import ViolationGroup
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
@@ -25,7 +25,7 @@ from model_check.runs.consequences.dependence import (
     needed_breaches,
 )
 from model_check.runs.consequences.repaired_run import RecordedRun, RepairedRun
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -256,7 +256,7 @@ def test_a_rule_that_an_earlier_search_has_reported_is_still_marked(monkeypatch)
     monkeypatch.setattr(stepped, "monitored_steps", lambda _: record.steps)
     setup = Fake(space=Fake(rules=True), checker_of=lambda *_: record.checker)
     consequence = Consequence(rules=("VOTE-UP-TO-DATE",), violated=("LeaderCompleteness",))
-    cause = Cause(findings=(Finding(run, None),), consequence=consequence)
+    cause = ViolationGroup(findings=(ReplayedViolation(run, None),), consequence=consequence)
     outcome = stepped.SteppedOutcome(search_verdict="violates", setup=setup, causes=(cause,))
     blamed, details = outcome.blamed(cause.worst).breach, details_of(outcome, cause.worst)
     assert f"cause        VOTE-UP-TO-DATE by action {blamed.action}" in details

@@ -30,7 +30,7 @@ from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction, RaftNode
 from model_check.runs.choosers.phases.walks import WalkChooser
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import JOB, RunSelection, ScheduleKind, named_runs
@@ -343,7 +343,8 @@ def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
     timeout = player.play([Occur(1, ElectionTimeout())]).run
     with pytest.raises(AdapterFailed, match="but not when it was played again"):
         confirmed_finding(
-            player, Finding(replace(timeout, violation=Violation("MonotonicTerm", "")), None)
+            player,
+            ReplayedViolation(replace(timeout, violation=Violation("MonotonicTerm", "")), None),
         )
     player.close()
 

@@ -8,7 +8,7 @@ import pytest
 
 from model_check.kernel.monitor import Violation
 from model_check.stepped.confirming.confirm import outcome_change
-from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.exploring import potential_violations
 from model_check.stepped.exploring.replay import _agrees
 from spec.monitor.checker import RuleChecker
@@ -59,7 +59,9 @@ def test_a_saved_message_fits_one_with_more_fields_or_fewer_defaults(result):
     ],
 )
 def test_a_finding_has_its_violation_and_its_first_rule_which_count_as_judged(result, name, labels):
-    finding = Finding(replace(result.run, violation=Violation(name, "panic")), result.breach)
+    finding = ReplayedViolation(
+        replace(result.run, violation=Violation(name, "panic")), result.breach
+    )
     unjudged = dict.fromkeys((name, "VOTE-ONCE", "VOTE-SELF"), ("log",))
     assert finding.labels == labels
     assert [*replace(result, findings=(finding,), unjudged=unjudged).unjudged] == ["VOTE-SELF"]

@@ -16,7 +16,11 @@ from model_check.kernel.node import Outcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, explore_system
 from model_check.stepped.confirming.confirm import confirm
-from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
+from model_check.stepped.confirming.finding import (
+    ReplayedViolation,
+    first_rule_violation,
+    verdict_on,
+)
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.confirming.servers import adapter_system
@@ -113,7 +117,9 @@ def test_a_difference_that_no_reply_shows_is_one_too(run):
 def test_the_verdict_follows_from_the_kinds_of_findings(run):
     breach = first_rule_violation(run, PRE_VOTE)
     kinds = (TOTALITY, "ElectionSafety", breach.rule.id)
-    findings = [Finding(replace(run, violation=Violation(it, "")), breach) for it in kinds]
+    findings = [
+        ReplayedViolation(replace(run, violation=Violation(it, "")), breach) for it in kinds
+    ]
     assert [(it.is_failure, it.is_broken_rule) for it in findings] == [(1, 0), (0, 0), (0, 1)]
     assert not replace(findings[-1], breach=None).is_broken_rule
     for chosen, conforms in product(product([0, 1], repeat=3), [False, True]):

@@ -8,7 +8,7 @@ from typing import Any
 
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.views import view_of
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.present.text.answer import AnswerCause, ShortAnswer, word_without_findings
 from model_check.present.text.known import shown_cause
 from model_check.present.text.verdict_text import VerdictText
@@ -51,7 +51,7 @@ def answer_of(outcome: AnyOutcome, text: VerdictText, saved_runs: Mapping[int, s
     )
 
 
-def _with_line(described: AnswerCause, cause: Cause[Any]) -> AnswerCause:
+def _with_line(described: AnswerCause, cause: ViolationGroup[Any]) -> AnswerCause:
     """Return a further cause whose fullest summary ends with its likeliest place in the source.
     That of a crash or a known bug needs none."""
     if cause.known or not cause.location or cause.location.stack or not cause.location.functions:

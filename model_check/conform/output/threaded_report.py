@@ -10,8 +10,8 @@ from model_check.conform.output.views.scope import checks_left_out, faults_left_
 from model_check.conform.output.views.story import other_rules, steps_of
 from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.cause import Cause
 from model_check.findings.controls import ControlResult
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
@@ -19,8 +19,8 @@ from model_check.findings.settings import SettingValue, changed_settings
 from model_check.present.json.against import AgainstPart
 from model_check.present.json.conform import AcceptedPart, CheckedLibrary, accepted_parts
 from model_check.present.json.report import Count, Report, ReportPart
-from model_check.recorded.threaded.causes import FindingGroup, runs_of
 from model_check.recorded.threaded.sources import FindingSource
+from model_check.recorded.threaded.tally import SimilarViolations, runs_of
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.records import Difference
 from model_check.targets.coverage.meter import CodeCoverage
@@ -166,7 +166,9 @@ def _scope_part(outcome: ThreadedOutcome) -> ThreadedScope | None:
     )
 
 
-def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> ThreadedCause:
+def _cause_part(
+    cause: ViolationGroup[SimilarViolations], outcome: ThreadedOutcome
+) -> ThreadedCause:
     group, finding = cause.worst, cause.worst.finding
     files = {judge: str(path) for judge, path in group.run.files.items()}
     return ThreadedCause(

@@ -22,7 +22,7 @@ from model_check.plan.adapter.setups import setup_like
 from model_check.plan.results import SearchFinding
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import ComparedFinding, compare_finding
@@ -32,8 +32,8 @@ from spec.monitor.checker import RuleChecker
 
 
 def with_accepted_breaches(
-    finding: SearchFinding[Finding], setup: AdapterSetup, checker: RuleChecker
-) -> SearchFinding[Finding]:
+    finding: SearchFinding[ReplayedViolation], setup: AdapterSetup, checker: RuleChecker
+) -> SearchFinding[ReplayedViolation]:
     """Return ``finding`` with its signatures, `is_old` and `accepted_breaches` filled in from the
     baseline and the base of ``setup``. It then names the first broken rule that is not accepted."""
     found = finding.counterexample
@@ -57,13 +57,13 @@ def with_accepted_breaches(
     )
 
 
-def has_new_breach(finding: SearchFinding[Finding]) -> bool:
+def has_new_breach(finding: SearchFinding[ReplayedViolation]) -> bool:
     """Return whether the run of ``finding`` has a breach that is not accepted."""
     return len(finding.accepted_breaches) < len(finding.signatures.breaches)
 
 
 def shortest_run_to_consequence(
-    finding: SearchFinding[Finding], setup: AdapterSetup, deadline: Deadline
+    finding: SearchFinding[ReplayedViolation], setup: AdapterSetup, deadline: Deadline
 ) -> Run[Any] | None:
     """Return the run of ``finding``, shortened without regard to the base and the baseline. Return
     None if it only breaks a rule or a promise, or does not recur.

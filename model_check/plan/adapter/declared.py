@@ -15,7 +15,7 @@ from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.disk_faults import faults_caused_by
 from model_check.raft.vacuity import search_adequacy
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.declarations import SPLIT_WRITES
 from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.self_test.checks import NO_MESSAGE, SelfTest
@@ -36,7 +36,7 @@ _SEEN_THROUGH = {"apply": "applied", "noop_committed": "applied", "redirect": "r
 
 
 @dataclass
-class DeclaredSubject(Subject[Finding]):
+class DeclaredSubject(Subject[ReplayedViolation]):
     """The plan, the features and the required coverage of an `AdapterSubject`."""
 
     given: AdapterSetup

@@ -33,7 +33,7 @@ from model_check.runs.healing.lasting.guarantees import promise_against, why_pro
 from model_check.runs.healing.lasting.phase import why_impossible
 from model_check.runs.healing.phase import lacking
 from model_check.runs.run import Run
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.settings import DEFAULTS, free_settings, preset_names
 from model_check.stepped.schedules.limits import limit_in
 from model_check.stepped.servers.adapter import MOST_REFUSED_SETTINGS, AdapterServers
@@ -51,11 +51,11 @@ PROMISE_DRAWS = 16
 
 @without_garbage_collection()
 def lasting_fault_result(
-    subject: Subject[Finding],
+    subject: Subject[ReplayedViolation],
     planned: LastingFaultRuns,
     servers: AdapterServers,
     deadline: Deadline,
-) -> SearchResult[Finding]:
+) -> SearchResult[ReplayedViolation]:
     """Run ``planned`` on ``servers``, and return its findings and the limits of availability."""
     if missing := lacking(servers):  # the events and fields without which progress cannot be seen
         promise = next((name for name in servers.promises if name.startswith(SURVIVES)), None)
@@ -67,9 +67,9 @@ def lasting_fault_result(
         return SearchResult.skipped(planned, "no majority remains under a fault")
     search = LastingFaultSearch[AdapterMessage](deadline.check, subject.base)
     trials = _Trials(servers, planned.seed_from(subject.seed))
-    findings, limits = list[SearchFinding[Finding]](), list[AvailabilityLimit]()
+    findings, limits = list[SearchFinding[ReplayedViolation]](), list[AvailabilityLimit]()
 
-    def finding_of(run: Run[AdapterMessage]) -> SearchFinding[Finding]:
+    def finding_of(run: Run[AdapterMessage]) -> SearchFinding[ReplayedViolation]:
         with deadline.finishing():
             return confirmed_search_finding(servers.given, run)
 

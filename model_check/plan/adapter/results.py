@@ -1,7 +1,7 @@
 """Converts the results of `model_check.stepped` to the plan's types.
 
 A `Campaign` (played schedules) or a `Conformance` (an exploration) becomes a `SearchResult`, and
-each `Finding` a `SearchFinding`.
+each `ReplayedViolation` a `SearchFinding`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import PlannedSearch, PlayedSchedules
 from model_check.raft.vacuity import NO_COMMIT
 from model_check.runs.run import Run
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.coverage import Untested
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
@@ -23,7 +23,7 @@ from model_check.stepped.setup import AdapterSetup
 
 def search_result(
     search: PlannedSearch, checked: Campaign | Conformance, stopped_by: str | None
-) -> SearchResult[Finding]:
+) -> SearchResult[ReplayedViolation]:
     """Return the result of ``search``. If it ended by itself but has a *shortfall*, such as that no
     leader was ever elected, it has tested too little and counts as skipped."""
     unconfirmed = checked.unconfirmed
@@ -52,7 +52,9 @@ def search_result(
     )
 
 
-def search_finding(finding: Finding, *, is_shortened: bool = True) -> SearchFinding[Finding]:
+def search_finding(
+    finding: ReplayedViolation, *, is_shortened: bool = True
+) -> SearchFinding[ReplayedViolation]:
     """Return ``finding`` as a `SearchFinding`, named after its final violation and its first broken
     rule."""
     label, *rules = finding.labels
@@ -67,6 +69,6 @@ def search_finding(finding: Finding, *, is_shortened: bool = True) -> SearchFind
 
 def confirmed_search_finding(
     setup: AdapterSetup, run: Run[AdapterMessage]
-) -> SearchFinding[Finding]:
+) -> SearchFinding[ReplayedViolation]:
     """Return the finding of ``run``, after repeating it on a new process."""
     return search_finding(confirmed(setup, run))

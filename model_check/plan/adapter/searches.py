@@ -49,7 +49,7 @@ from model_check.runs.controls import control_results
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.disks import DiskSearch
 from model_check.runs.guided.large import Stratum
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.exploring.exploration import NEEDED, conform
 from model_check.stepped.play.campaign import player_for
@@ -78,16 +78,16 @@ class AdapterSearches:
     """Runs searches on ``subject``. ``init`` has its adapter's declarations, and ``tested`` the
     result of the adapter's self-test."""
 
-    subject: Subject[Finding]
+    subject: Subject[ReplayedViolation]
     setup: AdapterSetup
     init: InitOk
     tested: SelfTest
-    confirmed: dict[str, SearchFinding[Finding]] = field(default_factory=dict)
+    confirmed: dict[str, SearchFinding[ReplayedViolation]] = field(default_factory=dict)
     """The confirmed findings so far, by label. They still count if the adapter fails later."""
 
     def search(
         self, search: PlannedSearch, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         """Run ``search`` once, and return its findings except those with ``ignored`` labels. With
         ``goes_on``, random and played runs continue after a finding.
 
@@ -116,7 +116,9 @@ class AdapterSearches:
                 setup = setup_for(self.setup, self._adapted_bounds(search), ignored)
                 return self._skipped(search, setup) or self._explore(search, setup, deadline)
 
-    def _skipped(self, search: PlannedSearch, setup: AdapterSetup) -> SearchResult[Finding] | None:
+    def _skipped(
+        self, search: PlannedSearch, setup: AdapterSetup
+    ) -> SearchResult[ReplayedViolation] | None:
         """Return ``search`` as skipped if the adapter does not start the cluster of ``setup``."""
         try:
             if setup.adapter != self.setup.adapter:
@@ -128,8 +130,8 @@ class AdapterSearches:
         return None
 
     def _with_controls(
-        self, result: SearchResult[Finding], deadline: Deadline
-    ) -> SearchResult[Finding]:
+        self, result: SearchResult[ReplayedViolation], deadline: Deadline
+    ) -> SearchResult[ReplayedViolation]:
         """Return ``result`` with the control runs, whose damage no baseline or base may accept."""
         setup = replace(setup_for(self.setup, self.setup.space.bounds), baseline=(), base=None)
         chosen = [item.name for item in setup.space.run_properties]
@@ -141,7 +143,7 @@ class AdapterSearches:
 
     def _search_for_stalls(
         self, search: LastingFaultRuns, ignored: frozenset[str], deadline: Deadline
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         servers, _, remark = self._servers_for(search, ignored, shortcuts=False)
         with closing(servers):
             result = lasting_fault_result(self.subject, search, servers, deadline)
@@ -209,7 +211,7 @@ class AdapterSearches:
         *,
         goes_on: bool,
         shortcuts: bool,
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         """Take the runs of ``planned``. With ``shortcuts``, states are restored by the
         shortest known path."""
         servers, setup, remark = self._servers_for(planned, ignored, shortcuts=shortcuts)
@@ -245,7 +247,7 @@ class AdapterSearches:
         *,
         goes_on: bool,
         shortcuts: bool,
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         """Play the schedules of ``planned``: up to the first finding, or all if it ``goes_on``.
         With ``shortcuts``, steps are cached."""
         seed = planned.seed + self.subject.seed
@@ -282,7 +284,7 @@ class AdapterSearches:
 
     def _explore(
         self, search: ExhaustiveSearch, setup: AdapterSetup, deadline: Deadline
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         """Explore the states within the bounds of ``search``. Reaching the search's own limit on
         states or steps counts as completing it, with a remark."""
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):

@@ -18,7 +18,7 @@ from model_check.stepped.confirming.determinism import (
     NotRepeated,
     shown_nondeterminism,
 )
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.process import AdapterFailed
 
 
@@ -34,7 +34,9 @@ def repeats_whole_runs(search: RandomRuns) -> bool:
     )
 
 
-def with_shortcuts(search: Callable[..., SearchResult[Finding]]) -> SearchResult[Finding]:
+def with_shortcuts(
+    search: Callable[..., SearchResult[ReplayedViolation]],
+) -> SearchResult[ReplayedViolation]:
     """Return the result of ``search`` with shortcuts, or without them if they make the adapter
     fail.
 

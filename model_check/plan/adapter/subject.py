@@ -43,7 +43,11 @@ from model_check.runs.guided.variants import VariantRun
 from model_check.runs.run import Run
 from model_check.stepped.confirming.determinism import NotDeterministic, diagnosed
 from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
-from model_check.stepped.confirming.finding import Finding, first_rule_violation, monitored_steps
+from model_check.stepped.confirming.finding import (
+    ReplayedViolation,
+    first_rule_violation,
+    monitored_steps,
+)
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.reuse import end_idle_processes, start_reusable
 from model_check.stepped.protocol.speed import SPEED
@@ -61,13 +65,13 @@ class KnownBugs(Protocol):
     """The documented bugs of an implementation; see `model_check.plan.known`."""
 
     def includes(
-        self, finding: SearchFinding[Finding], subject: AdapterSubject, deadline: Deadline
+        self, finding: SearchFinding[ReplayedViolation], subject: AdapterSubject, deadline: Deadline
     ) -> bool:
         """Return whether a shortened ``finding`` is confirmed as known."""
 
     def stored_finding(
         self, run: Run[AdapterMessage], subject: AdapterSubject, deadline: Deadline
-    ) -> SearchFinding[Finding] | None:
+    ) -> SearchFinding[ReplayedViolation] | None:
         """Return the finding of a stored run that stands in for ``run``, if there is such a run."""
 
 
@@ -81,7 +85,7 @@ class AdapterSubject(DeclaredSubject):
     seed: int = 0
     known_bugs: KnownBugs | None = None
     """The documented bugs, if the check gives them less time."""
-    on_sight: Callable[[AdapterSetup, SearchFinding[Finding]], None] | None = None
+    on_sight: Callable[[AdapterSetup, SearchFinding[ReplayedViolation]], None] | None = None
     """Gets the first violation of the random runs at once, also on a worker."""
     _has_old_crash_in_self_test = False
     """Whether a server crashed in the self-test, and a search has met that crash in the base too.
@@ -117,12 +121,14 @@ class AdapterSubject(DeclaredSubject):
         elif self.failure is failed:
             self.failure = cause  # so that it is not diagnosed again
 
-    def obeys(self, counterexample: Finding, profile: Profile) -> bool:
+    def obeys(self, counterexample: ReplayedViolation, profile: Profile) -> bool:
         """Whether ``profile`` allows the run of ``counterexample``. It does not if the adapter
         hides a field that a side condition of the profile reads."""
         return is_cleared(counterexample, self.given, self.tested.hidden, profile)
 
-    def uncleared(self, finding: SearchFinding[Finding]) -> SearchFinding[Finding] | None:
+    def uncleared(
+        self, finding: SearchFinding[ReplayedViolation]
+    ) -> SearchFinding[ReplayedViolation] | None:
         """Allow the harmless deviations in the run of ``finding``, and return what remains, or
         None.
 
@@ -134,7 +140,7 @@ class AdapterSubject(DeclaredSubject):
             checker = self._checker_of(counterexample)
             if counterexample.violation.property in self.profile.weakened:
                 return None
-            counterexample = Finding(
+            counterexample = ReplayedViolation(
                 counterexample.run, first_rule_violation(counterexample.run, checker)
             )
         # A property that only restates a rule may be allowed although another rule is broken.
@@ -153,7 +159,7 @@ class AdapterSubject(DeclaredSubject):
         deadline: Deadline,
         *,
         goes_on: bool = False,
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         """Take the random or prepared runs of ``search``, or explore within its bounds."""
         if self.failure is not None and isinstance(search, ExhaustiveSearch):
             return SearchResult.skipped(search, "the adapter has failed")
@@ -189,7 +195,7 @@ class AdapterSubject(DeclaredSubject):
         deadline: Deadline,
         *,
         stop_at_first: bool,
-    ) -> SearchResult[Finding]:
+    ) -> SearchResult[ReplayedViolation]:
         """Run ``search``, and return its new findings, with counts of the old violations."""
         if self.base is None:
             return super().complete(search, known, deadline, stop_at_first=stop_at_first)
@@ -213,7 +219,9 @@ class AdapterSubject(DeclaredSubject):
         """The runner of this subject's searches, with the deviations that are allowed now."""
         return AdapterSearches(self, self.setup, self.init, self.tested)
 
-    def _with_old_marked(self, result: SearchResult[Finding]) -> SearchResult[Finding]:
+    def _with_old_marked(
+        self, result: SearchResult[ReplayedViolation]
+    ) -> SearchResult[ReplayedViolation]:
         """Compare the findings of an exploration with the base. Runs are compared as they go."""
         if self.base is None or not isinstance(result.search, ExhaustiveSearch):
             return result
@@ -223,17 +231,17 @@ class AdapterSubject(DeclaredSubject):
         )
         return replace(result, findings=tuple(marked))
 
-    def observed(self, counterexample: Finding) -> ObservedRun:
+    def observed(self, counterexample: ReplayedViolation) -> ObservedRun:
         """Return the run and steps of ``counterexample``, and a checker of the observable rules."""
         steps = [*monitored_steps(counterexample.run)]
         return ObservedRun(counterexample.run, steps, self._checker_of(counterexample))
 
-    def _checker_of(self, finding: Finding) -> RuleChecker:
+    def _checker_of(self, finding: ReplayedViolation) -> RuleChecker:
         return self.setup.checker_of(finding.run, self.tested.hidden)
 
     def shortest(
-        self, finding: SearchFinding[Finding], deadline: Deadline
-    ) -> SearchFinding[Finding]:
+        self, finding: SearchFinding[ReplayedViolation], deadline: Deadline
+    ) -> SearchFinding[ReplayedViolation]:
         """Return ``finding`` with the simplest library settings, if its run has drawn none."""
         found = finding.counterexample
         settings = found.run.initial[0].settings
@@ -261,10 +269,10 @@ class AdapterSubject(DeclaredSubject):
         self,
         run: Run[Any],
         deadline: Deadline,
-        confirmed: Callable[[Run[Any]], SearchFinding[Finding]],
+        confirmed: Callable[[Run[Any]], SearchFinding[ReplayedViolation]],
         *,
         is_hasty: bool = False,
-    ) -> SearchFinding[Finding]:
+    ) -> SearchFinding[ReplayedViolation]:
         """Return the shortened finding of ``run``. For a known bug, return the finding of its
         stored run, or else shorten with fewer attempts."""
         if known := self.known_bugs:
@@ -277,22 +285,28 @@ class AdapterSubject(DeclaredSubject):
                     return found
         return super().shortened_finding(run, deadline, confirmed, is_hasty=is_hasty)
 
-    def show_early(self, confirm: Callable[[], SearchFinding[Finding]]) -> None:
+    def show_early(self, confirm: Callable[[], SearchFinding[ReplayedViolation]]) -> None:
         """Give the first violation to `on_sight`. Each further one would cost a new process."""
         on_sight, self.on_sight = self.on_sight, None
         if on_sight:
             on_sight(self.setup, confirm())
 
-    def is_known(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
+    def is_known(self, finding: SearchFinding[ReplayedViolation], deadline: Deadline) -> bool:
         """Whether ``finding`` is confirmed as one of the `known_bugs`."""
         return self.known_bugs is not None and self.known_bugs.includes(finding, self, deadline)
 
-    def with_signatures(self, finding: SearchFinding[Finding]) -> SearchFinding[Finding]:
+    def with_signatures(
+        self, finding: SearchFinding[ReplayedViolation]
+    ) -> SearchFinding[ReplayedViolation]:
         """Return ``finding`` with its signatures, and with its accepted breaches marked."""
         return with_accepted_breaches(finding, self.setup, self._checker_of(finding.counterexample))
 
     def is_shown_by(
-        self, other: BaseComparison, finding: SearchFinding[Finding], *, with_breaches: bool = False
+        self,
+        other: BaseComparison,
+        finding: SearchFinding[ReplayedViolation],
+        *,
+        with_breaches: bool = False,
     ) -> bool:
         """Whether an ``other`` build shows ``finding``, in its run or a variation of it. If
         ``with_breaches`` is set, that build must also show every breach in the run."""
@@ -306,7 +320,7 @@ class AdapterSubject(DeclaredSubject):
 
     def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
-    ) -> SearchFinding[Finding] | None:
+    ) -> SearchFinding[ReplayedViolation] | None:
         """Replay, shorten and confirm ``variant``, another run to a reported violation. Return its
         finding, or None if it does not recur, is ``known``, or is an allowed deviation."""
         setup = setup_like(self.setup, variant.initial)
@@ -327,7 +341,9 @@ class AdapterSubject(DeclaredSubject):
         )
         return None if is_known or finding.is_old or self.clears(finding) else finding
 
-    def servers_like(self, counterexample: Finding, shape: ClusterShape) -> AdapterServers | None:
+    def servers_like(
+        self, counterexample: ReplayedViolation, shape: ClusterShape
+    ) -> AdapterServers | None:
         """Start a cluster of the size ``shape`` at the initial term and index of
         ``counterexample``. Return None if the adapter does not support that size."""
         if self.fixed_servers not in (None, shape.servers):
@@ -339,11 +355,13 @@ class AdapterSubject(DeclaredSubject):
                 raise
             return None
 
-    def confirmed(self, run: Run[AdapterMessage]) -> SearchFinding[Finding]:
+    def confirmed(self, run: Run[AdapterMessage]) -> SearchFinding[ReplayedViolation]:
         """Return the finding of ``run``, after repeating it on a new process."""
         return confirmed_search_finding(setup_like(self.setup, run.servers.initial), run)
 
-    def is_accepted_consequence(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
+    def is_accepted_consequence(
+        self, finding: SearchFinding[ReplayedViolation], deadline: Deadline
+    ) -> bool:
         """Whether the run of ``finding`` can be shortened to an accepted finding that has the same
         consequence, and none of the new breaches."""
         if deadline.ended or not ((self.base or self.baseline) and has_new_breach(finding)):

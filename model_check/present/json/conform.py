@@ -33,7 +33,7 @@ from model_check.present.json.report import (
 from model_check.raft.bounds import OF_THE_CORE
 from model_check.raft.setup import NetworkName
 from model_check.stepped.confirming.determinism import NotDeterministic
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.coverage import Shortfall
 from model_check.stepped.exploring.exploration import Conformance
@@ -381,7 +381,7 @@ def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
     return report
 
 
-def finding_part(setup: AdapterSetup, finding: Finding) -> FindingPart:
+def finding_part(setup: AdapterSetup, finding: ReplayedViolation) -> FindingPart:
     """Return a finding as a part of a report, with a schedule that replays it."""
     moments, settings = finding.run.moments, settings_of(finding.run.initial)
     return FindingPart(
@@ -397,5 +397,5 @@ def finding_part(setup: AdapterSetup, finding: Finding) -> FindingPart:
     )
 
 
-def _finding_or_none(setup: AdapterSetup, finding: Finding | None) -> FindingPart | None:
+def _finding_or_none(setup: AdapterSetup, finding: ReplayedViolation | None) -> FindingPart | None:
     return None if finding is None else finding_part(setup, finding)

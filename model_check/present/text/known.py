@@ -10,13 +10,15 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch, known_text
 from model_check.present.text.answer import AnswerCause, Caveat
 from model_check.present.text.locations import location_rows
 
 
-def shown_cause(shown: AnswerCause, cause: Cause[Any], *, is_brief: bool = False) -> AnswerCause:
+def shown_cause(
+    shown: AnswerCause, cause: ViolationGroup[Any], *, is_brief: bool = False
+) -> AnswerCause:
     """Return ``shown`` with the places of ``cause`` in the source, and with its known bugs or else
     the candidates among which the evidence does not decide. A brief one shortens the places."""
     places = dict(location_rows(cause.location, is_brief=is_brief))

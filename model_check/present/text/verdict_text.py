@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import known_text
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
@@ -33,7 +33,7 @@ from model_check.present.text.summary import (
     describe_violation,
     why_unreproduced,
 )
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.describe import server_name
 from model_check.stepped.describe_violation import violation_clause, violation_title
@@ -88,18 +88,22 @@ def notes_on_setup(setup: AdapterSetup) -> Iterable[Note]:
     return notes_on_deviations(setup.profile) if setup.space.rules else ()
 
 
-def describe_cause(cause: Cause[Any]) -> Iterator[str]:
+def describe_cause(cause: ViolationGroup[Any]) -> Iterator[str]:
     """Yield the lines that name the consequence and the known bugs of a cause, if it has any."""
     consequence = f"{cause.consequence} (cause {cause.number})" if cause.consequence else ""
     return as_rows([("consequence", consequence), ("known", known_text(cause.known))])
 
 
-def verdict_on_finding(finding: Finding) -> str:
+def verdict_on_finding(finding: ReplayedViolation) -> str:
     """Return ``failed`` if a server crashed or hung, and ``violates`` for other findings."""
     return "failed" if finding.is_failure else "violates"
 
 
-def finding_details(finding: Finding, cause: Cause[Finding], blamed: RuleViolation | None) -> str:
+def finding_details(
+    finding: ReplayedViolation,
+    cause: ViolationGroup[ReplayedViolation],
+    blamed: RuleViolation | None,
+) -> str:
     """Describe a finding: its violation, consequence, ``blamed`` breach and first broken rule."""
     violation, actions, breach = finding.violation, len(finding.run.moments), finding.breach
     if finding.is_failure:
@@ -162,7 +166,7 @@ def notes_on_stop(stopped_by: str | None) -> Iterator[Note]:
         )
 
 
-def note_on_unconfirmed(finding: Finding | None) -> Iterator[Note]:
+def note_on_unconfirmed(finding: ReplayedViolation | None) -> Iterator[Note]:
     """Yield a note on a finding that does not count, since there was no time to reproduce it."""
     if finding is not None:
         yield Note(

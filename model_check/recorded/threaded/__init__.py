@@ -22,7 +22,7 @@ rare, and identify races; see `model_check.findings.races`.
 - `program_terms`: rewrites the world's texts for the user of a Linux program.
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
 - `sources`: turns each record into findings.
-- `causes`: groups the findings of all runs, and compares them with the baseline.
+- `tally`: counts the findings of all runs by kind, and compares them with the baseline.
 - `against`: compares the findings with those of the base, with the help of `functions`.
 - `upgrades`: plans runs that start on the base, and tells whether a finding needs both versions.
 - `reduce`: finds a run with fewer non-default settings for each group.

@@ -19,12 +19,12 @@ from model_check.recorded.runner.activity import forget_runs
 from model_check.recorded.runner.series import RunProgress
 from model_check.recorded.threaded.against import FrequencyComparison
 from model_check.recorded.threaded.calm import long_value_doubt
-from model_check.recorded.threaded.causes import FindingGroup, FindingTally, consequence_of
 from model_check.recorded.threaded.examples.merging import without_foreign_harm
 from model_check.recorded.threaded.harness import UPGRADE
 from model_check.recorded.threaded.planning import Runner, ThreadedSearch
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.tally import FindingTally, SimilarViolations, consequence_of
 from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
 from model_check.recorded.threaded.world.failures import LIMITS
 from model_check.recorded.threaded.world.scope import CheckScope
@@ -177,7 +177,7 @@ class Batch:
             found = [it for it in found if comparison.why_new(it.signature)]
         return bool(found) and consequence_of(found, search.fail_on).fails
 
-    def new_groups(self) -> list[FindingGroup]:
+    def new_groups(self) -> list[SimilarViolations]:
         """Return the groups that are not old, those that are new first."""
         comparison, undecided = self.comparison, []
         if comparison:

@@ -19,10 +19,10 @@ from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
 from model_check.recorded.runner.series import results_in_order
 from model_check.recorded.threaded.accepted_losses import without_accepted_losses
 from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.scenes import HASTY, patient_seed, scene_seeds
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.upgrades import with_upgrades
 from model_check.recorded.threaded.world.notes import LeftOut
 
@@ -81,9 +81,9 @@ class ThreadedSearch:
     """Whether the world makes its runs without faults, and each twice."""
     without_upgrades: LeftOut | None = None
     """The words for a check in which no run has had an upgrade."""
-    on_finding: Callable[[FindingGroup, int], None] = lambda *_: None
+    on_finding: Callable[[SimilarViolations, int], None] = lambda *_: None
     """Is called at the first sight of each group, with the number of its run."""
-    before_shortening: Callable[[Sequence[FindingGroup]], None] = lambda _: None
+    before_shortening: Callable[[Sequence[SimilarViolations]], None] = lambda _: None
 
 
 def seeds_from(seed: int) -> Iterator[int]:

@@ -22,9 +22,9 @@ from typing import TypeAlias
 from model_check.findings.races import accepts
 from model_check.findings.settings import changed_settings
 from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.planning import RUNS, ThreadedSearch
 from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings, run_and_check, varied
+from model_check.recorded.threaded.tally import SimilarViolations
 
 REDUCING_RUNS = 100, 50, 25, 6
 """The most runs for reducing the settings of the first cause, the second, and so on."""
@@ -38,7 +38,7 @@ MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
 
 
 def reduce_settings(
-    groups: list[FindingGroup],
+    groups: list[SimilarViolations],
     search: ThreadedSearch,
     directory: Path,
     deadline: Deadline,
@@ -74,8 +74,8 @@ def reduce_settings(
 
 
 def simpler_examples(
-    group: FindingGroup, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
-) -> Iterator[FindingGroup]:
+    group: SimilarViolations, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
+) -> Iterator[SimilarViolations]:
     """Yield ``group`` with example runs that have ever fewer non-default settings.
 
     The options that the user has ``pinned`` stay. The option ``settings`` names a preset for all
@@ -111,7 +111,7 @@ def simpler_examples(
             run.discard()
 
 
-def _shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
+def _shown_by(run: HarnessRun, group: SimilarViolations) -> SimilarViolations | None:
     """Return ``group`` with ``run`` as its example, or None. The run must have the same finding, at
     least as severe, and without a further unusual condition, which may mean another bug."""
     wanted = group.finding.signature

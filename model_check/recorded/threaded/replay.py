@@ -12,14 +12,14 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from model_check.findings.cause import numbered
+from model_check.findings.grouping import numbered
 from model_check.kernel.deadline import Deadline
 from model_check.outputs.writer import write_new
-from model_check.recorded.threaded.causes import FindingTally
 from model_check.recorded.threaded.examples.keeping import kept, with_saved_runs
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check, varied
 from model_check.recorded.threaded.search import ThreadedResult, ThreadedSearch, causes_of
+from model_check.recorded.threaded.tally import FindingTally
 from model_check.recorded.threaded.world.scope import CheckScope
 from model_check.recorded.threaded.world.story import time_text
 

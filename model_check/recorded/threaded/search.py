@@ -12,26 +12,24 @@ import tempfile
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
-from itertools import chain
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from model_check.adequacy import OF_HISTORY, OF_RECORDING, OF_SERVICE, Adequacy, adequacy
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
-from model_check.findings.cause import Cause, numbered
 from model_check.findings.controls import ControlResult
+from model_check.findings.grouping import ViolationGroup, grouped, numbered
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.recorded.runner.activity import naming_long_runs
 from model_check.recorded.threaded.batch import Batch
-from model_check.recorded.threaded.causes import FindingGroup, RunCounts, consequence_of
 from model_check.recorded.threaded.examples.keeping import (
     kept,
     shorten_examples,
     with_copied_files,
     with_saved_runs,
 )
-from model_check.recorded.threaded.examples.merging import merged
+from model_check.recorded.threaded.examples.merging import explaining_first, same_bug
 from model_check.recorded.threaded.planning import (
     RUNS,
     WORLD_RUNS,
@@ -41,6 +39,7 @@ from model_check.recorded.threaded.planning import (
 )
 from model_check.recorded.threaded.reduce import reduce_settings
 from model_check.recorded.threaded.runs import HarnessRun, run_and_check
+from model_check.recorded.threaded.tally import RunCounts, SimilarViolations, consequence_of
 from model_check.recorded.threaded.upgrades import with_versions
 from model_check.recorded.threaded.world.scope import CheckScope
 
@@ -56,7 +55,7 @@ class ThreadedResult:
 
     search: ThreadedSearch
     runs: int
-    causes: tuple[Cause[FindingGroup], ...]
+    causes: tuple[ViolationGroup[SimilarViolations], ...]
     """The new causes, the worst first. The evidence of each is its groups."""
     seen: frozenset[int]
     """The indexes of the baseline's entries that have accepted a finding."""
@@ -91,7 +90,7 @@ class ThreadedResult:
         remedy = "give a greater --depth, or leave out fewer faults"
         return adequacy(needs, self.milestones, remedy, allowed=allowed, bounded=bounded)
 
-    def repeats(self, group: FindingGroup) -> bool:
+    def repeats(self, group: SimilarViolations) -> bool:
         """Return whether the finding of the group's example can be shown again."""
         needs_run = group.finding.judge == "harness" or group.run.world is not None
         return not (needs_run and group.run.seed in self.unrepeated)
@@ -163,31 +162,35 @@ def search_runs(
 
 
 def causes_of(
-    groups: Sequence[FindingGroup], search: ThreadedSearch
-) -> Iterator[Cause[FindingGroup]]:
+    groups: Sequence[SimilarViolations], search: ThreadedSearch
+) -> Iterator[ViolationGroup[SimilarViolations]]:
     """Yield the causes of the ``groups``."""
     is_world = search.harness.is_world
-    parts = ([it for it in groups if it.is_undecided == flag] for flag in (False, True))
-    for own in chain(*map(merged, parts)) if is_world else ([group] for group in groups):
-        consequence = consequence_of([it.finding for it in own], search.fail_on)
-        yield Cause(
-            findings=tuple(own),
-            why_new="; ".join(filter(None, (own[0].versions, own[0].why_new))),
+    ordered = sorted(groups, key=explaining_first) if is_world else groups
+    alone = [ViolationGroup(findings=(group,)) for group in ordered]
+    # The tally has already joined those findings of a library's harness that one race explains.
+    for cause in grouped(alone, same_bug) if is_world else alone:
+        consequence = consequence_of([it.finding for it in cause.findings], search.fail_on)
+        yield replace(
+            cause,
+            why_new="; ".join(filter(None, (cause.worst.versions, cause.worst.why_new))),
             consequence=consequence if is_world else None,
         )
 
 
-def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:
+def _with_kept_files(
+    groups: Sequence[SimilarViolations], directory: Path | None
+) -> list[SimilarViolations]:
     """Copy each example's files to ``directory``, and return groups that name the copies."""
 
-    def copies(folder: Path) -> list[FindingGroup]:
+    def copies(folder: Path) -> list[SimilarViolations]:
         return [with_copied_files(group, lambda _, path: folder / path.name) for group in groups]
 
     return kept(directory, copies) if groups else []
 
 
 def _repeats(
-    group: FindingGroup, search: ThreadedSearch, directory: Path, deadline: Deadline
+    group: SimilarViolations, search: ThreadedSearch, directory: Path, deadline: Deadline
 ) -> bool:
     """Return whether the user can see the group's example again.
 

@@ -14,10 +14,10 @@ from pathlib import Path
 from model_check.findings.base import kind_of
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.keeping import played
 from model_check.recorded.threaded.harness import UPGRADE, UPGRADE_SEED, Harness
 from model_check.recorded.threaded.runs import RunManner, varied
+from model_check.recorded.threaded.tally import SimilarViolations
 
 _ONE_IN = 4
 ENOUGH_RUNS, MOST_TIMINGS = 4, 40
@@ -40,13 +40,13 @@ def with_upgrades(seeds: Iterable[int], others: Iterator[int]) -> Iterator[int]:
 
 
 def with_versions(
-    group: FindingGroup,
+    group: SimilarViolations,
     harness: Harness,
     base: ThreadedBase,
     directory: Path,
     deadline: Deadline,
     on_progress: Callable[[str], None],
-) -> FindingGroup:
+) -> SimilarViolations:
     """Return ``group`` with the versions that it needs, if only upgrades have shown it. Each
     version alone gets the schedule of its example, and then its seed with other timings."""
     if not (harness.upgrades(group.run.seed) and group.run.world and UPGRADE in group.needs):

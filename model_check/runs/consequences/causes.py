@@ -29,6 +29,7 @@ from model_check.findings.consequence import (
     rank,
     risks_no_data,
 )
+from model_check.findings.grouping import ViolationGroup, grouped, sharing_blame
 from model_check.kernel.monitor import TOTALITY
 from model_check.runs.consequences.cause_names import topics
 from model_check.runs.consequences.monitor import ConsequenceChecker
@@ -159,27 +160,6 @@ def are_liveness_rules(names: Iterable[str]) -> bool:
     return all(name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness for name in names)
 
 
-def grouped(blames: Iterable[Collection[str]]) -> list[list[int]]:
-    """Group the positions of the ``blames`` that share a name, directly or through other blames.
-
-    >>> grouped([{"A"}, {"B"}, {"C"}, {"A", "C"}])
-    [[0, 2, 3], [1]]
-    """
-    groups: list[tuple[set[str], list[int]]] = []
-    for position, names in enumerate(blames):
-        merged_names = set(names)
-        merged_positions = [position]
-        separate = []
-        for group_names, group_positions in groups:
-            if group_names.isdisjoint(names):
-                separate.append((group_names, group_positions))
-            else:
-                merged_names |= group_names
-                merged_positions += group_positions
-        groups = [*separate, (merged_names, sorted(merged_positions))]
-    return sorted(positions for _, positions in groups)
-
-
 class Blame(NamedTuple):
     """The name of what a finding violates, and the rules that it is blamed on. A finding that no
     rule explains is blamed on the name of its violation, with the kind of a crash."""
@@ -188,38 +168,32 @@ class Blame(NamedTuple):
     blamed_on: tuple[str, ...]
 
 
-class SharedCause(NamedTuple):
-    """One presumed bug: the names that are blamed, and the list positions of its findings."""
-
-    names: tuple[str, ...]
-    positions: list[int]
-
-
-def single_causes(blames: Sequence[Blame]) -> list[SharedCause]:
-    """Return the causes, each with the findings that it explains without another cause.
+def single_causes(blames: Sequence[Blame]) -> list[ViolationGroup[int]]:
+    """Return a group for each cause, with the positions of the ``blames`` that it explains without
+    another cause. A group may have none.
 
     Only the finding of a rule can merge causes, since a run that violates a property may use
     several bugs. For example, if rules A and B each have a finding, a lost commit that is blamed on
     both leaves them apart, and belongs to neither.
     """
+    # Each link is a set of names that belong to one cause.
     links = [blame.blamed_on for blame in blames if blame.name in RULES_BY_ID]
-    # Each link is a set of names that belong to one cause. Names that are in no link yet join the
-    # first linked name of their finding, so no two existing causes are merged.
-    for _, blamed_on in blames:
-        linked = [name for name in blamed_on if any(name in link for link in links)]
-        links.append((*linked[:1], *(name for name in blamed_on if name not in linked)))
-    order = dict.fromkeys(name for blame in blames for name in blame.blamed_on)
+    for blame in blames:
+        # Names that are in no link yet join the first linked name, which merges no two causes.
+        linked = [name for name in blame.blamed_on if any(name in link for link in links)]
+        unlinked = [name for name in blame.blamed_on if name not in linked]
+        links.append((*linked[:1], *unlinked))
+    alone = (ViolationGroup[int](findings=(), blamed_on=link) for link in links)
+    names_in_order = dict.fromkeys(name for blame in blames for name in blame.blamed_on)
     causes = []
-    for positions in grouped(links):
-        names = {name for position in positions for name in links[position]}
-        explained = [
-            position for position, blame in enumerate(blames) if names.issuperset(blame.blamed_on)
-        ]
-        causes.append(SharedCause(tuple(filter(names.__contains__, order)), explained))
+    for group in grouped(alone, sharing_blame):
+        names = tuple(name for name in names_in_order if name in group.blamed_on)
+        explained = (at for at, blame in enumerate(blames) if {*blame.blamed_on} <= {*names})
+        causes.append(ViolationGroup(findings=tuple(explained), blamed_on=names))
     return causes
 
 
-def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
+def all_causes(blames: Sequence[Blame]) -> list[ViolationGroup[int]]:
     """Return `single_causes`, with the findings that involve several causes assigned, too.
 
     Such a finding goes to a cause that has as bad a consequence alone. If there is no such cause,
@@ -228,27 +202,25 @@ def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
     and a forgotten vote are probably one bug; a forgotten vote and a wrong truncation are two.
     """
 
-    def worst_rank(positions: Iterable[int]) -> int:
-        """Return the rank of the worst of these findings; 0 is the worst."""
-        names = [blames[position].name for position in positions] or [""]
+    def worst_rank(group: ViolationGroup[int]) -> int:
+        """Return the rank of the group's worst finding; 0 is the worst."""
+        names = [blames[position].name for position in group.findings] or [""]
         return min(0 if name in DATA_DAMAGE else rank(name) for name in names)
 
-    causes = single_causes(blames)
-    joint = {*range(len(blames))}.difference(*(cause.positions for cause in causes))
-    for position in sorted(joint, key=lambda position: (worst_rank([position]), position)):
-        involved = [cause for cause in causes if {*cause.names} & {*blames[position].blamed_on}]
-        worst = min(involved, key=lambda cause: worst_rank(cause.positions))
-        if worst_rank(worst.positions) <= worst_rank([position]):
-            involved = [worst]
-        else:
-            first = next(each for each in involved if blames[position].blamed_on[0] in each.names)
-            involved = [each for each in involved if topics(each.names) & topics(first.names)]
-        names = tuple(name for cause in involved for name in cause.names)
-        positions = sorted(
-            [position, *(member for cause in involved for member in cause.positions)]
-        )
-        causes = [
-            *(cause for cause in causes if cause not in involved),
-            SharedCause(names, positions),
-        ]
-    return sorted(causes, key=lambda cause: cause.positions)
+    def same_bug(
+        new: ViolationGroup[int], causes: Sequence[ViolationGroup[int]]
+    ) -> list[ViolationGroup[int]]:
+        blamed_on = blames[new.worst].blamed_on
+        involved = [cause for cause in causes if {*cause.blamed_on} & {*blamed_on}]
+        worst = min(involved, key=worst_rank)
+        if worst_rank(worst) <= worst_rank(new):
+            return [worst]
+        first = next(cause for cause in involved if blamed_on[0] in cause.blamed_on)
+        return [cause for cause in involved if topics(cause.blamed_on) & topics(first.blamed_on)]
+
+    singles = single_causes(blames)
+    explained = {position for cause in singles for position in cause.findings}
+    joint = [ViolationGroup(findings=(at,)) for at in range(len(blames)) if at not in explained]
+    causes = grouped(sorted(joint, key=worst_rank), same_bug, singles)
+    in_order = (cause.with_findings(sorted(cause.findings)) for cause in causes)
+    return sorted(in_order, key=lambda cause: cause.findings)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TypeVar
 
 from model_check.findings.signature import Baseline, covering
-from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, cut_after, monitored_steps
 from model_check.stepped.confirming.promises import promise_findings
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.confirming.signatures import signatures_of
@@ -41,7 +41,7 @@ class ReplayBaseline:
         if (
             violation is None
             or violation.property not in {*PROPERTY_NAMES} - setup.space.ignored
-            or not self._accepts(Finding(result.uncut, None), result)
+            or not self._accepts(ReplayedViolation(result.uncut, None), result)
         ):
             return first
         space = replace(setup.space, ignored=setup.space.ignored | {violation.property})
@@ -63,22 +63,22 @@ class ReplayBaseline:
             )
         return replace(result, findings=(shown,), breach=shown.breach, run=shown.run)
 
-    def _accepts(self, finding: Finding, result: ReplayResult) -> bool:
+    def _accepts(self, finding: ReplayedViolation, result: ReplayResult) -> bool:
         signatures = signatures_of(finding, result.setup.checker(result.hidden)).of_finding
         entries = [covering(self.entries, signature) for signature in signatures]
         self.seen.update(*entries)
         return all(entries)
 
 
-def _all_findings(result: ReplayResult) -> Iterator[Finding]:
+def _all_findings(result: ReplayResult) -> Iterator[ReplayedViolation]:
     """Yield the violation that ends a run, and each breach of a rule or promise in it."""
     run = result.uncut
     setup = result.setup
     if run.violation is not None:
-        yield Finding(run, None)
+        yield ReplayedViolation(run, None)
     if setup.space.rules:
         for breach in rule_violations(
             run.initial, monitored_steps(run), setup.checker(result.hidden)
         ):
-            yield Finding(cut_after(run, breach), breach)
+            yield ReplayedViolation(cut_after(run, breach), breach)
     yield from promise_findings(run, setup)

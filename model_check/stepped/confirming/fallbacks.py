@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
-from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, cut_after, monitored_steps
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.setup import AdapterSetup, adapter_checker
 from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits, rules_behind
@@ -23,14 +23,14 @@ from spec.rules import RULES_BY_ID
 R = TypeVar("R")
 
 
-def first_breach(finding: Finding) -> Finding | None:
+def first_breach(finding: ReplayedViolation) -> ReplayedViolation | None:
     """The run of ``finding`` up to the first rule that it breaks."""
     breach = finding.breach
-    return None if breach is None else Finding(cut_after(finding.run, breach), breach)
+    return None if breach is None else ReplayedViolation(cut_after(finding.run, breach), breach)
 
 
 def is_cleared(
-    finding: Finding, setup: AdapterSetup, hidden: frozenset[str], profile: Profile
+    finding: ReplayedViolation, setup: AdapterSetup, hidden: frozenset[str], profile: Profile
 ) -> bool:
     """Whether the run of ``finding`` keeps the violated rule once ``profile`` is allowed."""
     if not fits(profile, setup.features, hidden):
@@ -44,7 +44,7 @@ def is_cleared(
 
 
 def clear(
-    choice: FallbackChoice, finding: Finding, setup: AdapterSetup, hidden: frozenset[str]
+    choice: FallbackChoice, finding: ReplayedViolation, setup: AdapterSetup, hidden: frozenset[str]
 ) -> None:
     """Add to ``choice`` the fallbacks that allow the first violation in the run of ``finding``.
     Failing that, try the final violation, if it is of a property that only restates a rule."""
@@ -56,7 +56,9 @@ def clear(
             return
 
 
-def needs_escalation(finding: Finding, setup: AdapterSetup, hidden: frozenset[str]) -> bool:
+def needs_escalation(
+    finding: ReplayedViolation, setup: AdapterSetup, hidden: frozenset[str]
+) -> bool:
     """Whether to search for the consequence of the rule that ``finding`` breaks. That search is
     wasted if a fallback is about to allow the run."""
     if setup.fallbacks is None or not setup.escalates:

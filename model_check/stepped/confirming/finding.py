@@ -19,7 +19,7 @@ from spec.rule_forms import Rule
 
 
 @dataclass(frozen=True)
-class Finding:
+class ReplayedViolation:
     """A run that violates a property or a rule, or in which a server fails."""
 
     run: AdapterReplay
@@ -60,15 +60,15 @@ class Finding:
         return self.label, *rules
 
 
-def finding_in(run: AdapterReplay, breach: RuleViolation | None) -> Finding | None:
+def finding_in(run: AdapterReplay, breach: RuleViolation | None) -> ReplayedViolation | None:
     """Return the finding of ``run``: the violation that ends it, or else its first ``breach`` of a
     rule. None if it has neither."""
     if run.violation is not None:
-        return Finding(run, breach)
-    return None if breach is None else Finding(cut_after(run, breach), breach)
+        return ReplayedViolation(run, breach)
+    return None if breach is None else ReplayedViolation(cut_after(run, breach), breach)
 
 
-def verdict_on(findings: Iterable[Finding], *, conforms: bool) -> ConformanceVerdict:
+def verdict_on(findings: Iterable[ReplayedViolation], *, conforms: bool) -> ConformanceVerdict:
     """Return the verdict of ``findings``; if there are none, ``conforms`` decides."""
     failures = [finding.is_failure for finding in findings]
     if failures:

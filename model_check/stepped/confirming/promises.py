@@ -12,7 +12,7 @@ from dataclasses import replace
 from model_check.findings.consequence import rank
 from model_check.findings.monitor import BaselineMonitor
 from model_check.findings.promises import LibraryPromise, broken_promises
-from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.setup import AdapterSetup
 from raft_ref import Event, NodeState, Output
@@ -20,7 +20,7 @@ from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
 
-def promise_findings(run: AdapterReplay, setup: AdapterSetup) -> Iterator[Finding]:
+def promise_findings(run: AdapterReplay, setup: AdapterSetup) -> Iterator[ReplayedViolation]:
     """Yield ``run`` up to each broken promise that is neither ignored nor in the baseline."""
     outcomes = (moment.outcome for moment in run.moments if moment.outcome)
     if not setup.space.rules or not any(broken_promises(outcome.outputs) for outcome in outcomes):
@@ -36,12 +36,12 @@ def promise_findings(run: AdapterReplay, setup: AdapterSetup) -> Iterator[Findin
                 promise
             ):
                 cut = replace(run, moments=run.moments[:length], not_enabled=None)
-                yield Finding(replace(cut, violation=broken.at(step.node)), None)
+                yield ReplayedViolation(replace(cut, violation=broken.at(step.node)), None)
 
 
 def promise_finding(
     run: AdapterReplay, setup: AdapterSetup, label: str | None = None
-) -> Finding | None:
+) -> ReplayedViolation | None:
     """Return the first of the worst `promise_findings`, or the first with this ``label``."""
     found = (finding for finding in promise_findings(run, setup) if label in (None, finding.label))
     return min(found, key=lambda finding: rank(finding.violation.property), default=None)

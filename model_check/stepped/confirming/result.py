@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.stepped.confirming.determinism import NotDeterministic
-from model_check.stepped.confirming.finding import Finding, finding_in, verdict_on
+from model_check.stepped.confirming.finding import ReplayedViolation, finding_in, verdict_on
 from model_check.stepped.confirming.promises import promise_finding
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.message_rules import rules_without_messages
@@ -33,9 +33,9 @@ class AdapterResult(ABC):
     """The properties that could be checked."""
     unjudged: dict[str, tuple[str, ...]]
     """The properties and rules that could not be checked, each with what was not observed."""
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[ReplayedViolation, ...] = ()
     """Violated properties, then broken rules, then failed steps."""
-    unconfirmed: Finding | None = None
+    unconfirmed: ReplayedViolation | None = None
     """The first finding that there was no time to confirm. It is not reported as a violation."""
     sent: frozenset[str] = frozenset()
     """The kinds of the messages that were sent."""

@@ -16,7 +16,7 @@ from typing import TypeVar
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, cut_after, monitored_steps
 from model_check.stepped.confirming.promises import promise_finding
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.setup import AdapterSetup
@@ -74,4 +74,4 @@ def at_last_breach(name: str, result: ReplayResult) -> ReplayResult:
     breaches = (result.breach, *(each for each in found if each.rule.id == name))
     last = max(breaches, key=lambda each: each.action)
     cut = cut_after(run, last)
-    return replace(result, run=cut, breach=last, findings=(Finding(cut, last),))
+    return replace(result, run=cut, breach=last, findings=(ReplayedViolation(cut, last),))

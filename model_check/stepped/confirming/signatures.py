@@ -15,7 +15,7 @@ from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.raft.monitored import step_of
 from model_check.runs.consequences.dependence import earlier_corruption
 from model_check.stepped.confirming.failures import failure_label
-from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.confirming.step import in_core_terms
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.schedule import local_event
@@ -60,7 +60,7 @@ def signatures_in(
     return RunSignatures((*(own or signatures_at_end(monitor, run.violation)),), (*breaches,))
 
 
-def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
+def signatures_of(finding: ReplayedViolation, checker: RuleChecker) -> RunSignatures:
     """Return the signatures of ``finding``. If its run has violated a property earlier
     (`earlier_corruption`), they are the signatures of that violation's cause."""
     run = finding.run

@@ -15,7 +15,7 @@ from model_check.runs.consequences.search import ConsequenceSearch
 from model_check.runs.run import Run
 from model_check.runs.servers import MessageT
 from model_check.runs.shorten import shortened
-from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.finding import ReplayedViolation, monitored_steps
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
@@ -30,7 +30,7 @@ FURTHER_STEPS = 2_000
 
 def escalation(
     rule: Rule, found: AdapterReplay, setup: AdapterSetup, deadline: Deadline
-) -> Finding | None:
+) -> ReplayedViolation | None:
     """Search for a run in which the servers that were ``found`` to break ``rule`` violate a
     property, without breaking another safety rule. Return the confirmed finding, if any.
 

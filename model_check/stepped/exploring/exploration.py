@@ -34,7 +34,11 @@ from model_check.runs.failures import is_known
 from model_check.stepped.confirming.determinism import NotRepeated, as_nondeterminism
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.fallbacks import needs_escalation
-from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
+from model_check.stepped.confirming.finding import (
+    ReplayedViolation,
+    first_rule_violation,
+    verdict_on,
+)
 from model_check.stepped.confirming.promises import PromiseKept, promise_finding
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
@@ -341,18 +345,18 @@ class _ConformanceCheck:
     def _runs_in_order(self) -> list[AdapterReplay]:
         """The runs found: violated properties, broken rules, failed steps, broken promises."""
         with_broken_rule = [each.run for each in self._witnesses if each.run is not None]
-        failed = [run for run in self._runs if Finding(run, None).is_failure]
-        violating = [run for run in self._runs if not Finding(run, None).is_failure]
+        failed = [run for run in self._runs if ReplayedViolation(run, None).is_failure]
+        violating = [run for run in self._runs if not ReplayedViolation(run, None).is_failure]
         return [*violating, *with_broken_rule, *failed, *self._promise_runs]
 
-    def _findings(self, *, confirmed: bool) -> tuple[Finding, ...]:
+    def _findings(self, *, confirmed: bool) -> tuple[ReplayedViolation, ...]:
         """Return either the confirmed findings, or the unconfirmed findings."""
         runs = (run for run in self._runs_in_order() if (run in self._confirmed) == confirmed)
         return tuple(map(self._finding, runs))
 
-    def _finding(self, run: AdapterReplay) -> Finding:
+    def _finding(self, run: AdapterReplay) -> ReplayedViolation:
         rules = self._space.rules and run not in self._promise_runs
-        return Finding(run, first_rule_violation(run, self._checker) if rules else None)
+        return ReplayedViolation(run, first_rule_violation(run, self._checker) if rules else None)
 
     def _conformance(self) -> Conformance:
         findings = self._findings(confirmed=True)

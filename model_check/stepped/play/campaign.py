@@ -28,7 +28,7 @@ from model_check.stepped.confirming.determinism import (
     as_nondeterminism,
 )
 from model_check.stepped.confirming.fallbacks import needs_escalation
-from model_check.stepped.confirming.finding import Finding, verdict_on
+from model_check.stepped.confirming.finding import ReplayedViolation, verdict_on
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.coverage import Coverage, Shortfall, open_questions, play_shortfalls
@@ -136,7 +136,7 @@ def run_campaign(
     started = time.monotonic()
     deadline = deadline or Deadline()
     progress = CampaignProgress()
-    violating: Finding | None = None
+    violating: ReplayedViolation | None = None
     with deadline.phase("starting the adapter"):
         first = player_for(setup)
     with closing(first) as player:
@@ -200,7 +200,7 @@ class _JobDone:
     kind: ScheduleKind
     runs: int
     coverage: Coverage
-    violating: Finding | None
+    violating: ReplayedViolation | None
 
 
 def _in_order(
@@ -270,7 +270,7 @@ def _do(job: Job) -> _JobDone | AdapterFailed:
 def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
     coverage = Coverage()
     played_runs = 0
-    violating: Finding | None = None
+    violating: ReplayedViolation | None = None
     for run in job.runs:
         played = player.play(run, before_each, is_known=job.kind == "mutants")
         played_runs += 1
@@ -300,13 +300,13 @@ def player_for(setup: AdapterSetup, kind: type[AdapterServers] = AdapterServers)
 def _findings(
     setup: AdapterSetup,
     player: Player,
-    violating: Finding,
+    violating: ReplayedViolation,
     deadline: Deadline,
-) -> tuple[tuple[Finding, ...], NotDeterministic | None]:
+) -> tuple[tuple[ReplayedViolation, ...], NotDeterministic | None]:
     """Return the confirmed findings, and any nondeterminism that was met. A run in which the broken
     rule violates a property comes first, if such a run is found. Without time to confirm, there are
     no findings."""
-    finding: Finding | None = None
+    finding: ReplayedViolation | None = None
     try:
         finding = confirmed_finding(player, violating, deadline)
         is_rule = finding.violation.property in RULES_BY_ID

@@ -37,7 +37,7 @@ from model_check.runs.goals import RunEnded
 from model_check.runs.run import Run
 from model_check.runs.run_checker import PropertyChecker
 from model_check.stepped.confirming.confirm import confirm
-from model_check.stepped.confirming.finding import Finding, finding_in
+from model_check.stepped.confirming.finding import ReplayedViolation, finding_in
 from model_check.stepped.confirming.memoized_monitor import MOST_STEPS
 from model_check.stepped.confirming.promises import promise_finding
 from model_check.stepped.confirming.recheck import Rechecked, recheck
@@ -79,7 +79,7 @@ class Played:
     """How much of the run could be played, and what it reached."""
 
     @property
-    def finding(self) -> Finding | None:
+    def finding(self) -> ReplayedViolation | None:
         """The violation at the end of the run, if there is one."""
         return finding_in(self.run, self.breach)
 

@@ -18,12 +18,14 @@ from model_check.kernel.shortening import in_sweeps, omitting, shorten
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.player import Player
 from raft_ref.event_kinds import EnvironmentEvent
 
 
-def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None = None) -> Finding:
+def confirmed_finding(
+    player: Player, found: ReplayedViolation, deadline: Deadline | None = None
+) -> ReplayedViolation:
     """Shorten the run that a player has ``found``, and confirm it on a new process.
 
     When the deadline passes, or on an interrupt, the run stays as short as it is by then.
@@ -59,7 +61,7 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
 
 
 def _in_time(
-    finding: Finding, deadline: Deadline
+    finding: ReplayedViolation, deadline: Deadline
 ) -> Iterator[Action[EnvironmentEvent, AdapterMessage]]:
     for moment in finding.run.moments:
         deadline.check()
@@ -67,8 +69,8 @@ def _in_time(
 
 
 def _shortened(
-    player: Player, run: Run[AdapterMessage], found: Finding, deadline: Deadline
-) -> Finding:
+    player: Player, run: Run[AdapterMessage], found: ReplayedViolation, deadline: Deadline
+) -> ReplayedViolation:
     moves = shortened(run, deadline).moves
     if len(moves) == _length(found):
         return found
@@ -80,10 +82,12 @@ def _shortened(
     return minimal_finding(player, found, deadline)
 
 
-def minimal_finding(player: Player, finding: Finding, deadline: Deadline) -> Finding:
+def minimal_finding(
+    player: Player, finding: ReplayedViolation, deadline: Deadline
+) -> ReplayedViolation:
     """Return ``finding`` with a run from which no single action can be left out."""
 
-    def without(longer: Finding, places: Collection[int]) -> Finding | None:
+    def without(longer: ReplayedViolation, places: Collection[int]) -> ReplayedViolation | None:
         rest = omitting((moment.action for moment in longer.run.moments), places)
         found = player.take(rest, deadline.check, expires_leases=True).finding
         if found is None or found.labels != finding.labels or _length(found) > len(rest):
@@ -93,5 +97,5 @@ def minimal_finding(player: Player, finding: Finding, deadline: Deadline) -> Fin
     return shorten(finding, without, in_sweeps, length=_length, deadline=deadline)
 
 
-def _length(finding: Finding) -> int:
+def _length(finding: ReplayedViolation) -> int:
     return len(finding.run.moments)

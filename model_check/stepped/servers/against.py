@@ -22,7 +22,7 @@ from model_check.raft.bounds import Bounds
 from model_check.runs.against.comparison import BaseComparison
 from model_check.runs.run import Run
 from model_check.runs.servers import Servers
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.signatures import signatures_at_end, signatures_in
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.declarations import INITIAL_SNAPSHOT
@@ -128,7 +128,7 @@ class ComparedFinding(NamedTuple):
 
 
 def compare_finding(
-    setup: AdapterSetup, finding: Finding, checker: RuleChecker, *, is_thorough: bool
+    setup: AdapterSetup, finding: ReplayedViolation, checker: RuleChecker, *, is_thorough: bool
 ) -> ComparedFinding:
     """Return which violations in the run of ``finding`` the base of ``setup`` shows too. With
     ``is_thorough``, variations of the run are tried as well."""

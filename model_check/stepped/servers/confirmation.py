@@ -20,7 +20,7 @@ from model_check.runs.run import Run
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.determinism import NotRepeated, RunInputs
 from model_check.stepped.confirming.finding import (
-    Finding,
+    ReplayedViolation,
     cut_after,
     finding_in,
     first_rule_violation,
@@ -39,7 +39,7 @@ from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 
-def confirmed(setup: AdapterSetup, run: Run[AdapterMessage]) -> Finding:
+def confirmed(setup: AdapterSetup, run: Run[AdapterMessage]) -> ReplayedViolation:
     """Return the finding of ``run``, after checking its moves again on new servers, and repeating
     them on a new process.
 
@@ -63,7 +63,7 @@ def confirmed(setup: AdapterSetup, run: Run[AdapterMessage]) -> Finding:
     if setup.base and finding is not None:  # earlier violations of the same kind were old
         finding = _last_like(finding, taken, alone, reader.hidden)
     if run.stall is not None and finding is None and _ends_in(taken, run):
-        finding = Finding(replace(taken, violation=run.stall), None)
+        finding = ReplayedViolation(replace(taken, violation=run.stall), None)
     if finding is None or name not in (finding.violation.property, finding.label):
         raise NotRepeated(
             f"the servers are not deterministic: a run violated {name}, but not on a new process",
@@ -73,10 +73,10 @@ def confirmed(setup: AdapterSetup, run: Run[AdapterMessage]) -> Finding:
     if finding.is_broken_rule or is_promise(name):
         return finding
     checker = setup.checker(reader.hidden)
-    return Finding(finding.run, first_rule_violation(finding.run, checker))
+    return ReplayedViolation(finding.run, first_rule_violation(finding.run, checker))
 
 
-def repeated_on(servers: AdapterServers, finding: Finding) -> Run[AdapterMessage] | None:
+def repeated_on(servers: AdapterServers, finding: ReplayedViolation) -> Run[AdapterMessage] | None:
     """Take the run of ``finding`` on ``servers``, and return it if the violation recurs."""
     stall = finding.violation if isinstance(finding.violation, Stall) else None
     name = finding.label if is_promise(finding.label) else finding.violation.property
@@ -87,13 +87,13 @@ def repeated_on(servers: AdapterServers, finding: Finding) -> Run[AdapterMessage
 
 
 def _last_like(
-    first: Finding, run: AdapterReplay, alone: AdapterSetup, hidden: frozenset[str]
-) -> Finding:
+    first: ReplayedViolation, run: AdapterReplay, alone: AdapterSetup, hidden: frozenset[str]
+) -> ReplayedViolation:
     """Return the last breach in ``run`` of the rule or promise that ``first`` breaks. The setup
     ``alone`` checks no other rule."""
     if first.is_broken_rule:
         *_, last = rule_violations(run.initial, monitored_steps(run), alone.checker(hidden))
-        return Finding(cut_after(run, last), last)
+        return ReplayedViolation(cut_after(run, last), last)
     return [
         first,
         *(finding for finding in promise_findings(run, alone) if finding.label == first.label),

@@ -12,7 +12,7 @@ from dataclasses import replace
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.kernel.deadline import Deadline
 from model_check.runs.shorten import shortened_within
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.settings import BASE, options_for
 from model_check.stepped.servers.adapter import AdapterServers
@@ -21,7 +21,7 @@ from model_check.stepped.setup import AdapterSetup
 
 
 def simplest_settings(
-    setup: AdapterSetup, finding: Finding, deadline: Deadline
+    setup: AdapterSetup, finding: ReplayedViolation, deadline: Deadline
 ) -> tuple[SettingValue, ...]:
     """Return the simplest settings with which a shortened run still shows ``finding``. Return none
     if they are the run's own, or if the run was saved with explicitly chosen settings.

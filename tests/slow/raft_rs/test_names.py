@@ -7,8 +7,8 @@ import pytest
 
 from model_check.cli.schedule import read_schedule
 from model_check.conform import known_bugs
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import Consequence
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.lesser_consequences import lesser_consequence
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import search_finding
@@ -50,7 +50,7 @@ def names_of(schedule, *, is_shortened=True, has_full_consequence=False):
         subject=subject,
         planned=[],
         results=(),
-        causes=(Cause(findings=(finding,), consequence=consequence),),
+        causes=(ViolationGroup(findings=(finding,), consequence=consequence),),
     )
     (cause,) = known_bugs.with_names(result, subject, BuildSession(), Deadline()).causes
     return [match.name for match in cause.known]

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.views.stepped import SteppedView
 from model_check.conform.stepped import SteppedOutcome
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.present.text.answer import AnswerCause
 from model_check.present.text.verdict_text import VerdictText
 from model_check.targets.target import Target
@@ -29,16 +29,16 @@ class CheckView(Protocol):
     def headline(self, *, is_brief: bool) -> str:
         """Return the verdict with the harm of the worst cause, which must exist."""
 
-    def described(self, cause: Cause[Any]) -> AnswerCause:
+    def described(self, cause: ViolationGroup[Any]) -> AnswerCause:
         """Return ``cause`` with its story, but without its location and its known bugs."""
 
-    def details(self, cause: Cause[Any]) -> str:
+    def details(self, cause: ViolationGroup[Any]) -> str:
         """Return the full text of ``cause``, which begins with a title and a colon."""
 
     def advice(self, worst: AnswerCause) -> str:
         """Return the next step after a check with causes."""
 
-    def replay(self, cause: Cause[Any], file: str | None = None) -> list[str]:
+    def replay(self, cause: ViolationGroup[Any], file: str | None = None) -> list[str]:
         """Return the command that shows ``cause`` again, by default from the file of `runs`."""
 
     def runs(self) -> dict[str, str]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from model_check.conform.stepped import PlanRun, RepeatedRun, SteppedOutcome
 from model_check.encoding.messages import AdapterMessage, understood
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
@@ -29,7 +29,7 @@ from model_check.present.text.verdict_text import (
     verdict_on_finding,
 )
 from model_check.present.text.wording import unjudged_rows
-from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
@@ -87,7 +87,7 @@ class SteppedView:
             return explained(outcome, outcome.causes[0].worst).headline(verdict_on_finding(first))
         return details_of(outcome, first)
 
-    def described(self, cause: Cause[Finding]) -> AnswerCause:
+    def described(self, cause: ViolationGroup[ReplayedViolation]) -> AnswerCause:
         """Return ``cause`` with the story of its worst run."""
         shown = explained(self._outcome, cause.worst).cause()
         if not (simplest := self._outcome.simplest_settings):
@@ -95,7 +95,7 @@ class SteppedView:
         words = f"{settings_phrase(simplest)} (reduced from the schedule's)"
         return replace(shown, settings=(), rows=[("occurs", words), *shown.rows])
 
-    def details(self, cause: Cause[Finding]) -> str:
+    def details(self, cause: ViolationGroup[ReplayedViolation]) -> str:
         """Return the lines on the worst finding of ``cause``."""
         return details_of(self._outcome, cause.worst)
 
@@ -119,7 +119,9 @@ class SteppedView:
             remedy = f'give fail_on="{"failure" if still_commits else "progress"}"'
         return f"worse bugs may remain; to search on, {remedy}"
 
-    def replay(self, cause: Cause[Finding], file: str | None = None) -> list[str]:
+    def replay(
+        self, cause: ViolationGroup[ReplayedViolation], file: str | None = None
+    ) -> list[str]:
         """Return the command that replays a schedule with the same checks."""
         return [*replay_command(self._outcome.setup, file or f"{cause.number}.txt")]
 
@@ -129,13 +131,13 @@ class SteppedView:
         return {f"{cause.number}.txt": schedule_text(setup, cause.worst.run) for cause in causes}
 
 
-def details_of(outcome: SteppedOutcome, finding: Finding) -> str:
+def details_of(outcome: SteppedOutcome, finding: ReplayedViolation) -> str:
     """Return the lines that describe one of the findings: its verdict, and the breach to blame."""
     details = finding_details(finding, outcome.cause_of(finding), outcome.blamed(finding).breach)
     return f"{verdict_on_finding(finding)}: {details}"
 
 
-def explained(outcome: SteppedOutcome, finding: Finding) -> ExplainedRun:
+def explained(outcome: SteppedOutcome, finding: ReplayedViolation) -> ExplainedRun:
     """Return the explanation of one of the findings, for the short answer and the HTML page."""
     harmful = harmful_rules(cause.consequence for cause in outcome.causes)
     consequence = outcome.cause_of(finding).consequence
@@ -201,7 +203,7 @@ def _caveats(outcome: SteppedOutcome) -> Iterator[Caveat]:
         yield "hint", _COMMITS_BY_VOTE
 
 
-def _commits_by_vote(outcome: SteppedOutcome, finding: Finding) -> bool:
+def _commits_by_vote(outcome: SteppedOutcome, finding: ReplayedViolation) -> bool:
     """Return whether the blamed step commits on receiving a vote message.
 
     Some libraries, such as raft-rs, send a commit index with votes. If their adapter omits that

@@ -13,8 +13,8 @@ from model_check.conform.output.views.printed import (
     printed_lines,
     warnings_after,
 )
-from model_check.findings.cause import Cause
 from model_check.findings.consequence import CONSEQUENCES, client_harm
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.promises import is_promise
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
@@ -25,10 +25,10 @@ from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
 from model_check.present.text.linearizable_answer import wrong_answer_cause
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.summary import STATEMENTS, count
-from model_check.recorded.threaded.causes import FindingGroup, runs_of
 from model_check.recorded.threaded.examples.shorten import FEW_FAULTS
 from model_check.recorded.threaded.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding
 from model_check.recorded.threaded.steps import BrokenStep
+from model_check.recorded.threaded.tally import SimilarViolations, runs_of
 from model_check.recorded.threaded.world.effects import LOST_WRITE, REPEATED_WRITE
 from model_check.recorded.threaded.world.story import EventKind, StoryEvent, story_of, time_text
 from model_check.recorded.wire.answer import wire_causes
@@ -82,18 +82,18 @@ def harm_words(finding: RunFinding) -> str:
     )
 
 
-def timed_steps(group: FindingGroup) -> list[tuple[float, KeyStep]]:
+def timed_steps(group: SimilarViolations) -> list[tuple[float, KeyStep]]:
     """Return the events of a run of the world up to its worst violation, each after its time."""
     return _weighted(group, _story(group), ())
 
 
-def _story(group: FindingGroup) -> list[StoryEvent]:
+def _story(group: SimilarViolations) -> list[StoryEvent]:
     events = group.run.world.events if group.run.world else None
     return [] if events is None else story_of(group.finding, events, group.lost_files or ())
 
 
 def _weighted(
-    group: FindingGroup, story: Sequence[StoryEvent], warned: Collection[StoryEvent]
+    group: SimilarViolations, story: Sequence[StoryEvent], warned: Collection[StoryEvent]
 ) -> list[tuple[float, KeyStep]]:
     """Return a step for each event. A server has ``warned`` of the files of some crashes."""
     faults = group.run.world.schedule.faults if group.run.world and group.run.world.schedule else []
@@ -112,7 +112,7 @@ def _weighted(
     return steps
 
 
-def _with_printed_lines(group: FindingGroup, story: Sequence[StoryEvent]) -> list[KeyStep]:
+def _with_printed_lines(group: SimilarViolations, story: Sequence[StoryEvent]) -> list[KeyStep]:
     """Return the steps of ``story``, with a few of the lines that the servers have printed."""
     finding, printed = group.finding, printed_lines(group.run, until=story[-1].time)
     crashed = finding.server if finding.rule == TOTALITY and not finding.stack else None
@@ -127,7 +127,7 @@ def _with_printed_lines(group: FindingGroup, story: Sequence[StoryEvent]) -> lis
     return [step for _, step in (*sorted(timed, key=itemgetter(0)), last)]
 
 
-def steps_of(group: FindingGroup) -> list[KeyStep]:
+def steps_of(group: SimilarViolations) -> list[KeyStep]:
     """Return the story of the example of ``group``."""
     finding = group.finding
     if story := _story(group):
@@ -153,7 +153,7 @@ def steps_of(group: FindingGroup) -> list[KeyStep]:
     return [*steps[:-1], steps[-1]._replace(mark=f"breaks {broken}")]
 
 
-def told_cause(cause: Cause[FindingGroup], runs: int) -> AnswerCause:
+def told_cause(cause: ViolationGroup[SimilarViolations], runs: int) -> AnswerCause:
     """Return a cause with the story of its example. The check has made this many ``runs``."""
     group, finding = cause.worst, cause.worst.finding
     rule = finding.consequence[0] if finding.consequence else finding.rule
@@ -199,13 +199,13 @@ def traceback_of(finding: RunFinding) -> str:
     return "".join(it.evidence.traceback for it in findings if isinstance(it.evidence, Crash))
 
 
-def other_rules(cause: Cause[FindingGroup]) -> list[str]:
+def other_rules(cause: ViolationGroup[SimilarViolations]) -> list[str]:
     """Return the rules and properties that other runs of ``cause`` violate first."""
     rules = {rule for each in cause.findings for rule in (each.finding.rule, *each.also)}
     return sorted(rules - {cause.worst.finding.rule})
 
 
-def _describe_frequency(cause: Cause[FindingGroup], runs: int) -> str:
+def _describe_frequency(cause: ViolationGroup[SimilarViolations], runs: int) -> str:
     group, text = cause.worst, f"in {runs_of(cause.findings):,} of {runs:,} runs"
     if group.run.world:
         is_common = all(it.needs & it.run.unusual for it in cause.findings)
@@ -215,7 +215,7 @@ def _describe_frequency(cause: Cause[FindingGroup], runs: int) -> str:
     return f"{text}; also as {', '.join(others)}" if (others := other_rules(cause)) else text
 
 
-def _excess(group: FindingGroup) -> str:
+def _excess(group: SimilarViolations) -> str:
     """Return the words for a finding that is more frequent than the baseline allows."""
     if not (group.exceeded and group.exceeded.max_rate):
         return ""
@@ -238,7 +238,7 @@ def _rule_row(finding: RunFinding) -> AnswerRow:
     return "property", f"{finding.rule}: {first_sentence}"
 
 
-def _stack_rows(cause: Cause[FindingGroup]) -> list[AnswerRow]:
+def _stack_rows(cause: ViolationGroup[SimilarViolations]) -> list[AnswerRow]:
     """Return the places of blocked goroutines, and the calls of a crash that was not located."""
     rows = {}
     for finding in filter(None, (cause.worst.finding, cause.worst.finding.harm)):
@@ -256,7 +256,7 @@ def _stack_rows(cause: Cause[FindingGroup]) -> list[AnswerRow]:
     return [*rows.items()]
 
 
-def _extent(group: FindingGroup) -> str:
+def _extent(group: SimilarViolations) -> str:
     """Return the words that introduce the steps: in the world, the size of the example's run."""
     if isinstance(group.finding.evidence, RefutedLines) and not group.run.world:
         return "the operations that can be explained, and then one that cannot:"

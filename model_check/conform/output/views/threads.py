@@ -9,7 +9,7 @@ from dataclasses import replace
 from model_check.conform.output.views.scope import judges_of, replay_caveats, scope_caveats
 from model_check.conform.output.views.story import harm_words, told_cause
 from model_check.conform.threads import ThreadedOutcome
-from model_check.findings.cause import Cause
+from model_check.findings.grouping import ViolationGroup
 from model_check.findings.settings import settings_phrase
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.stop_reason import limit_of
@@ -21,8 +21,8 @@ from model_check.present.text.left_out import FAULTS, notes_on_left_out
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.summary import count
 from model_check.present.text.verdict_text import VerdictText
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.search import RUNS, WORLD_RUNS
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.wire.answer import describe_reached
 
 
@@ -57,7 +57,7 @@ class ThreadedView:
             word = "failed"
         return as_line(f"{word}: {_describe_harm(outcome)}")
 
-    def described(self, cause: Cause[FindingGroup]) -> AnswerCause:
+    def described(self, cause: ViolationGroup[SimilarViolations]) -> AnswerCause:
         """Return ``cause`` with the story of its example."""
         outcome, group = self._outcome, cause.worst
         told = told_cause(cause, 1 if outcome.replay else outcome.result.runs)
@@ -67,7 +67,7 @@ class ThreadedView:
             rows.append(("note", "a replay of this run has not shown the finding again"))
         return replace(told, rows=rows)
 
-    def details(self, cause: Cause[FindingGroup]) -> str:
+    def details(self, cause: ViolationGroup[SimilarViolations]) -> str:
         """Return the rows of ``cause``, its files, its other examples, and its whole story."""
         shown, files = shown_cause(self.described(cause), cause), cause.worst.run.files
         rows = [
@@ -84,7 +84,7 @@ class ThreadedView:
         steps = (as_line(f"    {step.place}: {step.text}") for step in shown.steps)
         return "\n".join([as_line(f"{shown.severity}: {shown.summary}"), *as_rows(rows), *steps])
 
-    def _other_example(self, group: FindingGroup) -> str:
+    def _other_example(self, group: SimilarViolations) -> str:
         command = shlex.join(self._outcome.replay_command(group))
         return f"{group.name}, in {count(group.runs, 'run')}: {group.finding.summary}; {command}"
 
@@ -96,7 +96,9 @@ class ThreadedView:
             return ""
         return "fix it; until then, --against REVISION or --baseline FILE fails only on new ones"
 
-    def replay(self, cause: Cause[FindingGroup], file: str | None = None) -> list[str]:
+    def replay(
+        self, cause: ViolationGroup[SimilarViolations], file: str | None = None
+    ) -> list[str]:
         """Return the command that shows the example of ``cause`` again."""
         return self._outcome.replay_command(cause.worst, file)
 
@@ -146,7 +148,7 @@ def _advice_without_failure(outcome: ThreadedOutcome) -> str:
     return "raise --budget" + ", or use --depth quick" * (not is_quick)
 
 
-def _brief_name(cause: Cause[FindingGroup]) -> str:
+def _brief_name(cause: ViolationGroup[SimilarViolations]) -> str:
     return next((match.name for match in cause.known if match.is_confirmed), cause.worst.name)
 
 

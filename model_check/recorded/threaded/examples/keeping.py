@@ -17,7 +17,6 @@ from model_check.kernel.user_cache import new_result_directory
 from model_check.outputs.failures import kept_in, saving
 from model_check.outputs.kinds import SAVED_RUN
 from model_check.outputs.writer import is_stream, write, write_new
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.examples.merging import split_by_losses
 from model_check.recorded.threaded.examples.saved import saved_text
 from model_check.recorded.threaded.examples.shorten import (
@@ -28,6 +27,7 @@ from model_check.recorded.threaded.examples.shorten import (
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.sources import FindingSource
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.notes import RunSchedule
 
 T = TypeVar("T")
@@ -48,7 +48,7 @@ def played(run: HarnessRun, harness: Harness, directory: Path, manner: RunManner
 
 
 def shorten_examples(
-    groups: list[FindingGroup],
+    groups: list[SimilarViolations],
     harness: Harness,
     directory: Path,
     deadline: Deadline,
@@ -62,7 +62,7 @@ def shorten_examples(
         on_progress(f"shortening finding {place + 1} of {len(groups)}: run {next(attempts)}")
         return played(run, harness, directory, RunManner(schedule))
 
-    def shorter(group: FindingGroup) -> Iterator[FindingGroup]:
+    def shorter(group: SimilarViolations) -> Iterator[SimilarViolations]:
         return shorter_examples(group, partial(play, group.run), next(limits))
 
     for place, group in enumerate([*groups]):
@@ -88,8 +88,8 @@ def kept(chosen: Path | None, keep: Callable[[Path], T]) -> T:
 
 
 def with_copied_files(
-    group: FindingGroup, target: Callable[[FindingSource, Path], Path]
-) -> FindingGroup:
+    group: SimilarViolations, target: Callable[[FindingSource, Path], Path]
+) -> SimilarViolations:
     """Copy each file of the example to its ``target``, and return a group that names the copies."""
     # Every group has a recording, though that of a store or transport alone is empty.
     files = {
@@ -100,7 +100,9 @@ def with_copied_files(
     return replace(group, run=replace(group.run, files=files))
 
 
-def _saved(example: FindingGroup, number: int, harness: Harness, folder: Path) -> FindingGroup:
+def _saved(
+    example: SimilarViolations, number: int, harness: Harness, folder: Path
+) -> SimilarViolations:
     """Return the ``example`` with its saved run and its files in ``folder``."""
     name = f"{number:02}-{re.sub(r'[^A-Za-z-]', '', example.finding.rule)}.json"
     saved = write_new(folder / name, saved_text(example, harness).encode())
@@ -109,17 +111,17 @@ def _saved(example: FindingGroup, number: int, harness: Harness, folder: Path) -
 
 
 def with_saved_runs(
-    groups: Sequence[FindingGroup],
+    groups: Sequence[SimilarViolations],
     harness: Harness,
     directory: Path,
     keep: Path | None,
     deadline: Deadline,
     passed: HarnessRun | None = None,
-) -> tuple[list[FindingGroup], set[int]]:
+) -> tuple[list[SimilarViolations], set[int]]:
     """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
     has not shown again. That replay adds the servers' output, if the ``deadline`` allows, and
     so does that of a run which has ``passed``."""
-    examples, unrepeated, usual = list[FindingGroup](), set[int](), ""
+    examples, unrepeated, usual = list[SimilarViolations](), set[int](), ""
 
     def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
         return played(run, harness, directory, RunManner(schedule))
@@ -146,9 +148,9 @@ def with_saved_runs(
 
 
 def _with_saved_files(
-    examples: Sequence[FindingGroup], harness: Harness, keep: Path | None
-) -> list[FindingGroup]:
-    def save(folder: Path) -> list[FindingGroup]:
+    examples: Sequence[SimilarViolations], harness: Harness, keep: Path | None
+) -> list[SimilarViolations]:
+    def save(folder: Path) -> list[SimilarViolations]:
         return [_saved(it, number, harness, folder) for number, it in enumerate(examples, start=1)]
 
     if keep is None or not names_file(keep):

@@ -1,4 +1,4 @@
-"""Joins the groups of findings that probably have one cause.
+"""Tells which findings in the world probably have one cause, and which must be kept apart.
 
 One bug shows in many ways. A missing sync loses a term in one run, a vote in another, and a
 committed entry in a third. So the groups whose examples need the loss of the same kind of file are
@@ -13,10 +13,11 @@ from dataclasses import replace
 
 from model_check.findings.base import kind_of
 from model_check.findings.consequence import CLIENT_ANSWERS, CONSEQUENCES, SAFETY_VIOLATIONS
-from model_check.recorded.threaded.causes import FindingGroup
+from model_check.findings.grouping import ViolationGroup
 from model_check.recorded.threaded.examples.shorten import shown_by, sparing
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import STALE_READ
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.messages import UNELECTED
 from model_check.recorded.threaded.world.notes import RunSchedule
 
@@ -29,7 +30,7 @@ _ABOVE_THE_LOG = CLIENT_ANSWERS, STALE_READ, "StateMachineOrder"
 """The violations that a Raft can show although its committed log is intact."""
 
 
-def without_foreign_harm(groups: Sequence[FindingGroup]) -> list[FindingGroup]:
+def without_foreign_harm(groups: Sequence[SimilarViolations]) -> list[SimilarViolations]:
     """Return ``groups``, in which no example has a consequence that is a bug of its own.
 
     A run shows only that one violation came before another. If the later one also occurs alone, it
@@ -44,27 +45,32 @@ def without_foreign_harm(groups: Sequence[FindingGroup]) -> list[FindingGroup]:
     return sorted(cleared, key=lambda group: (group.severity, group.order))
 
 
-def _has_intact_log(group: FindingGroup) -> bool:
+def _has_intact_log(group: SimilarViolations) -> bool:
     """Return whether the example goes wrong although states show no loss of a committed entry."""
     checks = group.run.world.checks if group.run.world else ()
     return group.finding.rule in _ABOVE_THE_LOG and "LeaderCompleteness" in checks
 
 
-def merged(groups: Sequence[FindingGroup]) -> list[list[FindingGroup]]:
-    """Return the groups of each cause, in the order of their first groups. A broken rule stands
-    before a violation that is no worse than that rule's consequence, since it explains more."""
-    causes: list[list[FindingGroup]] = []
-    for group in sorted(groups, key=lambda it: (it.severity, it.finding.rule in CONSEQUENCES)):
-        fitting = (cause for cause in causes if _fits(group, cause))
-        alike = (cause for cause in fitting if any(_share_cause(group, it) for it in cause))
-        if cause := next(alike, None):
-            cause.append(group)
-        else:
-            causes.append([group])
-    return causes
+def same_bug(
+    new: ViolationGroup[SimilarViolations], causes: Sequence[ViolationGroup[SimilarViolations]]
+) -> list[ViolationGroup[SimilarViolations]]:
+    """Return the first of the ``causes`` that is probably the same bug as ``new``, if any. The
+    evidence is too weak to merge two causes; see `model_check.findings.grouping.SameBug`."""
+    for cause in causes:
+        if _fits(new.worst, cause.findings) and any(
+            _share_cause(new.worst, other) for other in cause.findings
+        ):
+            return [cause]
+    return []
 
 
-def _fits(group: FindingGroup, cause: Sequence[FindingGroup]) -> bool:
+def explaining_first(group: SimilarViolations) -> tuple[bool, int, bool]:
+    """Return the sort key by which a cause begins with the group that explains most: the worst,
+    and a broken rule before a violation that is no worse than that rule's consequence."""
+    return group.is_undecided, group.severity, group.finding.rule in CONSEQUENCES
+
+
+def _fits(group: SimilarViolations, cause: Sequence[SimilarViolations]) -> bool:
     """Return whether no experiment has told ``group`` from ``cause``."""
     own, others = group.lost_forms, {form for it in cause for form in it.lost_forms}
     is_split = kind_of(group.finding.signature) in (kind_of(it.finding.signature) for it in cause)
@@ -72,10 +78,10 @@ def _fits(group: FindingGroup, cause: Sequence[FindingGroup]) -> bool:
 
 
 def split_by_losses(
-    group: FindingGroup,
+    group: SimilarViolations,
     play: Callable[[HarnessRun, RunSchedule], HarnessRun],
-    shorter: Callable[[FindingGroup], Iterable[FindingGroup]],
-) -> list[FindingGroup]:
+    shorter: Callable[[SimilarViolations], Iterable[SimilarViolations]],
+) -> list[SimilarViolations]:
     """Return ``group``, and a second group if another of its runs needs other losses than its
     example. Only its most frequent sets of lost files are tried."""
     own = group.lost_forms
@@ -91,13 +97,13 @@ def split_by_losses(
     return [group]
 
 
-def _is_explained(group: FindingGroup) -> bool:
+def _is_explained(group: SimilarViolations) -> bool:
     """Return whether its needed losses are known. A long run may need one only for its timing."""
     return group.lost_files is not None and _crash(group) is not None
 
 
-def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
-    if first.exceeded or second.exceeded:
+def _share_cause(first: SimilarViolations, second: SimilarViolations) -> bool:
+    if first.exceeded or second.exceeded or first.is_undecided != second.is_undecided:
         return False
     if all(it.needs & it.run.unusual or it.lost_files for it in (first, second)):
         return True
@@ -111,11 +117,11 @@ def _share_cause(first: FindingGroup, second: FindingGroup) -> bool:
     return _follows(first, second) or _follows(second, first)
 
 
-def _concerns_storage(group: FindingGroup) -> bool:
+def _concerns_storage(group: SimilarViolations) -> bool:
     return group.finding.rule in SAFETY_VIOLATIONS or group.finding.rule.startswith("RESTART-")
 
 
-def _crash(group: FindingGroup) -> str | None:
+def _crash(group: SimilarViolations) -> str | None:
     """Return the hardest kind of crash that the group needs; empty for none, and None if its run is
     too long to tell."""
     schedule = group.run.world.schedule if group.run.world else None
@@ -125,7 +131,7 @@ def _crash(group: FindingGroup) -> str | None:
     return next((kind for kind in _CRASHES if kind in kinds), "")
 
 
-def _follows(later: FindingGroup, earlier: FindingGroup) -> bool:
+def _follows(later: SimilarViolations, earlier: SimilarViolations) -> bool:
     """Return whether ``later`` violates safety as most runs of ``earlier`` go on to do, or some do
     with the same kind of crash."""
     rule = later.finding.rule

@@ -12,9 +12,9 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.findings.stall import PROGRESS
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.harness import FIRST_DATE, Harness
 from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.judges import check_of
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import Checkpoint, checkpoints
@@ -102,7 +102,7 @@ class Replay(NamedTuple):
     """The file with what the servers have printed."""
 
 
-def saved_text(group: FindingGroup, harness: Harness) -> str:
+def saved_text(group: SimilarViolations, harness: Harness) -> str:
     """Return the file for the example of ``group``, with a line for each item."""
     run, finding = group.run, group.finding
     assert run.world is not None

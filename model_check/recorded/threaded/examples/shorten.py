@@ -16,8 +16,8 @@ from random import Random
 from typing import Any, TypeAlias, TypeVar
 
 from model_check.findings.base import kind_of
-from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.notes import CHOICES, COMMANDS, LossNote, RunSchedule
 
 PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
@@ -32,7 +32,9 @@ FEW_FAULTS, _SAMPLING = 5, 3
 """An example that keeps more faults gets this multiple of the budget, for random subsets."""
 
 
-def shorter_examples(group: FindingGroup, play: PlayRun, most_runs: int) -> Iterator[FindingGroup]:
+def shorter_examples(
+    group: SimilarViolations, play: PlayRun, most_runs: int
+) -> Iterator[SimilarViolations]:
     """Yield ``group`` with the shortest example that is found, even after an interrupt."""
     shortener = _Shortener(group, play)
     try:
@@ -45,7 +47,7 @@ def shorter_examples(group: FindingGroup, play: PlayRun, most_runs: int) -> Iter
         yield shortener.confirmed
 
 
-def with_needed_losses(group: FindingGroup, play: PlayRun) -> FindingGroup:
+def with_needed_losses(group: SimilarViolations, play: PlayRun) -> SimilarViolations:
     """Return ``group`` with the same example, and with the losses that this needs, if replays can
     tell them within their budget."""
     if group.lost_files is not None or not _losses(group):
@@ -63,7 +65,7 @@ class _Shortener:
     """The shortest example so far, and the number of runs. A long run counts as several. If
     it ``is_exact``, no item is made loose."""
 
-    def __init__(self, group: FindingGroup, play: PlayRun, *, is_exact: bool = False) -> None:
+    def __init__(self, group: SimilarViolations, play: PlayRun, *, is_exact: bool = False) -> None:
         self.confirmed = self._group = group
         self._is_exact = is_exact
         self._play, self._patience, self._tried = play, _SHORT_PATIENCE, list[RunSchedule]()
@@ -225,7 +227,7 @@ def _halve(parts: Callable[[], Sequence[_T]], remove: Callable[[Sequence[_T]], b
         size = min((size + 1) // 2, size - 1, len(parts()))
 
 
-def shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
+def shown_by(run: HarnessRun, group: SimilarViolations) -> SimilarViolations | None:
     """Return ``group`` with ``run`` as its example, if that has the same finding with at least as
     bad a consequence."""
     for finding in run.findings:
@@ -250,17 +252,17 @@ def sparing(run: HarnessRun, forms: Iterable[str]) -> RunSchedule:
     return RunSchedule(end, tuple(it | spared if it["kind"] in losing else it for it in items))
 
 
-def _schedule(group: FindingGroup) -> RunSchedule:
+def _schedule(group: SimilarViolations) -> RunSchedule:
     assert group.run.world is not None
     assert group.run.world.schedule is not None
     return group.run.world.schedule
 
 
-def _shown_at(group: FindingGroup) -> int:
+def _shown_at(group: SimilarViolations) -> int:
     return int((group.finding.harm or group.finding).time * _MILLISECOND)
 
 
-def _losses(group: FindingGroup) -> tuple[LossNote, ...]:
+def _losses(group: SimilarViolations) -> tuple[LossNote, ...]:
     losses = group.run.world.losses if group.run.world else ()
     return tuple(loss for loss in losses if loss.at <= _shown_at(group))
 

@@ -1,4 +1,4 @@
-"""Groups the findings of many runs by their probable cause, and applies the baseline to them.
+"""Counts the findings of many runs by their kind, and applies the baseline to them.
 
 `FindingTally.add` files each finding of a run under the baseline entries that accept it, or else
 under its *kind*: its rule, its key, and the unusual conditions before it, such as a crash between
@@ -48,7 +48,7 @@ RunCounts: TypeAlias = Counter[frozenset[Signature]]
 
 
 @dataclass(frozen=True, kw_only=True)
-class FindingGroup:
+class SimilarViolations:
     """A group of similar findings. `run` and `finding` are its best example."""
 
     run: HarnessRun
@@ -76,7 +76,7 @@ class FindingGroup:
     needs_both_versions: bool = False
     lost_files: tuple[LossNote, ...] | None = None
     """The losses of unsynced data without which the example passes; None if that was not tried."""
-    by_losses: Mapping[frozenset[str], FindingGroup] = field(default_factory=dict, repr=False)
+    by_losses: Mapping[frozenset[str], SimilarViolations] = field(default_factory=dict, repr=False)
     """Its findings, by the kinds of files that their runs had lost. Their records may be gone."""
     why_new: str = ""
     """The result of its comparison with the base."""
@@ -153,13 +153,13 @@ class FindingGroup:
         )
         return replace(entry, max_rate=max_rate(seen, counts.total()))
 
-    def with_example(self, run: HarnessRun, finding: RunFinding) -> FindingGroup:
+    def with_example(self, run: HarnessRun, finding: RunFinding) -> SimilarViolations:
         """Return the group with this example, whose consequence is none of `foreign_harms`."""
         if finding.harm and (finding.harm.rule, finding.harm.signature.key) in self.foreign_harms:
             finding = replace(finding, harm=None, consequence=None)
         return replace(self, run=run, finding=finding)
 
-    def merged(self, other: FindingGroup) -> FindingGroup:
+    def merged(self, other: SimilarViolations) -> SimilarViolations:
         """Return the union of both groups, with the example of this group."""
         by_losses = dict(self.by_losses)
         for forms, part in other.by_losses.items():
@@ -174,7 +174,7 @@ class FindingGroup:
         )
 
 
-def runs_of(groups: Iterable[FindingGroup]) -> int:
+def runs_of(groups: Iterable[SimilarViolations]) -> int:
     """Return the number of runs with a finding of any of the ``groups``."""
     return reduce(or_, (group.run_bits for group in groups)).bit_count()
 
@@ -189,7 +189,7 @@ def consequence_of(findings: Iterable[RunFinding], fail_on: FailOn) -> Consequen
     )
 
 
-def _example_order(group: FindingGroup) -> tuple[float, ...]:
+def _example_order(group: SimilarViolations) -> tuple[float, ...]:
     """Return the sort key for examples of one kind: the worst, without an upgrade, nearest to the
     default settings, proved by a file, with the fewest faults, and earliest."""
     finding = group.finding
@@ -200,10 +200,12 @@ def _example_order(group: FindingGroup) -> tuple[float, ...]:
     return group.severity, is_upgrade, options, needs_harness, faults, time, finding.line
 
 
-def _merge_into(groups: dict[_KeyT, FindingGroup], key: _KeyT, group: FindingGroup) -> None:
+def _merge_into(
+    groups: dict[_KeyT, SimilarViolations], key: _KeyT, group: SimilarViolations
+) -> None:
     """Add ``group`` to the group at ``key``, keeping the better example."""
     if earlier := groups.get(key):
-        group = FindingGroup.merged(*sorted([earlier, group], key=_example_order))
+        group = SimilarViolations.merged(*sorted([earlier, group], key=_example_order))
     groups[key] = group
 
 
@@ -212,9 +214,9 @@ class FindingTally:
 
     def __init__(self, baseline: Baseline, unusual: frozenset[str]) -> None:
         self._baseline, self._accepts = baseline, partial(accepts, unusual=unusual)
-        self._kinds: dict[Signature, FindingGroup] = {}
+        self._kinds: dict[Signature, SimilarViolations] = {}
         """The new findings by *kind*: their signature with only its unusual conditions."""
-        self._accepted: dict[int, FindingGroup] = {}
+        self._accepted: dict[int, SimilarViolations] = {}
         """The accepted findings, by the index of the baseline entry that accepts them."""
         self.run_counts: RunCounts = Counter()
 
@@ -227,10 +229,10 @@ class FindingTally:
         """Count the findings of a run."""
         bit = 1 << self.run_counts.total()
         self.run_counts[frozenset(finding.signature for finding in run.findings)] += 1
-        earlier, accepted = self._examples(), dict[int, FindingGroup]()
+        earlier, accepted = self._examples(), dict[int, SimilarViolations]()
         for finding in run.findings:
             found = finding.signature
-            group = FindingGroup(
+            group = SimilarViolations(
                 run=run,
                 finding=finding,
                 run_bits=bit,
@@ -259,9 +261,9 @@ class FindingTally:
         """Drop the unwanted kinds of findings, so that they are not grouped with wanted kinds."""
         self._kinds = {kind: group for kind, group in self._kinds.items() if is_wanted(kind)}
 
-    def groups(self) -> list[FindingGroup]:
+    def groups(self) -> list[SimilarViolations]:
         """Return the groups of new or too frequent findings, the worst first."""
-        groups: dict[Hashable, FindingGroup] = {}
+        groups: dict[Hashable, SimilarViolations] = {}
         for kind, group in sorted(
             self._kinds.items(), key=lambda item: (len(item[0].needs), item[1].order)
         ):
@@ -283,7 +285,7 @@ class FindingTally:
             for group in chain(self._kinds.values(), self._accepted.values())
         }
 
-    def _too_frequent(self) -> Iterator[FindingGroup]:
+    def _too_frequent(self) -> Iterator[SimilarViolations]:
         """Yield the accepted findings that exceed their entry's rate, unless a wider entry allows a
         higher rate."""
         runs = self.run_counts.total()
@@ -294,7 +296,7 @@ class FindingTally:
             ):
                 yield replace(group, exceeded=entry)
 
-    def _group_of(self, kind: Signature, groups: Mapping[Hashable, FindingGroup]) -> Hashable:
+    def _group_of(self, kind: Signature, groups: Mapping[Hashable, SimilarViolations]) -> Hashable:
         """Return the key of the group for a kind of finding, with as few conditions as possible.
 
         A run may meet an unusual condition by chance. For example, VOTE-ONCE after both a torn
