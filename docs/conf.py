@@ -28,7 +28,6 @@ include_patterns = [
     "adapters/README.md",
     "model_check/README.md",
     "model_check/a-check-through-the-code.md",
-    "model_check/compat/README.md",
     "model_check/kernel/distributed/README.md",
     "model_check/proof/interpreter/README.md",
     "adapters/libraries/*/README.md",

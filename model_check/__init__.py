@@ -84,7 +84,6 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from model_check import compat  # noqa: F401 - for programs of earlier releases
 from raft_ref.entry import private_spec as _private_spec
 
 _private_spec.avoid_foreign_spec()

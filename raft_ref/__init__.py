@@ -14,8 +14,6 @@ from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
-from raft_ref import compat  # noqa: F401 - for programs of earlier releases
-
 if TYPE_CHECKING:
     from raft_ref.config import Config, Window
     from raft_ref.events import (

@@ -10,14 +10,12 @@ from __future__ import annotations
 from bisect import bisect_left
 from dataclasses import replace
 
-from raft_ref.compat.signatures import also_without_state
 from raft_ref.config import Config
 from raft_ref.events import Apply, Transition
 from raft_ref.members import members
 from raft_ref.types import Index, Leader, NodeState
 
 
-@also_without_state  # deprecated: has_majority(config, leader, index)
 def has_majority(config: Config, state: NodeState, leader: Leader, index: Index) -> bool:
     """Whether a majority, including the leader, is known to hold the leader's log to ``index``."""
     holders = frozenset(

@@ -5,11 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Annotated
 
-from raft_ref.compat.changes import deprecated_override
-from raft_ref.compat.deprecation import deprecated
 from raft_ref.features import EXCLUSIVE, NEEDS
 from raft_ref.schema import EXTENSION, AtLeast
-from raft_ref.types import Members, NodeId
+from raft_ref.types import NodeId
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +29,6 @@ class Window:
                 raise ValueError(f"{name} of a window must be at least 1, not {limit}")
 
 
-@deprecated_override("is_majority")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Config:
     """The settings of one server, which never change.
@@ -120,8 +117,3 @@ class Config:
     def peers(self) -> tuple[NodeId, ...]:
         """The other servers, in ascending order."""
         return tuple(sorted(self.servers - {self.id}))
-
-    @deprecated("Config.is_majority", "Members.all_voting(config.servers).is_quorum")
-    def is_majority(self, servers: frozenset[NodeId]) -> bool:
-        """Whether ``servers`` include more than half of all servers."""
-        return Members.all_voting(self.servers).is_quorum(servers)

@@ -7,7 +7,6 @@ a truncation, a restart or a snapshot. Without `extensions.membership`, they are
 
 from __future__ import annotations
 
-from raft_ref.compat.majorities import MembersOfConfig
 from raft_ref.config import Config
 from raft_ref.types import Index, Log, Members, NodeState
 
@@ -31,6 +30,4 @@ def members_as_of(config: Config, log: Log, index: Index) -> Members:
 
 def initial_members(config: Config) -> Members:
     """The members while the log names none: all servers, each with a vote."""
-    if type(config).is_majority is not Config.is_majority:  # deprecated: a subclass's own quorums
-        return MembersOfConfig(config.servers, config=config)
     return Members(config.servers)

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from raft_ref import commit
-from raft_ref.compat.signatures import also_with_peer
 from raft_ref.config import Config
 from raft_ref.events import Appended, ClientRequest, NotLeader, ResetElectionTimer, Send, Transition
 from raft_ref.extensions import conflict_hints, pipelining, reads, snapshots
@@ -176,7 +175,6 @@ def send_what_it_lacks(
     return send(config, state, leader, requests)
 
 
-@also_with_peer  # deprecated: back_off(config, state, leader, peer)
 def back_off(
     config: Config, state: NodeState, leader: Leader, reply: AppendEntriesReply
 ) -> Transition:

@@ -19,7 +19,6 @@ from functools import total_ordering
 from typing import Annotated, Final, Literal, Self, TypeAlias, assert_never
 
 from raft_ref.basic_types import Command, Index, IndexMap, NodeId, Term
-from raft_ref.compat.changes import renamed_fields
 from raft_ref.extension_types import (
     AskedRead,
     ForwardedRead,
@@ -72,7 +71,6 @@ NOOP: Final = None
 """The payload of an entry without a command; see `extensions.noop`."""
 
 
-@renamed_fields(command="payload")
 @total_ordering
 @dataclass(frozen=True, slots=True)
 class Entry:

@@ -17,7 +17,6 @@ from collections.abc import Set as AbstractSet
 from itertools import pairwise
 from typing import assert_never
 
-from raft_ref.compat.signatures import also_with_config
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -51,7 +50,6 @@ class MalformedEvent(ValueError):
         return f"{self.field} must be {self.allowed}, not {self.found}"
 
 
-@also_with_config  # deprecated: check_message(config, message)
 def check_message(message: Message, *, receiver: NodeId, known: AbstractSet[NodeId]) -> None:
     """Check a message that arrives at ``receiver``, which accepts messages from ``known`` servers.
 

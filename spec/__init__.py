@@ -4,8 +4,6 @@ rules imply the properties."""
 import os as _os
 import sys as _sys
 
-from spec import compat  # noqa: F401 - for programs of earlier releases
-
 # Python prefers this package to a project's folder of the same name that has no __init__.py.
 __path__.extend(
     folder

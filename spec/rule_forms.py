@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 from inspect import getdoc
 from typing import Literal, TypeAlias
 
-from raft_ref.compat.changes import renamed_methods
 from spec.observation.aspects import ASPECTS
 from spec.observation.events import UnknownMessage, may_bring_evidence, term_received
 from spec.observation.evidence import MESSAGE_EVIDENCE
@@ -60,7 +59,6 @@ class NotDecidable:
     unobserved: tuple[str, ...]
 
 
-@renamed_methods(judge="check")
 @dataclass(frozen=True, slots=True)
 class Rule:
     """A requirement on every single step of a server."""

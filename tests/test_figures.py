@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from model_check.bench.installations import BenchFailed
 from tests.figures import __main__ as command
 from tests.figures import pages, record, steps
-from tests.support.markdown import DOCS, README, name_of
+from tests.support.markdown import README
 from tests.support.paths import ROOT
 
 
@@ -99,12 +99,3 @@ def test_the_headlines_of_the_readme_are_current_and_none_goes_unchecked():
     assert pages.with_current_figures(README, wrong) == text, "run python -m tests.regenerate"
     with pytest.raises(click.ClickException, match="has no figure like"):
         pages.with_current_figures(README, text.replace("[found ", "[saw "))
-
-
-def test_only_the_page_on_compatibility_names_the_commits_of_releases():
-    home = ROOT / "docs/reference/compatibility.md"
-    commits = re.findall(r"^\| `([0-9a-f]{7})` \| \d", home.read_text("utf-8"), re.M)
-    assert commits
-    texts = {page: page.read_text("utf-8") for page in (*DOCS, *ROOT.glob("spec/**/*.md"))}
-    naming = [name_of(page) for page, text in texts.items() if any(it in text for it in commits)]
-    assert naming == [name_of(home)]

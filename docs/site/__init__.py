@@ -7,7 +7,6 @@
 `liveness`      the pages of the known failures of liveness
 `browser`       the explorer, with a Python that runs in the reader's browser
 `source_pages`  a page for each file and directory that is linked to
-`redirects`     the root, and the old addresses of moved pages
 `links`         finds every link of the built site that leads nowhere
 """
 
@@ -26,10 +25,16 @@ from docs.site.browser import write_explorer
 from docs.site.gallery import write_gallery
 from docs.site.links import broken_links
 from docs.site.liveness import write_liveness_study
-from docs.site.redirects import write_redirects
 from docs.site.source_pages import write_sources
 from model_check.web.explorer.address import cluster_of
 from model_check.web.explorer.answers import ExplorerPages
+
+_ROOT_PAGE = (
+    '<!DOCTYPE html><html lang="en"><title>raft-ref</title><link rel="icon" href="data:,">'
+    '<meta http-equiv="refresh" content="0; url=docs/index.html">'
+    '<a href="docs/index.html">raft-ref</a></html>\n'
+)
+"""The site's root, which only leads to the front page of the manual."""
 
 
 def _finish(app: Sphinx, error: Exception | None) -> None:
@@ -46,7 +51,7 @@ def _finish(app: Sphinx, error: Exception | None) -> None:
         return
     write_explorer(root, site, with_python=app.config.with_python)
     write_sources(root, site)
-    write_redirects(site)
+    (site / "index.html").write_text(_ROOT_PAGE)
     for link in broken_links(site):
         _fail(app, f"broken link in {link}")
 

@@ -17,7 +17,6 @@ import click
 from model_check.cli.options.groups import option_field
 from model_check.cli.output import readable
 from model_check.cli.output_files import usable
-from model_check.compat.files.baselines import without_needless_conditions
 from model_check.conform.baseline import GivenBaseline
 from model_check.findings.baseline_file import (
     NewEntry,
@@ -25,6 +24,7 @@ from model_check.findings.baseline_file import (
     extend_baseline,
     read_baseline,
 )
+from model_check.findings.baseline_migration import without_needless_conditions
 from model_check.findings.signature import Baseline
 from model_check.outputs.failures import saving
 from model_check.outputs.writer import require_room

@@ -63,10 +63,10 @@ class ImportedCommands(MutableMapping[str, click.Command]):
     def __init__(
         self,
         places: Mapping[str, str],
-        wrap: Callable[[str, click.Command, Mapping[str, click.Command]], click.Command],
+        wrap: Callable[[click.Command], click.Command],
     ) -> None:
-        """``places`` maps names to ``module:attribute``. ``wrap`` gets the name of an imported
-        command, the command, and all commands, and returns the one to use."""
+        """``places`` maps names to ``module:attribute``. ``wrap`` gets each imported command, and
+        returns the one to use."""
         self._wrap = wrap
         self._found: dict[str, click.Command | str] = dict(places)
 
@@ -75,7 +75,7 @@ class ImportedCommands(MutableMapping[str, click.Command]):
         if isinstance(found, str):
             module, _, attribute = found.partition(":")
             command: click.Command = getattr(import_module(module), attribute)
-            self._found[name] = found = self._wrap(name, command, self)
+            self._found[name] = found = self._wrap(command)
         return found
 
     def __setitem__(self, name: str, command: click.Command) -> None:

@@ -12,7 +12,7 @@ import os
 import signal
 import sys
 import traceback
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from functools import partial
 from inspect import isclass
 from typing import NoReturn
@@ -63,21 +63,18 @@ _PLACES = {
 """Where each command is defined. Its summary and its examples are in ``help.toml``."""
 
 
-def _with_old_forms(
-    name: str, command: click.Command, others: Mapping[str, click.Command]
-) -> click.Command:
-    """Return ``command`` with both help texts, guarded outputs, and its earlier options."""
+def _completed(command: click.Command) -> click.Command:
+    """Return ``command`` with both help texts, and with a guard on the files that it writes."""
     # Imported here, since it needs the modules that commands share, and --version does not.
     from model_check.cli.output_files import guarded
-    from model_check.compat.command_lines.commands import with_old_forms
 
-    return with_old_forms(name, guarded(with_help(command)), others)
+    return guarded(with_help(command))
 
 
 @click.group(
     name="raft-ref",
     cls=Commands,
-    commands=ImportedCommands(_PLACES, _with_old_forms),
+    commands=ImportedCommands(_PLACES, _completed),
     context_settings={"help_option_names": ["-h", "--help"], "show_default": True},
     no_args_is_help=False,
     invoke_without_command=True,

@@ -20,7 +20,6 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import click
 
-from model_check.cli.adjustments import adjustments
 from model_check.cli.output_files import save
 from model_check.cli.output_files import usable as usable
 from model_check.cli.verbose import is_verbose
@@ -79,12 +78,10 @@ def write_json(report: Report, path: Path | None) -> bool:
     """
     from model_check.present.json.report import as_json
 
-    adjusted = adjustments()
     if str(path) == "-":
-        click.echo(as_json(report, adjusted.report), nl=False)
+        click.echo(as_json(report), nl=False)
     elif path is not None:
-        save(path, REPORT, as_json(report, adjusted.report))
-    adjusted.on_report(report)
+        save(path, REPORT, as_json(report))
     return str(path) != "-"
 
 
@@ -229,15 +226,11 @@ def in_turn(
     """
     from model_check.kernel.explore import Budget
 
-    seconds = adjustments().seconds_per_search
     with deadline.interruptible():
         for number, each in enumerate(questions, start=1):
             if number > 1:
                 deadline.check()
             starting = f"{number} of {len(questions)}: {described.format(each)}"
-            own = deadline if seconds is None else Deadline(seconds, on_phase=announce)
-            with live_progress(starting) as on_progress, enforced(own):
-                found = find(each, Budget(deadline=own), on_progress)
-            if own.left:  # time is left, so only Ctrl-C can have ended it: that ends the series
-                deadline.ended = own.ended
+            with live_progress(starting) as on_progress, enforced(deadline):
+                found = find(each, Budget(deadline=deadline), on_progress)
             yield found

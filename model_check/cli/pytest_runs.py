@@ -26,7 +26,6 @@ from msgspec import Struct
 from model_check.adequacy import OPTION
 from model_check.cli.conform_play import PlayOptions, conform_play_command
 from model_check.cli.options.groups import read_options
-from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.conform.output.views.stepped import details_of
 from model_check.conform.stepped import outcome_of_search
 from model_check.findings.baseline_file import read_baseline
@@ -195,13 +194,13 @@ class _PlayedRuns:
     """
 
     def __init__(self, options: PluginOptions) -> None:
-        chosen, notice = _parsed(options)
-        notices = [notice]
+        chosen = _parsed(options)
+        notices: list[str] = []
         try:
             known = chosen.baseline.read(chosen.adapter.target, warn=notices.append)
         except (click.ClickException, InputError) as error:
             raise _NotUsable(f"--raft-baseline: {error}") from None
-        self.notice = "\n".join(filter(None, notices)) or None
+        self.notice = "\n".join(notices) or None
         self._setup = replace(chosen.setup_within(chosen.bounds), baseline=known)
         self._choice = FallbackChoice(self._setup.profile, fallbacks_for(chosen.limit))
         self._player: Player | None = None
@@ -292,8 +291,8 @@ def summary_of(asked: SummaryRequest) -> Summary:
     )
 
 
-def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
-    """Parse the options as ``conform play`` does. Also return a notice for the user, if any."""
+def _parsed(options: PluginOptions) -> PlayOptions:
+    """Parse the options as ``conform play`` does."""
     try:
         command = shlex.split(options.adapter or "")
     except ValueError as error:
@@ -304,8 +303,8 @@ def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
         raise _NotUsable("--raft-adapter: no command")
     try:
         arguments = [*options.others, "--", *command]
-        context, notice = parse_plugin_options(conform_play_command, arguments)
-        return read_options(PlayOptions, context), notice
+        context = conform_play_command.make_context("conform", arguments)
+        return read_options(PlayOptions, context)
     except click.UsageError as error:
         raise _NotUsable(error.format_message().replace("'--", "'--raft-")) from None
 

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.adjustments import adjustments
 from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, usable
 from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.grouping import ViolationGroup
@@ -92,6 +91,7 @@ def _files_of(
 
 
 def _write(setup: AdapterSetup, finding: ReplayedViolation, path: Path) -> bool:
-    run, is_json = finding.run, path.suffix == ".json" or adjustments().has_exact_schedules
+    run = finding.run
+    is_json = path.suffix == ".json"
     text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
     return save(path, SAVED_RUN, text)

@@ -22,10 +22,10 @@ from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import live_bar, readable, write_json
 from model_check.cli.verbose import verbose_option
-from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
 from model_check.recorded.traces.fallbacks import judge_with_fallbacks
 from model_check.recorded.traces.files import TraceFormat, read_trace
+from model_check.recorded.traces.migration import with_note_on_claims
 from model_check.recorded.traces.report import malformed_report, trace_report
 from model_check.recorded.traces.steps import TraceError
 from model_check.recorded.traces.text import trace_answer, trace_lines

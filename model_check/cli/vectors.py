@@ -105,8 +105,8 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
 
     Exit codes: 0 it holds; 1 something differs; 2 usage or malformed input.
     """
-    from model_check.compat.files.vectors import check_earlier_suite, release_of
     from model_check.stepped.vectors.check import check_suite, wrong_answers
+    from model_check.stepped.vectors.earlier_suites import check_earlier_suite, release_of
 
     started = time.monotonic()
     if directory.is_file():

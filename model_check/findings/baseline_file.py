@@ -18,7 +18,7 @@ from typing import Annotated, NamedTuple
 
 import msgspec
 
-from model_check.compat.files.baselines import key_of_detail
+from model_check.findings.baseline_migration import key_of_detail
 from model_check.findings.conditions import AFTER, CUSTOM, DUPLICATE, OF_DISKS, OF_RUNS, OF_STEPS
 from model_check.findings.promises import PROMISE_STATEMENTS
 from model_check.findings.signature import Baseline, Signature

@@ -17,8 +17,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from model_check.compat.files.harness_keys import is_successor
 from model_check.findings.conditions import LOST_WRITE
+from model_check.findings.replaced_keys import is_successor
 from model_check.findings.severity import severity_class
 from model_check.findings.signature import Signature
 

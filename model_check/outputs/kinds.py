@@ -76,4 +76,3 @@ DETECTION_MATRIX = OutputKind("detection matrix", (".ndjson",), r'\{"rung":"[^"]
 STEP_TABLE = OutputKind(
     "table of steps", (".db", ".sqlite"), r"(?s:.{0,4096})CREATE TABLE identity"
 )
-PLOT = OutputKind("plot", (".svg",), r"<\?xml (?s:.*?)Matplotlib(?s:.*?)<!-- stored states -->")

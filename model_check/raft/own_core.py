@@ -63,12 +63,11 @@ def _modules(found: list[ModuleType]) -> list[ModuleType]:
 
 
 def _functions(module: ModuleType) -> Iterator[CoreFunction]:
-    """The methods that a module defines, then its functions; none that is deprecated."""
+    """The methods that a module defines, then its functions."""
     own = [each for each in vars(module).values() if getmodule(each) is module]
     methods = (each for kind in filter(isclass, own) for each in vars(kind).values())
     for each in filter(isfunction, (*methods, *own)):
-        is_excluded = each.__name__.startswith("__") or hasattr(each, "__deprecated__")
-        if each.__module__ == module.__name__ and not is_excluded:
+        if each.__module__ == module.__name__ and not each.__name__.startswith("__"):
             yield each
 
 

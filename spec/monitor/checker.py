@@ -7,7 +7,6 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import product
 
-from raft_ref.compat.changes import renamed_methods
 from raft_ref.events import ClientRequest, Compact, ElectionTimeout, Send
 from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
 from raft_ref.node import restart
@@ -42,7 +41,6 @@ _DECIDABLE_PART = {
 """By rule, the part of a step that can be judged without the discarded entries."""
 
 
-@renamed_methods(judge="check")
 @dataclass(frozen=True, slots=True)
 class RuleChecker:
     """Checks steps against rules, as far as they can be observed.

@@ -94,7 +94,7 @@ def test_a_bug_of_two_terms_is_found_without_a_bound_on_terms(options, monkeypat
     "option",
     [
         *("--seed=1", "--servers=3", "--walks=5", "--schedules=mutants", "--voters=2"),
-        *("--property=LogMatching", "--no-rules", "--engine=local", "--max-seconds=9"),
+        *("--property=LogMatching", "--no-rules", "--engine=local", "--budget=9"),
     ],
 )
 def test_conform_runs_its_plan(plan_for, option):

@@ -21,7 +21,7 @@ from tests.support.paths import TESTS
 
 TOY = shlex.join([sys.executable, toy.__file__])
 STALE = TESTS / "client_histories/stale_read.ndjson"
-RELEASES = TESTS / "compatibility/releases"
+RELEASES = TESTS / "migrations/releases"
 VIOLATED = "check --mutant vote-not-persisted --engine reference"
 HOLDS = "check --max-term 1 --servers 2 --engine reference"
 KINDS = [each for each in vars(kinds).values() if isinstance(each, kinds.OutputKind)]

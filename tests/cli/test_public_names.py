@@ -30,10 +30,4 @@ def test_importing_the_package_imports_nothing_else_of_it() -> None:
         check=True,
     )
     imported = [each for each in done.stdout.split() if each.startswith(("model_check", "spec"))]
-    assert sorted(imported) == [
-        "model_check",
-        "model_check.compat",  # tables alone
-        "model_check.compat.modules",
-        "model_check.compat.renamed_ids",
-        "model_check.compat.signatures",
-    ]
+    assert imported == ["model_check"]

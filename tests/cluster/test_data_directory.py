@@ -16,7 +16,7 @@ from raft_ref.cluster.io.startup import open_directory
 from raft_ref.cluster.server import jobs
 from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.server.storage import Change, StorageError, StoredBase
-from tests.compatibility.stored_clusters import COMMITS, files_of, unpack
+from tests.migrations.stored_clusters import COMMITS, files_of, unpack
 from tests.support.cluster_power import SETTINGS
 from tests.support.sizes import sampled
 

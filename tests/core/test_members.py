@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raft_ref import ClientRequest, Config, ElectionTimeout, Leader, NodeState, step
 from raft_ref.types import Members
 
 SERVERS = st.frozensets(st.integers(1, 6))
@@ -42,17 +40,3 @@ def test_the_number_that_a_quorum_has_reached_is_the_highest_such() -> None:
     members = Members(frozenset({1, 2, 3}), learners=frozenset({4}))
     assert members.reached_by_quorum({1: 5, 2: 9, 3: 7, 4: 9}) == 7
     assert members.reached_by_quorum({2: 9, 4: 9}) == 0
-
-
-def test_the_core_asks_a_config_that_overrides_is_majority() -> None:
-    with pytest.warns(DeprecationWarning, match="overriding Config.is_majority"):
-
-        class Alone(Config):
-            def is_majority(self, servers: frozenset[int]) -> bool:
-                return self.id in servers
-
-    servers = frozenset({1, 2, 3})
-    alone, usual = Alone(id=1, servers=servers), Config(id=1, servers=servers)
-    elected = step(alone, NodeState(), ElectionTimeout()).state
-    assert step(alone, elected, ClientRequest("a")).state.commit_index == 1
-    assert not isinstance(step(usual, NodeState(), ElectionTimeout()).state.role, Leader)

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.compat.files.baselines import key_of_detail, released_keys
 from model_check.findings import conditions, crashes
 from model_check.findings.baseline_file import read_baseline
+from model_check.findings.baseline_migration import key_of_detail, released_keys
 from model_check.stepped.confirming.failures import failure_label
 from model_check.targets.known_bugs import harness_conditions
 from tests.support.paths import ROOT
@@ -20,7 +20,7 @@ SOURCES = {
     "wire": ["model_check/recorded/wire/*.py"],
     "harness": [
         "adapters/libraries/hashicorp_raft/*.go",
-        "model_check/compat/files/harness_keys.py",
+        "model_check/findings/replaced_keys.py",
         "model_check/recorded/threaded/*.py",
     ],
     "failures": ["model_check/findings/crashes.py", "model_check/recorded/threaded/*.py"],

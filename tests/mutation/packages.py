@@ -19,7 +19,6 @@ _ACCEPTING = (
     *("targets/known_bugs.py", "plan/baseline.py"),
     *("recorded/threaded/against.py", "recorded/threaded/tally.py"),
     *("cli/against.py", "cli/baseline.py", "conform/baseline.py", "conform/known_bugs.py"),
-    *("compat/files/baselines.py", "compat/files/harness_keys.py"),
 )
 """The code that decides whether a finding is known, and so may turn a failure into a pass."""
 
@@ -33,7 +32,6 @@ OWNERS: dict[str, str | None] = {
     "model_check/liveness/adapter.py": "learning",
     **{f"model_check/liveness/{name}.py": None for name in _LIVENESS_RESULTS},
     "spec": "properties",
-    "spec/compat": None,  # tables of old names
     "spec/monitor": "monitor",
     "spec/observation": "monitor",
     "spec/rules": "rules",

@@ -6,7 +6,8 @@ import ast
 
 import pytest
 
-from tests.mutation.core import Explanation, Mutant, copy_for_mutmut, report
+from tests.mutation.core import Explanation, Mutant, report
+from tests.support.paths import ROOT
 
 SURVIVOR = Mutant("raft_ref.node.x_restart__mutmut_7", "survived", "-    f(a, b)\n+    f(a)\n")
 DEFAULT = Explanation("restart", r"\+ +f\(a\)", "b is the default")
@@ -39,9 +40,8 @@ def test_a_run_without_mutants_fails() -> None:
 
 @pytest.mark.expensive
 @pytest.mark.parametrize("module", ["commit", "election", "replication", "wellformed"])
-def test_no_decorator_hides_a_function_from_mutmut(module, tmp_path):
-    copy_for_mutmut(tmp_path)
-    tree = ast.parse((tmp_path / "raft_ref" / f"{module}.py").read_text("utf-8"))
+def test_no_decorator_hides_a_function_from_mutmut(module):
+    tree = ast.parse((ROOT / "raft_ref" / f"{module}.py").read_text("utf-8"))
     functions = [node for node in tree.body if isinstance(node, ast.FunctionDef)]
     assert functions
     assert [function.name for function in functions if function.decorator_list] == []

@@ -9,7 +9,6 @@ from __future__ import annotations
 import ast
 import inspect
 import json
-import re
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import is_dataclass
@@ -33,8 +32,6 @@ from model_check.bench.report import (
     WireBenchReport,
 )
 from model_check.cluster.report import SimulationReport, TortureReport
-from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
-from model_check.compat.files.report_fields import DEPRECATED_FIELDS
 from model_check.conform.output.threaded_report import ThreadedReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.linearizability.format import AnyOperationLine
@@ -235,10 +232,6 @@ def schema_text(name: str) -> str:
     )
     for record in _records(multi_type_info((*members, *parts)), set()):
         _complete(definitions[record.__name__], record)
-    _add_deprecated(definitions)
-    for part, definition in definitions.items():
-        _allow_old_values(definition, "command", OLD_COMMANDS)
-        _allow_old_values(definition, "need", OLD_NEEDS if part == "RuleNeedPart" else {})
     schema = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": title,
@@ -284,32 +277,6 @@ def _complete(definition: dict[str, Any], record: type) -> None:
         definition["required"] = [name for name in properties if name not in omitted]
         for each in properties.values():
             each.pop("default", None)
-
-
-def _allow_old_values(definition: dict[str, Any], name: str, old: Mapping[str, str]) -> None:
-    """Let a field also have the values that the command lines of earlier releases write."""
-    present = definition.get("properties", {}).get(name, {})
-    if "enum" in present:
-        present["enum"] += [value for now, value in old.items() if now in present["enum"]]
-    if pattern := present.get("pattern"):
-        values = (f"^{value}$" for now, value in old.items() if re.search(pattern, now))
-        present["pattern"] = "|".join([pattern, *values])
-
-
-def _add_deprecated(definitions: dict[str, Any]) -> None:
-    """Add the fields that are written only for the scripts of earlier releases."""
-    for fields in DEPRECATED_FIELDS:
-        if fields.part not in definitions:
-            continue
-        properties = definitions[fields.part]["properties"]
-        for name, value in fields.constants.items():
-            properties[name] = {"const": value, "deprecated": True}
-        for name, source in fields.copies.items():
-            *parents, last = source.split(".")
-            owner = properties
-            for parent in parents:
-                owner = definitions[owner[parent]["$ref"].rpartition("/")[2]]["properties"]
-            properties[name] = owner[last] | {"description": f"Use `{source}`.", "deprecated": True}
 
 
 @cache

@@ -29,11 +29,11 @@ from model_check.web.explorer.scenarios import SCENARIOS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
-from tests.compatibility.surface import API
 from tests.figures import pages as figures
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.recorded_searches import SEARCHES
+from tests.test_public_api import API
 
 Rows: TypeAlias = Iterator[Sequence[object]]
 """The headings of a table, and then its rows."""

@@ -28,7 +28,7 @@ from tests.support.paths import TESTS, TRACES
 from tests.support.recorded_runs import CALM, random_trace
 from tests.support.untested import UNTESTED
 
-RELEASED = TESTS / "compatibility/releases/2b9d725/files"
+RELEASED = TESTS / "migrations/releases/2b9d725/files"
 SETTINGS = """id = 1
 directory = "data"
 client = "127.0.0.1:7001"

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 
 import click
 
-from model_check.cli.adjustments import adjustments
 from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
@@ -31,8 +30,6 @@ max_seconds_option = click.option(
 
 def deadline_of(max_seconds: float | None) -> Deadline:
     """The deadline of the command. Time runs from the start of the process, where that is known."""
-    if (adjusted := adjustments().deadline) is not None:
-        return adjusted()
     context = click.get_current_context(silent=True)
     started = None if context is None else context.find_object(float)
     return Deadline(max_seconds, started=started, on_phase=announce)

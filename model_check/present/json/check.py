@@ -12,8 +12,8 @@ from typing import Annotated, Literal, NamedTuple, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from model_check.compat.files.check_reports import upgraded_report
 from model_check.kernel.explore import Verdict
+from model_check.present.json.check_migration import upgraded_report
 from model_check.present.json.healing import StallPart, stall_part
 from model_check.present.json.report import (
     BoundsPart,

@@ -8,13 +8,12 @@ election or a commit, that show how far it got.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias, TypeVar, get_type_hints
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from model_check.compat.files.report_fields import add_deprecated_fields
 from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.means import EngineName
 from model_check.kernel.node import M
@@ -57,14 +56,9 @@ def part_from(kind: type[StructT], source: object, **others: object) -> StructT:
     return msgspec.convert(fields, kind, from_attributes=True)
 
 
-def as_json(report: Report, change: Callable[[dict[str, Any]], dict[str, Any]] = dict) -> str:
-    """Return ``report`` as JSON text, with the deprecated fields of earlier releases.
-
-    ``change`` may alter the data before it is written.
-    """
+def as_json(report: Report) -> str:
+    """Return ``report`` as JSON text."""
     data = msgspec.to_builtins(report, enc_hook=_as_builtin)
-    add_deprecated_fields(data)
-    data = change(data)
     return printable_json(data, indent=2) + "\n"
 
 

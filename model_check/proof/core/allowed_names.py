@@ -69,23 +69,14 @@ BY_CONSTANT = _table(builtins="getattr hasattr")
 OF_HASHES = _table(builtins="hash")
 """The hash of a text differs between processes, so this is allowed only in ``__hash__``."""
 
-MACHINERY = frozenset(
-    {"raft_ref", "raft_ref.compat", "raft_ref.schema"}
-    | {f"raft_ref.compat.{name}" for name in ("changes", "deprecation", "imports", "moves")}
-)
-"""Our modules that import the core, describe its types, and build its decorators."""
+MACHINERY = frozenset({"raft_ref", "raft_ref.schema"})
+"""Our two modules that need reflection: one imports the core lazily, one describes its types."""
 OF_MACHINERY = _table(
-    builtins="compile delattr dir getattr globals hasattr setattr vars",
-    functools="update_wrapper",
+    builtins="getattr globals hasattr vars",
     importlib="import_module",
-    importlib_dot_machinery="ModuleSpec PathFinder",
     importlib_dot_util="find_spec",
-    inspect="Parameter Signature isfunction signature",
-    opcode="opname",
-    sys="_getframe meta_path modules",
-    types="CodeType FrameType ModuleType UnionType",
+    types="UnionType",
     typing="get_args get_origin get_type_hints",
-    warnings="warn",
 )
 """The further names with which they do that."""
 

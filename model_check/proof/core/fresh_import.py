@@ -82,7 +82,6 @@ def _loaded() -> dict[str, Any]:
         f"{name}.{own}": value
         for name, module in [*sys.modules.items()]
         if name.startswith("raft_ref.")
-        and ".compat" not in name
         and not name.startswith("raft_ref.entry.")  # it starts the checker, and is not the core
         and not hasattr(module, "__path__")
         for own, value in vars(module).items()

@@ -252,9 +252,7 @@ class _ModuleCheck:
                 advice = "write its value as a constant, or " + _ELSEWHERE
                 yield node, f"{name}, which may read or change the program's state: {advice}"
         elif not self._is_machinery:
-            is_tool = callable(value) and _is_of_machinery(value)
-            is_trusted = self._names.name.startswith("raft_ref.compat.")
-            if is_tool and not (is_trusted or self._decorates(node)):
+            if callable(value) and _is_of_machinery(value):
                 yield node, f"{meaning.name}, which inspects or changes classes: {_ELSEWHERE}"
             yield from self._of_collection(node, meaning)
 

@@ -291,7 +291,7 @@ def _breach_lines(proof: CoreProof, breach: RuleBreach) -> Iterator[str]:
 
 
 def _path_lines(breach: RuleBreach) -> Iterator[str]:
-    hidden = [_CORE / "compat", Path(os.__file__).parent, Path(__file__).parent]
+    hidden = [Path(os.__file__).parent, Path(__file__).parent]
     idle = None if features_of(breach.config) else _CORE / "extensions"
     brief: dict[str, list[int]] = defaultdict(list)
     for line in breach.lines:

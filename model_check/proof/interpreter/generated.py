@@ -26,9 +26,9 @@ class _Field(NamedTuple):
     has_factory: bool
 
 
-def is_generated(kind: type, name: str, function: object = None) -> bool:
+def is_generated(kind: type, name: str) -> bool:
     """Whether a method is the one that `dataclasses` writes for this very class. An inherited one
-    knows other fields. ``function`` is the method, if the class has it in a wrapper."""
+    knows other fields."""
     if name not in vars(kind) or "__dataclass_fields__" not in vars(kind):
         return False
     own = tuple(
@@ -40,7 +40,7 @@ def is_generated(kind: type, name: str, function: object = None) -> bool:
         for it in fields(kind)
     )
     model = _dataclass(own, hasattr(kind, "__post_init__"))
-    return _is_same(function or vars(kind)[name], vars(model).get(name))
+    return _is_same(vars(kind)[name], vars(model).get(name))
 
 
 def has_generated_new(kind: type) -> bool:

@@ -148,9 +148,6 @@ class SymbolicMachine:
         self.summaries: dict[object, CallSummary] = {}
         """Replacements for the bodies of functions. The caller that adds one must prove it
         correct."""
-        self.initializers: dict[int, Callable[[SymArguments], SymValue]] = {}
-        """Replacements for the generated ``__init__`` methods whose wrappers are running, by
-        ``id``."""
         self.loops = 0
         self._functions: dict[Hashable, SymFunction] = {}
 
@@ -354,8 +351,6 @@ class SymbolicMachine:
             return self.cases(function, lambda each: self.apply(each, arguments))
         if isinstance(function, SymCallable):
             return function.call(arguments)
-        if isinstance(function, SymConstant) and id(function.thing) in self.initializers:
-            return self.initializers[id(function.thing)](arguments)
         if isinstance(function, SymConstant):
             return self._call_constant(self, function.thing, arguments)
         what = function.what if isinstance(function, SymOpaque) else "something that is no function"

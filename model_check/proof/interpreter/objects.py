@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
 from enum import EnumType
 from functools import cache, partial
-from inspect import Signature, getattr_static, isabstract, signature, unwrap
+from inspect import Signature, getattr_static, isabstract, signature
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -35,7 +35,6 @@ from model_check.proof.interpreter.sequences import (
 from model_check.proof.interpreter.terms import FALSE, TRUE, Sym, domain_of, term_of
 from model_check.proof.interpreter.values import (
     UNIONS,
-    UNSET,
     OutsideSubset,
     PythonRaises,
     Single,
@@ -248,7 +247,7 @@ def size_of(machine: SymbolicMachine, owner: SymValue) -> Sym:
 def _constructor(kind: type, init: Callable[..., None]) -> Signature:
     if is_named_tuple(kind):
         return signature(kind.__new__)
-    if isabstract(kind) or not (is_frozen_dataclass(kind) and is_generated(kind, "__init__", init)):
+    if isabstract(kind) or not (is_frozen_dataclass(kind) and is_generated(kind, "__init__")):
         raise OutsideSubset(
             f"an instance of {kind.__name__}, which is no plain frozen dataclass: declare it with "
             "@dataclass(frozen=True), and without an __init__ or an InitVar"
@@ -260,34 +259,10 @@ def _constructor(kind: type, init: Callable[..., None]) -> Signature:
 
 
 def construct(machine: SymbolicMachine, kind: type, arguments: SymArguments) -> SymValue:
-    """An instance of a dataclass or a named tuple. A wrapper of its ``__init__`` is interpreted."""
+    """An instance of a dataclass or a named tuple."""
     require_readable(kind)
-    wrapper = getattr_static(kind, "__init__")
-    init = unwrap(wrapper)
-    declared = _constructor(kind, init)
-    if wrapper is init:
-        return _initialized(machine, kind, declared, arguments)
-    new = SymOpaque(f"a {kind.__name__} that is being made")
-    cell = StoreCell()
-
-    def initialize(given: SymArguments) -> SymValue:
-        if fixed(given.positional[:1]) != [new]:
-            raise OutsideSubset(f"{kind.__name__}.__init__ of another object")
-        rest = given._replace(positional=given.positional[1:])
-        machine.put(cell, _initialized(machine, kind, declared, rest))
-        return None
-
-    outer, machine.initializers = machine.initializers, {id(init): initialize}
-    machine.put(cell, UNSET)
-    try:
-        result = bound_to(machine, wrapper, new).call(arguments)
-    finally:
-        machine.initializers = outer
-    if result is not None:
-        raise OutsideSubset(f"{kind.__name__}.__init__, which may give a result")
-    made = machine.get(cell)
-    machine.store = {each: value for each, value in machine.store.items() if each is not cell}
-    return made
+    declared = _constructor(kind, getattr_static(kind, "__init__"))
+    return _initialized(machine, kind, declared, arguments)
 
 
 def _initialized(

@@ -15,9 +15,9 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, Literal, TypeAlias, assert_never
 
-from model_check.compat.files.traces import read_upgraded
 from model_check.recorded.traces.etcd import variants as etcd
 from model_check.recorded.traces.etcd.reader import read_records as read_etcd
+from model_check.recorded.traces.migration import read_upgraded
 from model_check.recorded.traces.native.variants import Variants, is_header
 from model_check.recorded.traces.reading import FileRead
 from model_check.recorded.traces.steps import EmptyTrace, MissingHeader, Place, TraceError

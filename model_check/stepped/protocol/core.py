@@ -1,6 +1,6 @@
 """An adapter for the core with a bug of the catalogue, to measure what ``raft-ref conform`` finds.
 
-    raft-ref conform --option mutant=ID -- python -m model_check.studies.mutant_adapter
+    raft-ref conform --option mutant=ID -- python -m raft_ref.entry.core_adapter
 
 The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
 ``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too, and

@@ -24,6 +24,7 @@ from pathlib import Path
 
 from raft_ref.cluster.io import watermark
 from raft_ref.cluster.io.durable import beside, drop_cache
+from raft_ref.cluster.io.migrations import MIGRATIONS
 from raft_ref.cluster.io.rows import (
     FORMAT,
     ServerRecord,
@@ -37,7 +38,6 @@ from raft_ref.cluster.io.rows import (
 from raft_ref.cluster.io.storage_errors import damaged, storage_errors
 from raft_ref.cluster.io.wal_check import find_damage
 from raft_ref.cluster.server.storage import Identity, StorageError
-from raft_ref.compat.storage import MIGRATIONS
 from raft_ref.types import Log, PersistentState
 
 _SMALLEST_PAGE = 512

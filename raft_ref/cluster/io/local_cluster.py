@@ -37,7 +37,6 @@ from raft_ref.cluster.io.settings import (
     read_settings,
 )
 from raft_ref.cluster.server.timers import Seconds
-from raft_ref.compat.changes import renamed_keywords, renamed_methods
 from raft_ref.entry.systems import require
 from raft_ref.files.documents import read_toml
 from raft_ref.types import NodeId
@@ -50,7 +49,6 @@ FOLLOWERS_TIMEOUT: Seconds = 10.0
 """How long to wait for the other servers once a majority has elected a leader."""
 
 
-@renamed_methods(last_words="last_log_message")
 class Member:
     """One server of a local cluster."""
 
@@ -373,7 +371,6 @@ class LocalCluster:
             raise ServiceError(f"no server runs: {members[0].last_log_message()}")
 
 
-@renamed_keywords({"look": "poll"})
 def wait_for(poll: Callable[[], T | None], what: str, within: Seconds = 30.0) -> T:
     """Call ``poll`` until it returns a true value, and return that. Raises `TimeoutError`."""
     end = time.monotonic() + within

@@ -61,11 +61,11 @@ import msgspec
 from msgspec import Meta, Struct
 
 from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, client_limits, parse_size
+from raft_ref.cluster.io.settings_migration import upgrade_settings
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.replication import replicating
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
-from raft_ref.compat.settings import upgrade_settings
 from raft_ref.config import Config
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError

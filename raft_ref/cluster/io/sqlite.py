@@ -15,7 +15,7 @@ The rows of those entries are deleted a few with each later change, since there 
 The database is locked while a server uses it. It records the server, the cluster and the cluster's
 founders, and a server does not start with the database of another server or cluster.
 
-A database of an earlier format is migrated in one transaction (see `raft_ref.compat.storage`).
+A database of an earlier format is migrated in one transaction (see `migrations`).
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ from raft_ref.cluster.io import watermark
 from raft_ref.cluster.io.durable import beside, sync, sync_names, sync_open
 from raft_ref.cluster.io.inspection import InspectedDatabase
 from raft_ref.cluster.io.logs import EventLog
+from raft_ref.cluster.io.migrations import MIGRATIONS
 from raft_ref.cluster.io.rows import (
     FORMAT,
     SCHEMA,
@@ -47,7 +48,6 @@ from raft_ref.cluster.io.rows import (
 )
 from raft_ref.cluster.io.storage_errors import damaged, in_use, storage_errors
 from raft_ref.cluster.server.storage import Change, Identity, StorageError
-from raft_ref.compat.storage import MIGRATIONS
 
 DELETED_AT_ONCE = 256
 """The rows of compacted entries that a change deletes, beside twice as many as it adds."""

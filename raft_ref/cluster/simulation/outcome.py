@@ -9,7 +9,6 @@ from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.containers import KeyContent
 from raft_ref.cluster.server.tracing import beginning, header, lines_of
-from raft_ref.compat.changes import renamed_fields
 from raft_ref.config import Config
 from raft_ref.types import NodeId, NodeState, PersistentState
 
@@ -64,7 +63,6 @@ class Recording:
         return b"".join(lines)
 
 
-@renamed_fields(recorded="recordings", given_up="errors")
 @dataclass(frozen=True, slots=True)
 class SimulationOutcome:
     """The results of a run, which ends with some time without faults."""

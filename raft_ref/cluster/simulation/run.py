@@ -22,7 +22,6 @@ from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions, Simul
 from raft_ref.cluster.simulation.operator import Operator
 from raft_ref.cluster.simulation.outcome import Metrics, Recording, SimulationOutcome
 from raft_ref.cluster.simulation.upgrade import RollingUpgrade
-from raft_ref.compat.changes import renamed_fields, renamed_methods
 from raft_ref.config import Config, Window
 from raft_ref.types import Log, Members, NodeId, PersistentState
 
@@ -38,7 +37,6 @@ WINDOW = Window(max_entries=8, max_size=300)
 SNAPSHOTS = SnapshotPolicy(entries=6, chunk=24)
 
 
-@renamed_fields(weather="network")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SimulationScale:
     """The size of a run."""
@@ -78,8 +76,6 @@ def simulate(
     return run.outcome()
 
 
-@renamed_methods(play="run")
-@renamed_fields(agenda="queue")
 @dataclass(slots=True)
 class SimulationRun:
     """The parts of a run."""

@@ -10,7 +10,7 @@ import shutil
 import pytest
 
 from raft_ref.cluster.torture.power import VolatileDisk, can_record, write_image
-from tests.compatibility.stored_clusters import MIGRATED, unpack
+from tests.migrations.stored_clusters import MIGRATED, unpack
 from tests.support import cluster_power as power
 
 pytestmark = pytest.mark.skipif(not can_record(), reason="strace is missing, or may not trace")

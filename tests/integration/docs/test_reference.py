@@ -75,7 +75,6 @@ def test_every_command_exists_with_its_options(page: Path) -> None:
 def test_a_command_that_does_not_exist_is_found() -> None:
     assert misused("check --servers 2") is None
     assert misused("check --server 2") == "--server"
-    assert misused("check --max-seconds 2") == "--max-seconds"
     assert misused("chek") == "chek"
     assert misused("cluster walk --dir DIR") == "walk"
     assert misused("conform --servers 2 -- ./adapter --mine") is None
@@ -127,8 +126,7 @@ def test_every_extra_is_listed() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     _, _, table = text_of("commands").partition("\n## Optional packages\n")
     listed = set(re.findall(r"^\| `(\w+)` \|", table, re.MULTILINE))
-    deprecated = {"plot", "bench"}
-    assert listed == project["optional-dependencies"].keys() - deprecated
+    assert listed == project["optional-dependencies"].keys()
 
 
 def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:

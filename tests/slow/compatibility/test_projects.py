@@ -9,8 +9,8 @@ import sys
 import pytest
 
 from model_check.targets.go import find_go
-from tests.compatibility.surface import RELEASES
 from tests.integration.packaging.shell import attempt, succeed
+from tests.migrations.record_files import RELEASES
 from tests.support.answers import flat
 
 PYTHON = f"-- {shlex.quote(sys.executable)}"

@@ -13,7 +13,6 @@ from contextlib import contextmanager
 
 import pytest
 
-from model_check.studies import mutant_adapter
 from tests.support.damaged_files import KINDS, command, require_an_answer, require_text
 from tests.support.paths import PEERS, SUPPORT
 from tests.support.sizes import sized
@@ -22,7 +21,7 @@ FIRST = int(os.environ.get("FUZZ_SEED") or random.randrange(10**9))  # noqa: S31
 COUNT = int(os.environ.get("FUZZ_SEEDS") or sized(300, full=1000))
 ODD = (sys.executable, SUPPORT / "odd_replies.py")
 TOY = (sys.executable, PEERS / "toy/adapter.py")
-CORE = (sys.executable, "-m", mutant_adapter.__name__)
+CORE = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
 
 class Endless(BaseException):

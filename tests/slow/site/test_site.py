@@ -17,7 +17,6 @@ from playwright.sync_api import Browser, Page, expect
 
 from docs.site.browser import TOOLS, write_explorer
 from docs.site.links import broken_links
-from docs.site.redirects import redirects
 from model_check.raft.mutants import MUTANTS
 from model_check.web.explorer.recordings import finding_files
 from model_check.web.explorer.scenarios import SCENARIOS
@@ -103,9 +102,7 @@ def test_the_old_address_of_a_finding_leads_to_its_page(page: Page, site: str) -
 def test_every_page_loads_quietly_and_fits_a_phone(page: Page, site: str) -> None:
     page.set_viewport_size({"width": 400, "height": 800})
     too_wide, sources = [], set(SITE.glob("source/*/*/**/*.html"))  # all of one template
-    for path in sorted(
-        set(SITE.rglob("*.html")) - sources - {SITE / address for address in redirects(SITE)}
-    ):
+    for path in sorted(set(SITE.rglob("*.html")) - sources - {SITE / "index.html"}):
         page.goto(f"{site}{path.relative_to(SITE)}")
         if page.evaluate("document.documentElement.scrollWidth") > 400:
             too_wide.append(path.name)

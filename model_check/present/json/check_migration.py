@@ -1,0 +1,24 @@
+"""The reports of ``check`` that earlier releases wrote, in the present form."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+
+from model_check.raft.mutants.renamed import RENAMED_MUTANTS
+
+ADDED_FIELDS: Mapping[str, object] = {"control_states": None}
+"""The fields that d06e224 did not write and that have no default, each with the value it meant."""
+
+
+def upgraded_report(text: str) -> str:
+    """``text`` as it would be written now. Anything but a report of ``check`` stays as it is."""
+    try:
+        report = json.loads(text)
+    except (ValueError, RecursionError):
+        return text
+    if not isinstance(report, dict) or ADDED_FIELDS.keys() <= report.keys():
+        return text
+    if isinstance(mutant := report.get("mutant"), str):
+        report["mutant"] = RENAMED_MUTANTS.get(mutant, mutant)
+    return json.dumps({**ADDED_FIELDS, **report})

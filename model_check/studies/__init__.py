@@ -1,1 +1,0 @@
-"""Only the public path of the core's adapter, `mutant_adapter`."""
