@@ -16,7 +16,7 @@ To add an event:
 2. Name it here, and under its features in `raft_ref.features`. All file formats follow, if the
    field is a number, server or command (``tests/stepped/test_event_formats.py`` is an example).
 3. Handle it wherever ``mypy`` and ``pytest tests/spec tests/explorer`` ask.
-4. Say when it may happen. ``tests/runs/test_searched_events.py`` names the searches that lack
+4. Say when it may happen. ``tests/simulator/test_searched_events.py`` names the searches that lack
    it. In ``model_check/``, see ``raft/system.py``, ``stateful/rules.py``,
    ``stepped/exploring/learnt_node.py``, ``runs/``, ``liveness/servers.py`` and
    ``liveness/timing.py``.

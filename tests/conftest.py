@@ -17,6 +17,7 @@ from hypothesis import HealthCheck, settings
 
 from tests.support.paths import TESTS
 from tests.support.sizes import IS_FULL_SIZE, surplus_combinations
+from tests.support.slow import is_slow
 
 pytest_plugins = ["tests.support.answers", "tests.support.tiers"]
 
@@ -128,9 +129,8 @@ def _frozen_caches() -> Iterator[None]:
 def _one_worker_by_default(request: pytest.FixtureRequest) -> Iterator[None]:
     """In a small search that does not test the engine, a second thread would only cost time."""
     with pytest.MonkeyPatch.context() as patch:
-        if not request.node.nodeid.startswith(
-            ("tests/integration/", "tests/kernel/", "tests/slow/")
-        ):
+        tests_engine = request.node.nodeid.startswith(("tests/integration/", "tests/kernel/"))
+        if not (tests_engine or is_slow(request)):
             patch.setattr("model_check.kernel.engine.search.cores", lambda: 1)
         yield
 
@@ -138,14 +138,11 @@ def _one_worker_by_default(request: pytest.FixtureRequest) -> Iterator[None]:
 @pytest.fixture(scope="module", autouse=True)
 def _few_repeated_steps(request: pytest.FixtureRequest) -> Iterator[None]:
     """A small search would take each of its steps twice, to see that the node is pure."""
-    tests_purity = (
-        "tests/core/",
-        "tests/integration/",
-        "tests/kernel/test_contracts",
-        "tests/slow/",
+    tests_purity = request.node.nodeid.startswith(
+        ("tests/core/", "tests/integration/", "tests/kernel/test_contracts")
     )
     with pytest.MonkeyPatch.context() as patch:
-        if not IS_FULL_SIZE and not request.node.nodeid.startswith(tests_purity):
+        if not (IS_FULL_SIZE or tests_purity or is_slow(request)):
             for module in ("engine.steps", "interning", "system"):
                 patch.setattr(f"model_check.kernel.{module}.REPEATED_CALLS", 16)
         yield

@@ -1,113 +1,98 @@
-"""``.ci/slow`` chooses the right parts, and every slow test is in one."""
+"""``.ci/slow`` runs every slow test in some part, and fails if a part fails."""
 
+import os
+import re
+import shutil
 import subprocess
-import sys
-from argparse import ArgumentTypeError
-from unittest.mock import Mock
 
 import pytest
 
-from slow_checks.cli import main
-from slow_checks.gate import GATE
-from slow_checks.parts import Part, read_parts
-from slow_checks.planning import affected, nights
-from slow_checks.record import Record
-from tests.mutation.packages import PACKAGES
-from tests.slow import conftest as sharding
-from tests.support.paths import ROOT
+from tests.support.paths import ROOT, TESTS
+from tests.support.slow import SLOW_FILES
 
-PARTS = read_parts(ROOT)
-RECORD = Record(ROOT)
-
-
-def test_every_folder_of_slow_tests_is_a_part_and_every_part_does_something():
-    folders = {path.relative_to(ROOT).parts[2] for path in ROOT.glob("tests/slow/**/test_*.py")}
-    assert folders <= {part.table for part in PARTS}
-    without_tests = [part for part in PARTS if part.table not in folders]
-    assert [part.name for part in without_tests if not part.commands or part.shards > 1] == []
-
-
-def test_every_source_of_a_part_exists():
-    sources = {source for part in PARTS for source in part.sources}
-    assert [source for source in sources if not any(ROOT.glob(source))] == []
-
-
-def test_no_background_part_installs_anything_while_another_part_may():
-    assert [part.name for part in PARTS if part.background and (part.debian or part.setup)] == []
-
-
-def test_no_part_takes_the_line_of_the_gate():
-    assert GATE not in {part.name for part in PARTS}
-
-
-def test_the_integration_tests_that_are_left_to_the_gate_exist():
-    for line in (ROOT / "tests/integration/long.txt").read_text("utf-8").splitlines():
-        path, _, name = line.partition("::")
-        assert (ROOT / path).exists()
-        if name:  # --deselect takes a prefix, so a longer name would run nowhere
-            text = (ROOT / path).read_text("utf-8")
-            assert text.count(f" {name}") == text.count(f" {name}(") == 1
-
-
-def test_every_package_with_a_mutation_score_is_in_one_part():
-    commands = (command for part in PARTS for command in part.commands)
-    named = [each.split()[3:] for each in commands if "tests.mutation.recorded " in each]
-    assert sorted(name for names in named for name in names) == sorted(PACKAGES)
-
-
-@pytest.mark.parametrize(
-    ("file", "tables"),
-    [
-        ("raft_ref/cluster/io/sqlite.py", {"attack", "cluster"}),
-        ("raft_ref/cluster/io/resp.py", {"attack", "clients", "cluster"}),
-        ("tests/slow/ladder/test_new.py", {"ladder"}),
-        ("tests/slow/ladder_of_another", set()),
-        ("LICENSE", set()),
-    ],
+MARK = re.compile(r'pytest\.mark\.slow\("(\w+)"\)')
+MARKED_PARTS = (
+    "compatibility",
+    "installed",
+    "quick",
+    "programs",
+    "proofs",
+    "site",
+    "soundness",
+    "etcd_raft",
+    "etcd_raft_deep",
+    "kernel",
 )
-def test_a_change_affects_the_parts_that_list_it(file, tables):
-    checks = [part for part in PARTS if not part.benchmark]
-    assert {part.table for part in affected(checks, [file], RECORD)} == tables
-
-
-def test_a_night_fills_its_time_and_no_part_is_too_long_for_one():
-    parts = a, b, c, d = [Part("part", "", minutes) for minutes in (40, 30, 90, 20)]
-    assert [*nights(parts, 60, RECORD)] == [[a, d], [b], [c]]
-
-
-@pytest.mark.parametrize(
-    ("words", "complaint"),
-    [
-        (["peers", "nonsense"], "no part nonsense; there are: run "),
-        (["peers", "--budget", "5m"], "--budget needs --changed"),
-        (["--changed", "--budget", "5"], "write it like 45m"),
-        (["peers", "--release"], "parts or a tier"),
-        (["--changed", "no-such-commit"], "cannot compare with no-such-commit"),
-    ],
+IDLE = (
+    "bin/python3",
+    "bin/python",
+    "bin/pip",
+    "docs/install-tools",
+    "docs/check-scripts",
+    "tests/install-debian",
+    "tests/install-toolchains",
+    "tests/peers/install-debian",
 )
-def test_a_usage_error_runs_nothing(words, complaint, capsys):
-    with pytest.raises(SystemExit, match="2"):
-        main(ROOT, ["--list", *words])
-    assert complaint in capsys.readouterr().err
+"""The programs whose stand-ins do nothing."""
 
 
-@pytest.mark.expensive
-def test_the_script_needs_no_installed_package():
-    command = [sys.executable, "-S", ROOT / ".ci/slow", "--help"]
-    assert "--budget TIME" in subprocess.check_output(command, text=True)  # noqa: S603
+def slow(*arguments, root=ROOT, **environment):
+    command = [root / ".ci/slow", *arguments]
+    return subprocess.run(command, env=os.environ | environment, capture_output=True, text=True)  # noqa: S603
 
 
-def test_the_shards_run_each_test_once_in_whatever_order_they_collect():
-    def chosen(shard, names):
-        items = [Mock(nodeid=name) for name in names]
-        config = Mock(getoption=lambda *_: sharding.parse_shard(shard))
-        sharding.pytest_collection_modifyitems(config, items)
-        return "".join(item.nodeid for item in items)
+def test_each_slow_file_is_in_one_part():
+    """No other run collects such a file, so without a part it would never run."""
+    parts = slow("--list").stdout.split()
+    for path in TESTS.rglob(SLOW_FILES):
+        marked = MARK.findall(path.read_text("utf-8"))
+        assert len(marked) == 1, f"{path} needs one pytest.mark.slow with the name of its part"
+        assert marked[0] in parts
 
-    assert (chosen("1/2", "abcde"), chosen("2/2", "daceb")) == ("ace", "db")
+
+@pytest.fixture
+def run(tmp_path):
+    """Runs the script on a file for each part, with stand-ins for the programs that it calls.
+
+    Returns its result, and the test files that it gave to pytest. Those of ``failing`` fail.
+    """
+    for folder in (".ci", "bin", "docs", "tests/integration", "tests/peers"):
+        (tmp_path / folder).mkdir(parents=True)
+    shutil.copy(ROOT / ".ci/slow", tmp_path / ".ci")
+    for part in MARKED_PARTS:
+        (tmp_path / f"tests/test_{part}_slow.py").write_text(f'pytest.mark.slow("{part}")')
+    (tmp_path / "tests/integration/long.txt").write_text("tests/test_integration_slow.py")
+    programs = dict.fromkeys(IDLE, "true") | {
+        ".ci/run": "pytest tests/test_run_slow.py",
+        "bin/pytest": 'echo "$@"; [[ $* != *test_${FAILING}_slow* ]]',
+    }
+    for name, command in programs.items():
+        (tmp_path / name).write_text(f"#!/usr/bin/env bash\n{command}\n")
+        (tmp_path / name).chmod(0o755)
+
+    def outcome(*arguments, failing=""):
+        path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
+        result = slow(*arguments, root=tmp_path, PATH=path, FAILING=failing)
+        return result, re.findall(r"tests/test_(\w+)_slow\.py", result.stdout)
+
+    return outcome
 
 
-@pytest.mark.parametrize("text", ["0/2", "3/2", "1"])
-def test_an_impossible_shard_is_refused(text):
-    with pytest.raises(ArgumentTypeError, match="is not a shard"):
-        sharding.parse_shard(text)
+def test_a_named_part_runs_only_its_own_files(run):
+    result, ran = run("etcd_raft", "kernel")
+    assert (result.returncode, ran) == (0, ["etcd_raft", "kernel"])
+
+
+@pytest.mark.parametrize("failing", ["", "run", "site", "soundness"])
+def test_the_gate_runs_all_its_parts_and_fails_if_one_fails(run, tmp_path, failing):
+    result, ran = run("--release", failing=failing)
+    assert {"run", "integration", "quick", "proofs", "site", "soundness"} <= {*ran}
+    assert result.returncode == (1 if failing else 0)
+    summary = (tmp_path / "build/results/summary.txt").read_text()
+    assert re.findall(r"(?m)^(\w+) .*FAILED", summary) == failing.split()
+
+
+def test_an_unknown_part_is_refused_before_anything_runs(run):
+    result, ran = run("kernel", "kernle")
+    assert (result.returncode, ran) == (2, [])
+    assert "'kernle'" in result.stderr

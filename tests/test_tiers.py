@@ -11,7 +11,7 @@ from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.expensive
 
-SETTINGS = "[pytest]\ntestpaths = checks\nmarkers = expensive\n"
+SETTINGS = "[pytest]\ntestpaths = checks\nmarkers = expensive\n  slow\n"
 CHECKS = """
 import pytest
 
@@ -19,6 +19,14 @@ def test_small(): pass
 
 @pytest.mark.expensive
 def test_large(): assert False
+"""
+SLOW_CHECKS = """
+import pytest
+
+pytestmark = pytest.mark.slow
+open("imported", "w").close()
+
+def test_long(): pass
 """
 
 
@@ -28,6 +36,7 @@ def run(tmp_path):
     (tmp_path / "pytest.ini").write_text(SETTINGS)
     (tmp_path / "checks").mkdir()
     (tmp_path / "checks/test_it.py").write_text(CHECKS)
+    (tmp_path / "checks/test_it_slow.py").write_text(SLOW_CHECKS)
     environment = os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
     def outcome(arguments):
@@ -59,11 +68,14 @@ def test_a_plain_run_leaves_out_the_expensive_tests(run, arguments):
         ("checks/test_it.py::test_large", {"large"}),
         ("-k large", {"large"}),
         ("-m expensive", {"large"}),
+        ("checks/test_it_slow.py", {"long"}),
+        ("checks -m slow", {"long"}),
         ("-p xdist.plugin -n 1 checks", {"small", "large"}),
     ],
 )
-def test_a_chosen_test_runs(run, arguments, tests):
+def test_a_chosen_test_runs(run, tmp_path, arguments, tests):
     assert run(arguments) == (tests, False)
+    assert (tmp_path / "imported").exists() == ("long" in tests)
 
 
 def test_an_expensive_test_that_failed_last_runs_again(run):

@@ -16,7 +16,7 @@ from model_check.cli.main import run
 from model_check.linearizability.format import DECODER, OPERATIONS, as_line, written
 from model_check.linearizability.models import CompareAndSet, Get, Set
 from spec import formats
-from tests.kernel.test_linearizability import ANOMALIES, SUBTLETIES
+from tests.linearizability.test_linearizability import ANOMALIES, SUBTLETIES
 from tests.support.histories import KeyValueHistory, any_histories, done
 
 Json: TypeAlias = dict[str, Any]

@@ -13,7 +13,7 @@ from model_check.runs.consequences.dependence import is_bystander
 from model_check.runs.healing.finding import PeriodEnd, with_stall
 from model_check.runs.healing.goals import NO_LEADER
 from spec.rules import RULES_BY_ID
-from tests.runs.test_healing_parts import ASK, symptom
+from tests.simulator.test_healing_parts import ASK, symptom
 from tests.support.given_runs import configuration, on_link, run_in
 from tests.support.observed_steps import LED, server, vote
 

@@ -31,7 +31,7 @@ from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import with_disk
 from spec.observation.events import UnknownMessage
 from spec.property_forms import Step
-from tests.runs.test_healing import ALL, COMMAND_1, led
+from tests.simulator.test_healing import ALL, COMMAND_1, led
 from tests.support.given_runs import unwritten
 from tests.support.observed_steps import LEADER, A, B, append, compacted, server
 

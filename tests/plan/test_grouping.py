@@ -14,7 +14,7 @@ from model_check.findings.stall import Stall
 from model_check.plan import grouping
 from model_check.plan.results import SearchFinding
 from model_check.runs.consequences.causes import all_causes
-from tests.runs.test_blame import breach
+from tests.simulator.test_blame import breach
 
 # Rules, of which PREVOTE-QUORUM serves only liveness.
 VOTE_ONCE, VOTE_SELF, VOTE_DURABLE = "VOTE-ONCE", "VOTE-SELF", "VOTE-DURABLE"

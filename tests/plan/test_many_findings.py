@@ -29,7 +29,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from tests.plan.test_consequences import breaches
 from tests.plan.test_plan import search_named
 from tests.plan.test_surveys import causes_of, guided, with_bugs
-from tests.runs.test_guided import toy
+from tests.simulator.test_guided import toy
 
 __all__ = ["toy"]  # fixtures
 

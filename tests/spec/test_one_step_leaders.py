@@ -8,12 +8,12 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import NotLeader, Receive, Send, election
 from spec.properties import ClientRedirection, ElectionSafety, LeaderCompleteness
-from tests.recorded.test_traces_oddities import judged
 from tests.spec.test_properties import X1, committed, elected, history, state, step
 from tests.support import broken_cores
 from tests.support import trace_lines as lines
 from tests.support.engines import by_reference, summary
 from tests.support.observed_steps import CANDIDATE, FOLLOWER, append, vote
+from tests.trace.test_traces_oddities import judged
 
 
 def gives_up(log, *sent):

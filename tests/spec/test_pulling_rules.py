@@ -292,6 +292,6 @@ def test_all_that_the_rules_allow_is_safe(bounds, states):
 
 @pytest.mark.parametrize("key", ["fetch-position", "truncated-entries", "stored-entry"])
 def test_a_condition_is_needed(key):
-    """The others need three terms: see ``tests/slow/rules/test_pulling.py``."""
+    """The others need three terms: see ``tests/spec/test_pulling_rules_slow.py``."""
     model = PullingModel(without=key, disks=key == "stored-entry")
     assert model.search()[0] == "LeaderCompleteness"

@@ -1,6 +1,8 @@
-"""All tests of this folder run within `small_oracle`. Two fixtures undo a part of it."""
+"""All but the slow tests here run within `small_oracle`. Two fixtures undo a part of it."""
 
 from __future__ import annotations
+
+from contextlib import nullcontext
 
 import pytest
 
@@ -9,11 +11,12 @@ from model_check.stepped.play import selection
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from tests.stepped.small import small_oracle
 from tests.support.conversations import conversations  # noqa: F401
+from tests.support.slow import is_slow
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _small():
-    with small_oracle():
+def _small(request):
+    with nullcontext() if is_slow(request) else small_oracle():
         yield
 
 

@@ -1,7 +1,7 @@
 """A stand-in for Ray within this process, with the part of its interface that the engine uses.
 
 As on a cluster, values are pickled and arrays arrive read-only. Calls are run at once, in order.
-`tests/integration/ray` and `tests/slow/ray` use the real one.
+`tests/integration/ray` and `.ci/slow ray` use the real one.
 """
 
 from __future__ import annotations

@@ -5,7 +5,7 @@ import shutil
 
 from tests.support.paths import ROOT
 
-CHECKOUT = ROOT / "tests/recorded/checkout"
+CHECKOUT = ROOT / "tests/world/checkout"
 
 PLANTED = {
     "commits-old-term": {"COMMIT-CURRENT-TERM"},

@@ -10,6 +10,7 @@ from model_check.stepped.exploring import exploration
 from model_check.stepped.self_test import checks
 from tests.support import in_process
 from tests.support.paths import PEERS
+from tests.support.slow import is_slow
 
 
 def shorten_checks(patch):
@@ -21,10 +22,11 @@ def shorten_checks(patch):
 
 
 @pytest.fixture(scope="module", autouse=True)
-def small_checks():
+def small_checks(request):
     """Applies `shorten_checks` to each module of the folder whose ``conftest.py`` imports this."""
     with pytest.MonkeyPatch.context() as patch:
-        shorten_checks(patch)
+        if not is_slow(request):
+            shorten_checks(patch)
         yield
 
 

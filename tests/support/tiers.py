@@ -1,12 +1,22 @@
-"""A plugin of pytest that leaves the tests marked ``expensive`` out of a plain run.
+"""A plugin of pytest that leaves out the tests that cost too much for the run at hand.
 
-A run that chooses its tests, by a path, ``-k``, ``-m`` or ``--last-failed``, gets all that it has
-chosen. ``addopts = "-m 'not expensive'"`` would deselect even a test that is named.
+A plain run leaves out the tests marked ``expensive``. A run that chooses its tests, by a path,
+``-k``, ``-m`` or ``--last-failed``, gets them. ``addopts = "-m 'not expensive'"`` would deselect
+even a test that is named.
+
+Slow tests are in files named ``test_*_slow.py``, each marked ``slow`` with the part of ``.ci/slow``
+that runs it. Such a file is not even imported, unless the command line names it or has ``-m slow``.
 """
 
 from __future__ import annotations
 
+import gc
+from collections.abc import Iterator
+from pathlib import Path
+
 import pytest
+
+from tests.support.slow import SLOW_FILES, is_slow
 
 _IS_PLAIN = pytest.StashKey[bool]()
 
@@ -17,6 +27,26 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[_IS_PLAIN] = not has_paths and not has_filter
     if config.stash[_IS_PLAIN]:
         config.option.markexpr = "not expensive"
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Leave out slow files. pytest does not ask about a file that the command line names."""
+    if collection_path.match(SLOW_FILES) and "slow" not in config.option.markexpr:
+        return True
+    return None
+
+
+@pytest.fixture(autouse=True)
+def _rare_garbage_collection(request: pytest.FixtureRequest) -> Iterator[None]:
+    """The long searches of slow tests would spend up to a fifth of their time on it."""
+    if not is_slow(request):
+        yield
+        return
+    usual = gc.get_threshold()
+    gc.set_threshold(500_000)
+    yield
+    gc.collect(0)  # the test's last cycles may hold large arrays
+    gc.set_threshold(*usual)
 
 
 def pytest_terminal_summary(

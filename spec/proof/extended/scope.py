@@ -52,6 +52,6 @@ EXTENDED_ASSUMPTIONS: Mapping[str, str] = {
 }
 """By name: what the proof assumes although no rule demands it. The first four are about
 asynchronous disks. Without the fourth, servers can obey every rule and still break a property of
-Figure 3 (`tests/spec/test_proof_extended_needed.py`). The theorem about the core needs none of the
+Figure 3 (`tests/proof/test_proof_extended_needed.py`). The theorem about the core needs none of the
 four, since it reduces `raft_ref.disk` to a synchronous disk. The fourth is no rule, because it
 would wrongly report servers with a durable state machine, which remember their commits."""

@@ -1,7 +1,7 @@
 """The rules as formulas: the guard of a rule states that a step obeys it.
 
 Each module and function has the name of its counterpart in `spec.rules`, so the two can be read
-side by side. Tests compare them (`tests/spec/test_proof_guards.py`, `test_proof_random.py`): on all
+side by side. Tests compare them (`test_proof_guards.py`, `test_proof_random.py`): on all
 steps within bounds, and on random ones, of servers that have a vote. The guards do not state that a
 server without a vote never stands for election nor leads: the proof does not need it. Nor do they
 allow messages about an initial entry of term 0: in the proof, all logs begin empty. They allow

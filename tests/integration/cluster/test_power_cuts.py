@@ -1,6 +1,6 @@
 """A power cut at any system call loses nothing that a server may have promised.
 
-The calls are the real ones, SQLite's among them. `tests.slow.cluster.test_power_cuts` also lets
+The calls are the real ones, SQLite's among them. `test_power_cuts_slow` also lets
 random parts of what was not synced survive.
 """
 

@@ -1,4 +1,4 @@
-"""Stock clients at their defaults, with a password. `tests.slow.clients` has those for Node.js."""
+"""Stock clients at their defaults, with a password. `.ci/slow clients` has those for Node.js."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""``raft-ref lab`` with a real Go. ``tests/slow/lab`` has all other cases."""
+"""``raft-ref lab`` with a real Go. `.ci/slow lab` has all other cases."""
 
 import json
 import shutil

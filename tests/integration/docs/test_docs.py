@@ -3,7 +3,7 @@
 Blocks of commands begin with ``$``, blocks of Python are marked ``python``. Seconds, and what
 follows from them, are not compared; nor is what a page leaves out, with ``...`` or by leaving a
 line out. The exit code must be that of the verdict which the page shows, and 0 if it shows none.
-Commands that take over 20 seconds are in ``tests/slow/docs``.
+Commands that take over 20 seconds are in `.ci/slow docs`.
 """
 
 from __future__ import annotations
@@ -306,7 +306,7 @@ def changed(change: Change, directory: Path) -> tuple[Path, dict[str, str]]:
 
 
 def test_what_takes_too_long_for_this_is_run_elsewhere() -> None:
-    assert ELSEWHERE in (ROOT / ".ci/parts.toml").read_text("utf-8")
+    assert ELSEWHERE in (ROOT / ".ci/slow").read_text("utf-8")
 
 
 # --- the comparison itself -----------------------------------------------------------------------

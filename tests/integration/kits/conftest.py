@@ -53,7 +53,7 @@ EDITS = {
 
 @pytest.fixture(scope="session")
 def language():
-    """Go; ``tests/slow/kits`` runs the same tests in Rust."""
+    """Go; `.ci/slow kits` runs the same tests in Rust."""
     require_tools("etcd-raft")
     return "go"
 

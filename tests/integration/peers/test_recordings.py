@@ -5,8 +5,8 @@ from dataclasses import replace
 from model_check.recorded.traces.judge import judge_trace
 from model_check.recorded.traces.native.reader import read
 from spec.monitor.profiles import PROFILES
-from tests.recorded.test_traces_changes import recorded
 from tests.support.recorded_runs import placed
+from tests.trace.test_traces_changes import recorded
 
 
 def test_hashicorp_needs_each_of_its_deviations():

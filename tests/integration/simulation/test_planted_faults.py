@@ -1,6 +1,6 @@
 """A simulator returns the runs to planted faults, and suspects no correct Raft.
 
-These tests run here on Go's simulator, and in ``tests/slow/adapters`` on Rust's and Java's.
+These tests run here on Go's simulator, and in `.ci/slow adapters` on Rust's and Java's.
 """
 
 import pytest

@@ -1,4 +1,4 @@
-"""Sphinx reads the pages of the site. ``tests/slow/site`` builds all of it."""
+"""Sphinx reads the pages of the site. `.ci/slow site` builds all of it."""
 
 import subprocess
 import sys

@@ -1,6 +1,6 @@
 """The store with retries, limits, clocks and lasting connections: ``production.py CLASS``.
 
-``tests/slow/aio/test_production.py`` says which classes have a bug. The others are correct.
+``tests/aio/test_production_slow.py`` says which classes have a bug. The others are correct.
 """
 
 import asyncio

@@ -7,7 +7,7 @@ that it obeys every rule.
 
 This package only ever *accepts*. Whatever it does not accept, for any reason, is checked by the
 rules themselves (`model_check.recorded.traces.monitor`), so each finding comes from them.
-``tests/recorded/test_traces_routine.py`` requires that verdicts, and all that the monitor knows
+``tests/trace/test_traces_routine.py`` requires that verdicts, and all that the monitor knows
 afterwards, are the same with this package and without it, also for traces with a fault.
 
 Read the modules in this order: `steps`, `trunk`, `reads`, `server`, `cluster`.

@@ -1,8 +1,8 @@
 """The rules on disks and members as formulas, and the assumptions that go beyond the rules.
 
 As in `spec.proof.guards`, each function has the name of its rule. Tests compare them
-(`tests/spec/test_proof_extended_guards.py`). The guards of `spec.proof.guards` apply, too, with the
-quorums of `ExtendedStep`.
+(`tests/proof/test_proof_extended_guards.py`). The guards of `spec.proof.guards` apply, too, with
+the quorums of `ExtendedStep`.
 
 The guards leave out three clauses of the rules that the proof does not need: a server that never
 votes does not stand (VOTE-SELF, ELECT-QUORUM), and two on what a disk stores (RESTART-TERM,

@@ -1,0 +1,102 @@
+"""Retries, comparisons, large commands, clocks and dead connections: each bug and its twin."""
+
+import sys
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.plan.adapter.declared import DeclaredSubject
+from tests.support.peers import PEERS
+
+pytestmark = pytest.mark.slow("aio")
+
+
+STORE, THREADED = PEERS / "asyncio_kv/production.py", PEERS / "threaded_raft/adapter.py"
+TWICE = "a write takes effect twice"
+BUGS = [
+    (STORE, "Retries", "clients", TWICE),
+    (STORE, "RetriesAtLeader", "clients", TWICE),
+    (STORE, "FailsIfUnknown", "scenes", "has failed"),
+    (STORE, "StopsApplying", "scenes", "does not apply the write"),
+    (STORE, "ComparesEarly", "scenes", "raft.compare_and_set"),
+    (STORE, "AlwaysSaysSet", "scenes", "has set its key"),
+    (STORE, "SkipsLargeEntry", "scenes", "violates: Progress"),
+    (STORE, "SkipsPaddedEntry", "scenes", "violates: Progress"),
+    (STORE, "FollowerFailsOnPadding", "scenes", "the entry does not fit"),
+    (STORE, "LeaderFailsOnPadding", "scenes", "the entry does not fit"),
+    (STORE, "CutsLarge", "scenes", "cut-to-4096-bytes"),
+    (STORE, "ReadlineLimit", "scenes", "longer than limit"),
+    (STORE, "WallLease", "scenes", "violates: LinearizableReads"),
+    (STORE, "LeaseForLessDrift", "scenes", "violates: LinearizableReads"),
+    (STORE, "KeepsConnection", "scenes", "violates: Progress"),
+    (STORE, "AwaitsAllPeers", "scenes", "violates: Progress"),
+    (STORE, "LeaksWindow", "scenes", "violates: Progress"),
+    (THREADED, "OneRecv", "scenes", "violates: Progress"),
+    (THREADED, "WholeReplies", "scenes", "with short_reads=true"),
+    (THREADED, "SendsOnce", "scenes", "a send takes only 16,384 bytes"),
+    (THREADED, "OldestFirst", "scenes", "a listing has the order 000001, 000000"),
+    (THREADED, "NewestFirst", "scenes", "violates: "),
+    (THREADED, "WaitsForEver", "scenes", "violates: Progress"),
+]
+CORRECT = [
+    (STORE, "Sessions", ""),
+    (STORE, "AtLeastOnce", "writes that take effect twice (at_least_once)"),
+    (STORE, "Compares", "compare-and-set"),
+    (STORE, "ReadsFirst", "compare-and-set"),
+    (STORE, "LimitsBatches", "large commands"),
+    (STORE, "RefusesLarge", "large commands"),
+    (STORE, "AssertsSize", "large commands"),
+    (STORE, "ShortValues", "large commands (a slightly longer command reaches no log whole)"),
+    (STORE, "PacksLarge", "large commands above 5000 bytes"),
+    (STORE, "Lease", "a wall clock that steps back"),
+    (STORE, "WallElections", "a wall clock that steps back"),
+    (STORE, "WallLeaseWithoutJumps", "clock jumps (in without)"),
+    (STORE, "Connections", "dead connections, a peer that never answers"),
+    (STORE, "KeepAlive", "dead connections, a peer that never answers"),
+    (STORE, "SlowTimeouts", "dead connections, a peer that never answers"),
+    (STORE, "NoTimeouts", "dead connections, a peer that never answers"),
+    (THREADED, "Lasting", "dead connections, a peer that never answers"),
+    (THREADED, "SendsInParts", "short reads, short sends"),
+    (THREADED, "SendsSlowly", "short reads, short sends"),
+    (THREADED, "Segments", "other orders of a directory"),
+]
+
+
+@pytest.fixture
+def check(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    plan = DeclaredSubject.plan
+
+    def check(program, name, *searches):
+        """Run these searches of the plan of ``quick``."""
+
+        def part(subject, depth):
+            return tuple(each for each in plan(subject, depth) if each.name in searches)
+
+        monkeypatch.setattr(DeclaredSubject, "plan", part)
+        flags = "--depth=quick", "--workers=1", "--stop-at-first", "--verbose", "--step-timeout=120"
+        code = run(["conform", *flags, "--", sys.executable, str(program), name])
+        return code, " ".join(capsys.readouterr().out.split())
+
+    return check
+
+
+@pytest.mark.parametrize(("program", "name", "search", "words"), BUGS, ids=[it[1] for it in BUGS])
+def test_a_planted_bug_is_found(check, program, name, search, words):
+    code, text = check(program, name, search)
+    assert (code, words in text) == (1, True), text
+
+
+@pytest.mark.parametrize(("program", "name", "words"), CORRECT, ids=[it[1] for it in CORRECT])
+def test_a_correct_twin_conforms(check, program, name, words):
+    code, text = check(program, name, "scenes", "clients", "random-1")
+    assert (code, words in text) == (0, True), text
+
+
+def test_the_waits_for_a_silent_peer_do_not_keep_a_keepalive_from_its_election(tmp_path):
+    (schedule := tmp_path / "silent.txt").write_text(
+        "timeout 1\ndeliver RequestVote 1 -> 3\ndeliver RequestVoteReply 3 -> 1\n"
+        "custom 2 raft.dead_connections\ntimeout 2\nheal without 3 workload none\n"
+    )
+    adapter = sys.executable, str(STORE), "KeepAlive"
+    assert run(["conform", "replay", str(schedule), "--", *adapter]) == 0

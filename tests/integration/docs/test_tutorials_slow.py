@@ -1,0 +1,32 @@
+"""The tutorials' tests pass as printed, and fail as printed with each mistake."""
+
+import re
+
+import pytest
+
+from tests.integration.docs.test_docs import differences
+from tests.support.tutorials import FIRST, SECOND, blocks, first_part, second_part, shell, write
+
+pytestmark = pytest.mark.slow("docs")
+
+
+MISTAKES = [
+    (first_part(is_broken=True), *blocks(FIRST, "text")),
+    *((second_part(number), shown) for number, shown in enumerate(blocks(SECOND, "text"))),
+]
+
+
+@pytest.mark.parametrize("part", [first_part, second_part])
+def test_the_readers_raft_passes(part, tmp_path):
+    write(tmp_path, part())
+    code, printed = shell(tmp_path, "pytest -rP")
+    assert code == 0, printed
+    assert "\nconforms" in printed
+
+
+@pytest.mark.parametrize(("files", "shown"), MISTAKES, ids=range(len(MISTAKES)))
+def test_a_mistake_is_reported(files, shown, tmp_path):
+    write(tmp_path, files)
+    code, printed = shell(tmp_path, "pytest")
+    assert code == 1, printed
+    assert not differences(shown.splitlines(), re.sub(r"(?m)^E ", "", printed)), printed

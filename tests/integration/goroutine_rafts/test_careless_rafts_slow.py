@@ -1,0 +1,30 @@
+"""A Raft with goroutines that relies on what Linux leaves open is reported, with that choice."""
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.threaded.search import ThreadedSearch, search_runs
+from model_check.recorded.threaded.world.story import story_of
+from tests.integration.goroutines.test_linux_choices import ALL_CHOICES, harness
+
+pytestmark = pytest.mark.slow("goroutines")
+
+
+__all__ = ["harness"]
+
+BUGS = {
+    "trusts-the-order": "directories are listed",
+    "ignores-the-count": "a send may be short",
+    "expects-a-whole-header": "a read of a socket may return only a part",
+}
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_story_names_only_the_choice_that_its_bug_needs(harness, tmp_path, monkeypatch, bug):
+    monkeypatch.setenv("CASE", bug)
+    given = {"harness": harness, "unusual": frozenset(), "keep": tmp_path}
+    result = search_runs(ThreadedSearch(runs=1, seed=ALL_CHOICES, **given), Deadline(None))
+    group = result.causes[0].worst
+    story = story_of(group.finding, group.run.world.events)
+    (told,) = (it.text for it in story if it.text.endswith("as Linux allows"))
+    assert told.startswith(BUGS[bug])

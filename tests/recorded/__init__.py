@@ -1,1 +1,0 @@
-"""Tests of `model_check.recorded.wire`."""

@@ -1,1 +1,0 @@
-"""The kit adapters in ``docs/examples``, on releases of their libraries."""

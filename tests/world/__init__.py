@@ -1,0 +1,1 @@
+"""Tests of Rafts that run freely in the simulated world, and of `lab` and `maelstrom`."""
