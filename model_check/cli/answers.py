@@ -1,126 +1,117 @@
-"""Printing the default answer of a command, and saving its details in the user's cache.
+"""Gives the `Answer` of a check in every form that the options ask for.
 
-The default answer fits one screen. Unless it is a pass with nothing left out, `show_answer` also
-captures what ``--verbose`` would print, and saves that and the runs in a new directory of the
-cache. It then lays the answer out again, with the path of the details and a command that replays
-the first run.
+A command that checks something ends with ``return give_answer(answer, report, ...)``.
 """
 
 from __future__ import annotations
 
-import io
 import os
-import re
-import shlex
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import redirect_stdout
+from collections.abc import Callable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
+from model_check.cli.github import wants_annotations
+from model_check.cli.output import write_json
+from model_check.cli.output_files import save
 from model_check.cli.verbose import is_verbose
-from model_check.kernel.user_cache import new_result_directory
-from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.layout import command_lines, fitted_answer
-from model_check.present.text.paragraph import INDENT, WIDTH
-from raft_ref.entry import FINDINGS_DIRECTORY
+from model_check.output.annotations import annotations_of
+from model_check.output.answer import Answer
+from model_check.output.details import DETAILS, SavedAnswer, save_answer
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import JUNIT
+from model_check.output.rows import label_column
+from model_check.output.shell import shell_path
+from model_check.output.text import answer_text
 from raft_ref.files.text import printable, shortened
 
-MOST_COMMAND_LINES = 3
-"""A longer command is saved as a script."""
-DETAILS, SCRIPT = "details.txt", "replay.sh"
-
-_COLOURS = {
-    "SAFETY BUG": "red",
-    "CRASH": "red",
-    "EXCEPTION": "red",
-    "PROGRESS BUG": "magenta",
-    "minor": "green",
-}
+if TYPE_CHECKING:
+    from model_check.output.report import Report
 
 
-def show_answer(answer_of: Callable[[], ShortAnswer], show_all: Callable[[], None]) -> None:
-    """Print the default answer, or with ``--verbose`` call ``show_all``.
+def give_answer(
+    answer: Answer,
+    report: Report | Callable[[], Report] | None = None,
+    *,
+    json_path: Path | None = None,
+    html_path: Path | None = None,
+    junit_path: Path | None = None,
+    to_stderr: bool = False,
+) -> int:
+    """Write the files, print ``answer`` and any annotations, and return the exit code.
 
-    The output of ``show_all`` is saved unless the answer is a pass that fits its lines.
+    ``report`` is the command's own part of the JSON, or a function that builds it. If the JSON goes
+    to standard output, no text is printed. ``to_stderr`` keeps standard output free for something
+    else, such as a diagram; the answer on unusable input always goes there.
     """
-    if is_verbose():
-        show_all()
-        return
-    answer = answer_of()
-    lines, is_cut = fitted_answer(answer)
-    if is_cut or answer.is_abridged or answer.limit_runs or not answer.is_pass:
-        with redirect_stdout(io.StringIO()) as details:
-            show_all()
-        lines = _with_files(answer, details.getvalue())
-    click.echo("\n".join(lines if os.environ.get("NO_COLOR") else map(_coloured, lines)))
+    if json_path is not None and report is not None:
+        _write_report(answer, report() if callable(report) else report, json_path)
+    if html_path is not None:
+        _write_page(answer, html_path)
+    directory = None
+    has_report_on_stdout = str(json_path) == "-"
+    if not has_report_on_stdout:
+        directory = _print(answer, to_stderr=to_stderr or answer.status == "malformed")
+    if junit_path is not None:
+        write_junit(answer, junit_path, directory)
+    if wants_annotations():
+        for line in annotations_of(answer, directory):
+            click.echo(line, err=to_stderr or has_report_on_stdout)
+    return answer.exit_code
 
 
-def show_lines(
-    answer_of: Callable[[], ShortAnswer], lines: Iterable[str], *, is_error: bool = False
-) -> None:
-    """`show_answer` for a command whose verbose text is ``lines``. An error is printed whole."""
-    if is_error:
-        click.echo("\n".join(lines), err=True)
-        return
-    show_answer(answer_of, lambda: click.echo("\n".join(lines)))
+def write_junit(answer: Answer, path: Path, directory: Path | None = None) -> None:
+    """Write ``answer`` to ``path`` as JUnit XML. ``directory`` holds its saved runs."""
+    from model_check.output.junit import as_junit  # few commands need it
+
+    save(path, JUNIT, as_junit(answer, directory))
 
 
-def _coloured(line: str) -> str:
-    if found := re.match(r"\[\d\] ([\w ]+):", line):
-        colour = _COLOURS.get(found[1], "yellow")
-        return click.style(found[0], fg=colour, bold=True) + line[found.end() :]
-    return line
+def _write_report(answer: Answer, report: Report, path: Path) -> None:
+    from msgspec import structs
+
+    from model_check.output.report import answer_part
+
+    write_json(structs.replace(report, answer=answer_part(answer)), path)
 
 
-def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
-    """Save the runs and the ``verbose`` text, and return the answer's lines with their paths."""
-    try:
-        kept = os.environ.get(FINDINGS_DIRECTORY) if answer.runs else None
-        files = {DETAILS: verbose, **answer.runs, **answer.limit_runs}
-        directory = _saved_in(Path(kept), files) if kept else saved_in_cache(files)
-        replay = _replay_lines(answer, directory, needs_script=bool(kept))
-        details = [_shell_path(directory / DETAILS)]
-        if len(names := [*answer.runs]) > 1:
-            details.append(f"to replay another cause, use its number: {names[0]} to {names[-1]}")
-    except OSError as error:
-        replay = [] if answer.runs else command_lines([*map(shlex.quote, answer.replay)])
-        replay = replay if _fits(replay) else []
-        reason = shortened(str(error.strerror), 25)
-        details = [f"not saved ({reason}): set XDG_CACHE_HOME, or use --verbose"]
-    return fitted_answer(answer, [*map(printable, replay)], [*map(printable, details)]).lines
+def _write_page(answer: Answer, path: Path) -> None:
+    from model_check.web.pages.answer import write_answer  # templates take long to load
+
+    _program, _, command = click.get_current_context().command_path.partition(" ")
+    with saving(path):
+        write_answer(answer, command, path)
 
 
-def _replay_lines(answer: ShortAnswer, directory: Path, *, needs_script: bool) -> list[str]:
-    words = [*map(shlex.quote, answer.replay)]
-    if (name := next(iter(answer.runs), None)) and name in words:
-        words[words.index(name)] = _shell_path(directory / name)
-    if _fits(lines := command_lines(words)) and not needs_script:
-        return lines
-    (directory / SCRIPT).write_bytes(os.fsencode(" ".join(words) + "\n"))
-    return [f"sh {_shell_path(directory / SCRIPT)}"]
+def _print(answer: Answer, *, to_stderr: bool) -> Path | None:
+    """Print ``answer``, and return the directory of its saved details and runs, if there is one.
 
-
-def _fits(command: list[str]) -> bool:
-    is_plain = all(INDENT + len(line) <= WIDTH and line == printable(line) for line in command)
-    return is_plain and len(command) <= MOST_COMMAND_LINES
-
-
-def _shell_path(path: Path) -> str:
-    if os.name != "posix":
-        return f'"{path}"'
-    if (home := os.environ.get("HOME")) and path.is_relative_to(home):
-        return f"~/{shlex.quote(str(path.relative_to(home)))}"
-    return shlex.quote(str(path))
-
-
-def saved_in_cache(files: Mapping[str, str]) -> Path:
-    """Write ``files`` to a new private directory in the user's cache, and return it."""
-    return _saved_in(new_result_directory("runs"), files)
-
-
-def _saved_in(directory: Path, files: Mapping[str, str]) -> Path:
-    directory.mkdir(parents=True, exist_ok=True)
-    for name, text in files.items():
-        (directory / name).write_text(text, "utf-8", errors="backslashreplace")
+    They are saved if the text refers to them, or the check has not passed.
+    """
+    is_error = answer.status in ("malformed", "adapter-failed") and not answer.causes
+    is_capped = not (is_verbose() or is_error)
+    has_runs = any(replay.file for replay in answer.replays())
+    has_details = is_capped and (not answer.is_pass or answer_text(answer, is_capped=True).is_cut)
+    saved, details = _saved(answer) if has_runs or has_details else (None, "")
+    directory = saved.directory if saved else None
+    lines = answer_text(
+        saved.answer if saved and is_capped else answer,
+        is_capped=is_capped,
+        directory=directory,
+        is_coloured=not os.environ.get("NO_COLOR"),
+    ).lines
+    if details and (is_capped or not saved):
+        lines.append(label_column("details") + printable(details))
+    click.echo("\n".join(lines).rstrip("\n"), err=to_stderr)
     return directory
+
+
+def _saved(answer: Answer) -> tuple[SavedAnswer | None, str]:
+    """Try to save ``answer``. Also return the words that say where its details are."""
+    try:
+        saved = save_answer(answer)
+    except OSError as error:
+        reason = shortened(str(error.strerror), 25)
+        return None, f"not saved ({reason}): set XDG_CACHE_HOME, or use --verbose"
+    return saved, shell_path(saved.directory / DETAILS)

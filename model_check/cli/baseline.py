@@ -26,8 +26,8 @@ from model_check.findings.baseline_file import (
 )
 from model_check.findings.baseline_migration import without_needless_conditions
 from model_check.findings.signature import Baseline
-from model_check.outputs.failures import saving
-from model_check.outputs.writer import require_room
+from model_check.output.files.failures import saving
+from model_check.output.files.writer import require_room
 from model_check.targets.known_bugs import harness_conditions, signatures_of
 from model_check.targets.target import Target
 from raft_ref.files.errors import InputError

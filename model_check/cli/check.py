@@ -15,7 +15,6 @@ from pathlib import Path
 import click
 
 from model_check.adequacy import OF_SEARCH
-from model_check.cli.answers import show_answer
 from model_check.cli.check_replay import show_run
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
@@ -43,14 +42,15 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import STARTING, live_progress, write_json
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress
+from model_check.cli.short_answers import show_answer
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
-from model_check.outputs.failures import saving
-from model_check.outputs.kinds import GRAPH, SAVED_RUN
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import GRAPH, SAVED_RUN
 from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES, features_in

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.answers import show_answer
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.common import refuse_to_share_stdout, report_option, show_option
 from model_check.cli.options.groups import pass_options
 from model_check.cli.output import readable, write_json
 from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
+from model_check.cli.short_answers import show_answer
 from model_check.cli.verbose import verbose_option
-from model_check.outputs.kinds import REPLAY_REPORT
+from model_check.output.files.kinds import REPLAY_REPORT
 from model_check.present.json.check import ReplayVerdict, SavedReport, replay_report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.check_answer import check_replay_answer

@@ -20,7 +20,7 @@ from model_check.cli.verbose import verbose_option
 from model_check.conform.single_search import explore
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
-from model_check.outputs.kinds import STEP_TABLE
+from model_check.output.files.kinds import STEP_TABLE
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from model_check.stepped.exploring.table_file import TableError
 

@@ -6,7 +6,7 @@ import shlex
 
 import click
 
-from model_check.cli.answers import DETAILS, saved_in_cache
+from model_check.cli.short_answers import DETAILS, saved_in_cache
 from model_check.present.text.commands import adapter_arguments
 from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows

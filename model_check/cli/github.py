@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 import click
 
 from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.summary import as_rows
+from model_check.present.text.rows import as_rows
 from raft_ref.entry.github import annotation
 
 
@@ -22,6 +22,12 @@ github_option = click.option(
     callback=_remember,
     help="Also print counterexamples, and any other failure, as GitHub annotations.",
 )
+
+
+def wants_annotations() -> bool:
+    """Whether the running command has been given ``--github``."""
+    context = click.get_current_context(silent=True)
+    return context is not None and bool(context.meta.get(__name__))
 
 
 def annotate(answer_of: Callable[[], ShortAnswer]) -> None:

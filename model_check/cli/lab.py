@@ -8,7 +8,6 @@ from pathlib import Path
 import click
 
 from model_check.adequacy import OF_RECORDING
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, jobs_option, json_option
@@ -17,10 +16,11 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, write_json
 from model_check.cli.output_files import OutputDirectory
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.kernel.deadline import enforced
-from model_check.outputs.failures import saving
+from model_check.output.files.failures import saving
 from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.check import check_lab
 from model_check.recorded.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions

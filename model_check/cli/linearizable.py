@@ -9,12 +9,12 @@ from pathlib import Path
 import click
 
 from model_check.adequacy import OF_HISTORY
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option, note_hidden
 from model_check.cli.options.untested import untested_option
 from model_check.cli.output import live_status, readable, write_json
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
@@ -29,7 +29,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.values import initial_readings
-from model_check.outputs.failures import saving
+from model_check.output.files.failures import saving
 from model_check.present.text.linearizable import outcome_lines
 from model_check.present.text.linearizable_answer import linearizable_answer
 from raft_ref.files.errors import InputError

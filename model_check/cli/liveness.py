@@ -17,7 +17,6 @@ from typing import NamedTuple
 
 import click
 
-from model_check.cli.answers import show_answer
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.budget import deadline_of, max_seconds_option
@@ -34,6 +33,7 @@ from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, write_json
 from model_check.cli.output_files import OutputDirectory
+from model_check.cli.short_answers import show_answer
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
@@ -58,8 +58,8 @@ from model_check.liveness.table import (
 )
 from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
 from model_check.liveness.variations import variation_cells
-from model_check.outputs.failures import saving
-from model_check.outputs.kinds import PAGE
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import PAGE
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table

@@ -9,7 +9,6 @@ from tempfile import mkdtemp
 import click
 
 from model_check.adequacy import OF_SERVICE
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option
@@ -17,9 +16,10 @@ from model_check.cli.options.untested import untested_option
 from model_check.cli.options.values import CountOption, DurationOption
 from model_check.cli.output import live_status, usable, write_json
 from model_check.cli.output_files import OutputDirectory
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
-from model_check.outputs.failures import saving
+from model_check.output.files.failures import saving
 from model_check.recorded.maelstrom.answer import maelstrom_answer
 from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromOptions, check_nodes
 from model_check.recorded.maelstrom.text import maelstrom_lines

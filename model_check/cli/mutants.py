@@ -16,8 +16,8 @@ from model_check.cli.output_files import OutputDirectory
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
-from model_check.outputs.failures import saving
-from model_check.outputs.kinds import PAGE
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import PAGE
 from model_check.present.json.mutants import mutant_list_report, mutants_report
 from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table
 from model_check.present.text.tables import show_table

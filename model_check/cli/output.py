@@ -24,7 +24,7 @@ from model_check.cli.output_files import save
 from model_check.cli.output_files import usable as usable
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
-from model_check.outputs.kinds import REPORT
+from model_check.output.files.kinds import REPORT
 from model_check.stepped.protocol.speed import SPEED
 from raft_ref.files.text import shortened
 

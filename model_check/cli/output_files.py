@@ -17,9 +17,9 @@ from typing import Any
 
 import click
 
-from model_check.outputs.failures import cannot_write, collected_failures, saving
-from model_check.outputs.kinds import OutputKind
-from model_check.outputs.writer import is_stream, require_room, require_writable, write
+from model_check.output.files.failures import cannot_write, collected_failures, saving
+from model_check.output.files.kinds import OutputKind
+from model_check.output.files.writer import is_stream, require_room, require_writable, write
 
 
 class Output(click.Path):

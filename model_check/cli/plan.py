@@ -28,7 +28,7 @@ from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
 from model_check.findings.consequence import FailOn
 from model_check.kernel.means import Means
-from model_check.outputs.kinds import DETECTION_MATRIX, JUNIT
+from model_check.output.files.kinds import DETECTION_MATRIX, JUNIT
 from model_check.plan.checking import PlanProgress, PlanSettings
 from model_check.plan.detection import HARMFUL_MUTANTS, MatrixCell
 from model_check.plan.features import ALL_FEATURES

@@ -15,7 +15,6 @@ from pathlib import Path
 import click
 from msgspec.structs import replace
 
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
@@ -34,6 +33,7 @@ from model_check.cli.prove_core import (
     subject_of,
 )
 from model_check.cli.prove_progress import progress_command
+from model_check.cli.short_answers import show_lines
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced

@@ -14,7 +14,6 @@ from typing import Literal, TypeAlias
 
 import click
 
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
@@ -22,9 +21,10 @@ from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output import live_status, write_json
 from model_check.cli.output_files import OutputFile, save
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline
-from model_check.outputs.kinds import VECTORS
+from model_check.output.files.kinds import VECTORS
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.path_questions import (
     all_paths,

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
@@ -24,6 +23,7 @@ from model_check.cli.prove_core import (
     solvers_of,
     subject_of,
 )
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.report import core_part

@@ -26,8 +26,8 @@ from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
-from model_check.outputs.failures import saving
-from model_check.outputs.kinds import PAGE, PROFILE_LOCK
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import PAGE, PROFILE_LOCK
 from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table
 from model_check.rules.deviations import ExploredProfile, explore_deviations, lock_text, scopes_for

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.answers import show_answer
 from model_check.cli.determinism import saved_nondeterminism, show_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import refuse_bad_options
@@ -22,6 +21,7 @@ from model_check.cli.options.groups import parameter_field
 from model_check.cli.options.usage import given
 from model_check.cli.output import write_json
 from model_check.cli.saving import save_runs, worst_run_files
+from model_check.cli.short_answers import show_answer
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.annotations import annotations_of
 from model_check.conform.output.answer import answer_of
@@ -29,7 +29,7 @@ from model_check.conform.output.details import show_details
 from model_check.conform.output.report import report_of
 from model_check.conform.output.text import text_of
 from model_check.conform.stepped import SteppedOutcome
-from model_check.outputs.failures import saving
+from model_check.output.files.failures import saving
 from model_check.present.text.runs import Rendering
 from model_check.present.text.verdict_text import VerdictText, describe_failure, text_of_failure
 from model_check.stepped.confirming.determinism import NotDeterministic

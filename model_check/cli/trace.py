@@ -13,7 +13,6 @@ from typing import get_args
 import click
 
 from model_check.adequacy import OF_RECORDING
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
@@ -21,6 +20,7 @@ from model_check.cli.options.profile import profile_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
 from model_check.cli.output import live_bar, readable, write_json
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.recorded.traces.fallbacks import judge_with_fallbacks

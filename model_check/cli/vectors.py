@@ -16,9 +16,9 @@ from model_check.cli.options.settings import settings_field
 from model_check.cli.output import STARTING, live_progress, prepare_explorer, write_json
 from model_check.cli.output_files import OutputDirectory
 from model_check.cli.subcommands import subcommand_follows
-from model_check.outputs.failures import saving
-from model_check.outputs.kinds import VECTORS, VECTORS_README, VECTORS_SCHEMA
-from model_check.outputs.writer import write
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import VECTORS, VECTORS_README, VECTORS_SCHEMA
+from model_check.output.files.writer import write
 from model_check.present.json.vectors import VectorsReport, path_file_report, vectors_report
 from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds

@@ -9,15 +9,15 @@ from pathlib import Path
 import click
 
 from model_check.adequacy import OF_RECORDING
-from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, html_option, json_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.output import live_status, readable, write_json
+from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
-from model_check.outputs.failures import saving
+from model_check.output.files.failures import saving
 from model_check.recorded.wire.answer import wire_answer
 from model_check.recorded.wire.corrections import FieldCorrections, read_corrections
 from model_check.recorded.wire.files import check_wire_file

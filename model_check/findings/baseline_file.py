@@ -24,7 +24,7 @@ from model_check.findings.promises import PROMISE_STATEMENTS
 from model_check.findings.signature import Baseline, Signature
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-from model_check.outputs.writer import drafted
+from model_check.output.files.writer import drafted
 from model_check.raft.custom_events import NAME_PATTERN
 from raft_ref import Message
 from raft_ref.files.documents import read_text, read_toml

@@ -8,28 +8,12 @@ a call ends.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import Literal, TypeAlias
 
 from model_check.findings.consequence import SAFETY_VIOLATIONS, risks_no_data
 from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
-
-Severity: TypeAlias = Literal[
-    "SAFETY BUG",
-    "CRASH",
-    "EXCEPTION",
-    "PROGRESS BUG",
-    "FAILED TEST",
-    "BROKEN RULE",
-    "BROKEN PROMISE",
-    "minor",
-]
-"""The label that says how bad a cause is. `SAFETY BUG`: a run shows a consequence that another
-server or a client can see. `BROKEN RULE`: a step breaks a rule or property of Raft, so a
-consequence is possible, but no run shows it. `BROKEN PROMISE`: a step contradicts the
-documentation, and nothing has searched for the consequence. `minor`: the broken rule serves only
-liveness."""
+from model_check.output.answer import Severity as Severity
 
 
 def severity_of(

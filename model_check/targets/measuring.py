@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from model_check.outputs.failures import saving
-from model_check.outputs.kinds import COVERAGE
-from model_check.outputs.writer import write
+from model_check.output.files.failures import saving
+from model_check.output.files.kinds import COVERAGE
+from model_check.output.files.writer import write
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.changes import SourceLines, unreached_lines

@@ -14,8 +14,8 @@ import pytest
 
 from model_check.cli.main import cli, run
 from model_check.cli.output_files import Output
-from model_check.outputs import kinds
-from model_check.outputs.writer import write, write_new
+from model_check.output.files import kinds
+from model_check.output.files.writer import write, write_new
 from raft_ref.examples import toy
 from tests.support.paths import TESTS
 

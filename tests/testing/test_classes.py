@@ -9,8 +9,8 @@ from subprocess import CompletedProcess
 import pytest
 
 from model_check import adapter_machine
-from model_check.cli.answers import SCRIPT
 from model_check.cli.main import run as command_line
+from model_check.cli.short_answers import SCRIPT
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.self_test.fixed_size import undeclared_size
 from raft_ref.adapter import AdapterServer

@@ -16,7 +16,7 @@ from model_check.cli.options.library import LibraryOptions
 from model_check.findings import baseline_file
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
-from model_check.outputs import writer
+from model_check.output.files import writer
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.examples.shorten import shorter_examples
 from model_check.recorded.threaded.harness import Harness

@@ -14,7 +14,7 @@ from model_check.cluster.history import HISTORY
 from model_check.cluster.report import simulation_report
 from model_check.cluster.simulated import Series, Total, keep, run_and_judge_all
 from model_check.cluster.text import simulation_lines
-from model_check.outputs.failures import saving
+from model_check.output.files.failures import saving
 from raft_ref.cluster.simulation import simulate
 
 

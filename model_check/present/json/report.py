@@ -9,7 +9,7 @@ election or a commit, that show how far it got.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias, TypeVar, get_type_hints
+from typing import TYPE_CHECKING, Annotated, Any, TypeAlias, get_type_hints
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -18,54 +18,18 @@ from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.means import EngineName
 from model_check.kernel.node import M
 from model_check.kernel.option import options_of
+from model_check.output.report import Count as Count
+from model_check.output.report import Duration as Duration
+from model_check.output.report import Names as Names
+from model_check.output.report import Positive as Positive
+from model_check.output.report import Report as Report
+from model_check.output.report import ReportPart as ReportPart
+from model_check.output.report import as_json as as_json
+from model_check.output.report import part_from as part_from
 from model_check.raft.bounds import OF_THE_CORE, Bounds
-from raft_ref.files.text import printable_json
 from spec.milestones import MILESTONES, RaftMilestone
 from spec.monitor.run import RuleViolation
 from spec.property_forms import E
-
-Count = Annotated[int, Meta(ge=0)]
-Positive = Annotated[int, Meta(ge=1)]
-Duration = Annotated[float, Meta(ge=0)]
-"""A length of time in seconds."""
-Names: TypeAlias = Mapping[str, Sequence[str]]
-"""A list of milestones, fields or kinds of messages for each property or rule, by its name."""
-
-
-StructT = TypeVar("StructT", bound=Struct)
-
-
-class ReportPart(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A part of a report."""
-
-
-class Report(ReportPart, frozen=True, kw_only=True):
-    """The JSON that a command writes with ``--json``."""
-
-    schema_version: Literal[1] = 1
-    command: str
-
-
-def part_from(kind: type[StructT], source: object, **others: object) -> StructT:
-    """Return a validated struct of type ``kind``. Fields that ``others`` does not give are copied
-    from the attributes of ``source`` with the same names."""
-    names = [
-        name for name in kind.__struct_fields__ if name not in others and hasattr(source, name)
-    ]
-    fields = {name: getattr(source, name) for name in names} | others
-    return msgspec.convert(fields, kind, from_attributes=True)
-
-
-def as_json(report: Report) -> str:
-    """Return ``report`` as JSON text."""
-    data = msgspec.to_builtins(report, enc_hook=_as_builtin)
-    return printable_json(data, indent=2) + "\n"
-
-
-def _as_builtin(value: str | msgspec.Raw) -> object:
-    """Return the JSON value of what msgspec cannot convert: a subclass of `str`, or raw JSON."""
-    return str(value) if isinstance(value, str) else msgspec.json.decode(value)
-
 
 # --- bounds --------------------------------------------------------------------------------------
 

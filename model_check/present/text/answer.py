@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
+
+from model_check.output.answer import RunStep
 
 if TYPE_CHECKING:
     from model_check.findings.settings import SettingValue
@@ -34,16 +36,7 @@ def word_without_findings(verdict: str) -> str:
     return "passed" if verdict == "violates" else verdict
 
 
-class KeyStep(NamedTuple):
-    """A step on the way to a violation."""
-
-    place: str
-    """The number of the action, or of the line in a file."""
-    text: str
-    mark: str = ""
-    """Why the step is decisive, printed below it; empty for an ordinary step."""
-    weight: float = 0
-    """How much the step explains. If room is short, the lightest unmarked steps are left out."""
+KeyStep = RunStep
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -95,6 +95,8 @@ class ExplainedRun:
     """
     harmful: Collection[str] = ()
     """The `harmful_rules` of the whole report."""
+    hidden: frozenset[str] = frozenset()
+    """The fields of a server's state that the adapter does not show, which no diagram has."""
 
     @property
     def breach(self) -> RuleViolation | None:

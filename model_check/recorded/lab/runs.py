@@ -34,8 +34,8 @@ from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
 from model_check.findings.consequence import risks_no_data
 from model_check.findings.controls import Control, ControlResult, why_inconclusive
 from model_check.kernel.deadline import Deadline
-from model_check.outputs.failures import kept_in
-from model_check.outputs.writer import write_new
+from model_check.output.files.failures import kept_in
+from model_check.output.files.writer import write_new
 from model_check.recorded.lab.checkout import LabCheckout
 from model_check.recorded.lab.failures import failure_of, standstill_cause
 from model_check.recorded.lab.program import LabProgram

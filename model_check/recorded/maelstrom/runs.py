@@ -28,7 +28,7 @@ from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.judging import JudgedHistory, details, judge_history, verdict_of
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.linearizability.vacuity import history_milestones
-from model_check.outputs.writer import new_directory
+from model_check.output.files.writer import new_directory
 from model_check.present.text.linearizable import history_reason
 from model_check.recorded.maelstrom.cluster import MaelstromCluster
 from model_check.recorded.maelstrom.controls import REMEDIES, noticed_in_history

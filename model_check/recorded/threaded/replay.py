@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 
 from model_check.findings.grouping import numbered
 from model_check.kernel.deadline import Deadline
-from model_check.outputs.writer import write_new
+from model_check.output.files.writer import write_new
 from model_check.recorded.threaded.examples.keeping import kept, with_saved_runs
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check, varied

@@ -18,8 +18,8 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
 from model_check.findings.settings import settings_phrase
-from model_check.outputs.kinds import PAGE
-from model_check.outputs.writer import write
+from model_check.output.files.kinds import PAGE
+from model_check.output.files.writer import write
 from model_check.stepped.describe import describe_members, server_name
 from model_check.stepped.describe_violation import plain_name, violation_clause
 from model_check.web.pages.captions import alarms_of

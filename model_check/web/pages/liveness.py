@@ -20,8 +20,8 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.lasso import Lasso
 from model_check.liveness.marks import FAILURES
 from model_check.liveness.table import LivenessCell, LivenessTable
-from model_check.outputs.kinds import PAGE
-from model_check.outputs.writer import write
+from model_check.output.files.kinds import PAGE
+from model_check.output.files.writer import write
 from model_check.raft.mutants.mutant import Mutant
 from model_check.web.pages.diagram import Diagram, diagram
 from model_check.web.pages.environment import environment

@@ -12,8 +12,8 @@ from pathlib import Path
 from jinja2 import Environment
 
 from model_check.liveness.step_bugs import STEP_BUGS
-from model_check.outputs.kinds import PAGE
-from model_check.outputs.writer import write
+from model_check.output.files.kinds import PAGE
+from model_check.output.files.writer import write
 from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps

@@ -14,9 +14,9 @@ from typing import TypeVar
 
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.user_cache import new_result_directory
-from model_check.outputs.failures import kept_in, saving
-from model_check.outputs.kinds import SAVED_RUN
-from model_check.outputs.writer import is_stream, write, write_new
+from model_check.output.files.failures import kept_in, saving
+from model_check.output.files.kinds import SAVED_RUN
+from model_check.output.files.writer import is_stream, write, write_new
 from model_check.recorded.threaded.examples.merging import split_by_losses
 from model_check.recorded.threaded.examples.saved import saved_text
 from model_check.recorded.threaded.examples.shorten import (

@@ -13,7 +13,7 @@ from itertools import count
 from pathlib import Path
 from secrets import token_hex
 
-from model_check.outputs.kinds import OutputKind
+from model_check.output.files.kinds import OutputKind
 
 _RECOGNIZED_BYTES = 1 << 20
 _STANDARD = {"/dev/stdout": 1, "/dev/stderr": 2}

@@ -1,0 +1,78 @@
+"""Saves what the default output refers to: the uncapped text of an answer, and its runs."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from model_check.kernel.user_cache import new_result_directory
+from model_check.output.answer import Answer, Replay
+from model_check.output.rows import INDENT
+from model_check.output.shell import command_lines, shell_words
+from model_check.output.text import WIDTH, answer_text
+from raft_ref.entry import FINDINGS_DIRECTORY
+from raft_ref.files.text import printable
+
+DETAILS = "details.txt"
+SCRIPT = "replay.sh"
+MOST_COMMAND_LINES = 3
+"""A longer command is saved as a script."""
+
+
+class SavedAnswer(NamedTuple):
+    """An answer whose files are saved."""
+
+    answer: Answer
+    """The answer to print. Its first command may be replaced by a script."""
+    directory: Path
+
+
+def save_answer(answer: Answer) -> SavedAnswer:
+    """Save the details and runs of ``answer`` in a new directory of the user's cache. If it has
+    runs and the environment names a directory for findings, use that.
+
+    Raises:
+        OSError: if they cannot be written.
+    """
+    runs = {replay.file: replay.content for replay in answer.replays() if replay.file}
+    chosen = os.environ.get(FINDINGS_DIRECTORY) if runs else None
+    directory = Path(chosen) if chosen else new_result_directory("runs")
+    details = answer_text(answer, is_capped=False, directory=directory).lines
+    _write_files(directory, {DETAILS: "\n".join(details) + "\n", **runs})
+    first = answer.causes[0].worst.replay if answer.causes else answer.replay
+    words = shell_words(first, directory) if first else []
+    if words and (chosen or not _can_be_copied(words)):
+        (directory / SCRIPT).write_bytes(os.fsencode(" ".join(words) + "\n"))
+        answer = _with_first_replay(answer, Replay(["sh", SCRIPT], SCRIPT))
+    return SavedAnswer(answer, directory)
+
+
+def saved_in_cache(files: Mapping[str, str]) -> Path:
+    """Write ``files`` to a new private directory in the user's cache, and return it."""
+    directory = new_result_directory("runs")
+    _write_files(directory, files)
+    return directory
+
+
+def _write_files(directory: Path, files: Mapping[str, str]) -> None:
+    directory.mkdir(parents=True, exist_ok=True)
+    for name, text in files.items():
+        (directory / name).write_text(text, "utf-8", errors="backslashreplace")
+
+
+def _can_be_copied(words: list[str]) -> bool:
+    """Whether the command is short, and a terminal shows it as it is."""
+    lines = command_lines(words, WIDTH - INDENT)
+    is_plain = all(INDENT + len(line) <= WIDTH and line == printable(line) for line in lines)
+    return is_plain and len(lines) <= MOST_COMMAND_LINES
+
+
+def _with_first_replay(answer: Answer, replay: Replay) -> Answer:
+    if not answer.causes:
+        return replace(answer, replay=replay)
+    first, *others = answer.causes
+    findings = [replace(first.worst, replay=replay), *first.findings[1:]]
+    return replace(answer, causes=[replace(first, findings=findings), *others])

@@ -1,0 +1,43 @@
+"""The verdicts of all commands, and the five statuses that decide their exit codes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Literal, TypeAlias, get_args
+
+Status: TypeAlias = Literal["passed", "failed", "malformed", "adapter-failed", "inconclusive"]
+"""What a verdict means to a script. The position of a status in this list is its exit code."""
+
+_Right: TypeAlias = Literal[
+    "holds", "live", "conforms", "linearizable", "proved", "passed", "played"
+]
+"""The command did all its work, and found nothing wrong."""
+_Wrong: TypeAlias = Literal[
+    "violated", "violates", "failed", "failed-step", "not-linearizable", "unexpected"
+]
+"""Something does not hold, or a result is not the one that was expected."""
+_Unusable: TypeAlias = Literal["malformed"]
+"""An option, a file or an input cannot be used, and nothing was checked."""
+_AdapterFailed: TypeAlias = Literal["adapter-failed", "node-failed"]
+"""An adapter or a node cannot be started, or breaks the protocol."""
+_Unfinished: TypeAlias = Literal["inconclusive", "unknown", "undecided"]
+"""A limit or an interrupt came first, the work could not have found a bug, or there is no proof."""
+
+AnyVerdict: TypeAlias = _Right | _Wrong | _Unusable | _AdapterFailed | _Unfinished
+"""A type, so that mypy rejects a command with a verdict that has no status."""
+
+_VERDICTS: Mapping[Status, object] = {
+    "passed": _Right,
+    "failed": _Wrong,
+    "malformed": _Unusable,
+    "adapter-failed": _AdapterFailed,
+    "inconclusive": _Unfinished,
+}
+STATUSES: Mapping[AnyVerdict, Status] = {
+    verdict: status for status, verdicts in _VERDICTS.items() for verdict in get_args(verdicts)
+}
+"""The status of each verdict."""
+EXIT_CODES: Mapping[AnyVerdict, int] = {
+    verdict: get_args(Status).index(status) for verdict, status in STATUSES.items()
+}
+"""The exit code of each verdict. A status is a verdict too."""

@@ -1,0 +1,32 @@
+"""The page of an `Answer`: the verdict, each finding with its whole run, and what was checked."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+from model_check.output.answer import Answer, Finding
+from model_check.output.rows import by_label, joined
+from model_check.present.text.causes import ExplainedRun
+from model_check.web.pages.environment import write_page
+
+
+def write_answer(answer: Answer, command: str, path: Path) -> None:
+    """Write the page of the ``answer`` of a ``command`` to ``path``; see `write_page`."""
+    drawn = [_drawn(finding) for cause in answer.causes for finding in cause.findings]
+    rules = {run.breach.rule.id: run.breach.rule for run in drawn if run and run.breach}
+    write_page(
+        path,
+        "answer",
+        answer=answer,
+        command=command,
+        rules=rules.values(),
+        drawn=_drawn,
+        by_label=by_label,
+        joined=joined,
+        shell=shlex.join,
+    )
+
+
+def _drawn(finding: Finding) -> ExplainedRun | None:
+    return finding.drawing if isinstance(finding.drawing, ExplainedRun) else None
