@@ -86,7 +86,7 @@ def _own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[No
 @pytest.fixture(scope="session", autouse=True)
 def _findings_outside_the_clone(tmp_path_factory: pytest.TempPathFactory) -> None:
     """`assert_conforms` saves a finding where pytest was started."""
-    from raft_ref.entry.judge import Session
+    from raft_ref.entry.checker import Session
 
     Session.root = str(tmp_path_factory.mktemp("findings"))
 

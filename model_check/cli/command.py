@@ -32,7 +32,7 @@ def _sections() -> Mapping[str, Collection[str]]:
         "Adapter": ("library_name", "source", "adapter_options", "step_timeout", "table_path"),
         "Bounds": options_of(Bounds),
         "Network": ("network", "max_in_flight", "loss"),
-        "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),
+        "Search": ("schedules", "vectors", "walks", *options_of(Means), "search", "width", "seed"),
         "Limits": ("max_seconds", "depth", "stop_at_first", "max_states", "max_memory"),
         "Long searches": ("checkpoint", "every", "resume", "spill"),
         "What fails the check": ("against", "baseline_path", "update_baseline", "fail_on"),

@@ -40,7 +40,6 @@ from model_check.output.files.kinds import COVERAGE
 from model_check.plan.junit import error_as_junit
 from model_check.plan.search import PlayedSchedules
 from model_check.present.text.commands import replay_command
-from model_check.stepped.play.selection import DEFAULT_KINDS
 from model_check.targets.target import Target
 from raft_ref.entry import FINDINGS_DIRECTORY
 
@@ -65,8 +64,8 @@ class _ConformOptions(PlayOptions):
 @click.command(
     "conform",
     cls=LongCommand,
-    epilog="--servers N keeps every search at N servers. --schedules, --walks and --voters add "
-    "runs to the plan; raft-ref conform play plays only those.",
+    epilog="--servers N keeps every search at N servers. --schedules, --vectors, --walks and "
+    "--voters add runs to the plan; raft-ref conform play plays only those.",
 )
 @verbose_option
 @pass_options(_ConformOptions)
@@ -130,16 +129,18 @@ def _first_sightings(saved_runs: Path | None) -> FirstSightings:
 
 def _added_searches(options: _ConformOptions) -> tuple[PlayedSchedules, ...]:
     """Return the search that the options of ``conform play`` describe, if one is given."""
-    if not chosen("schedules", "walks", "voters"):
+    if not chosen("schedules", "vectors", "walks", "voters"):
         return ()
+    selection = options.selection()
     search = PlayedSchedules(
         "chosen-runs",
         "what the options name",
         options.bounds,
         depth="quick",
         is_resized=True,
-        kinds=options.schedules or DEFAULT_KINDS,
-        walks=options.play.walks,
+        kinds=selection.kinds,
+        walks=selection.walks,
+        vectors=selection.vectors,
     )
     return (search,)
 

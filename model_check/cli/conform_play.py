@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 import click
 
@@ -21,6 +22,7 @@ from model_check.stepped.play.selection import (
     RunSelection,
     ScheduleKind,
 )
+from model_check.stepped.vectors.reading import NoSuite, read_traces
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,9 +43,25 @@ class PlayOptions(CounterexampleOptions):
         "meanwhile. The last four are added to other random runs if the adapter declares such a "
         "feature.",
     )
+    vectors: Path | None = option_field(
+        "--vectors",
+        type=click.Path(path_type=Path, file_okay=False),
+        metavar="DIR",
+        help="Play the traces that raft-ref vectors wrote there for this number of servers.",
+    )
     play: RunSelection = settings_field(RunSelection())
     max_seconds: float | None = parameter_field(max_seconds_option)
     baseline: BaselineOptions = group_field(BaselineOptions)
+
+    def selection(self) -> RunSelection:
+        """Return the runs that the options name, or else those of the default kinds."""
+        if self.vectors is None:
+            return replace(self.play, kinds=self.schedules or DEFAULT_KINDS)
+        try:
+            traces = read_traces(self.vectors, self.bounds.servers)
+        except NoSuite as error:
+            raise click.BadParameter(str(error), param_hint="--vectors") from None
+        return replace(self.play, kinds=(*self.schedules, "vectors"), vectors=traces)
 
 
 @click.command("conform play", cls=LongCommand)
@@ -64,7 +82,7 @@ def conform_play_command(options: PlayOptions, /) -> int:
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     baseline, setup = options.baseline.given(options.adapter.target), options.prepared_setup()
-    runs = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
+    runs = options.selection()
     deadline = deadline_of(options.max_seconds)
     outcome = play(setup, runs, deadline, ShownProgress(), baseline=baseline, limit=options.limit)
     return options.write(outcome)

@@ -15,6 +15,7 @@ from model_check.raft.bounds import Bounds
 from model_check.runs.guided.large import Stratum
 
 if TYPE_CHECKING:
+    from model_check.raft.system import RaftAction
     from model_check.stepped.play.selection import ScheduleKind
 
 SubjectKind: TypeAlias = Literal["core", "adapter"]
@@ -71,6 +72,8 @@ class PlayedSchedules(_Search):
     """The number of runs of each random kind."""
     seed: int = 0
     """The offset from the seed of the check."""
+    vectors: tuple[tuple[RaftAction, ...], ...] = ()
+    """The runs of the kind `vectors`."""
 
 
 @dataclass(frozen=True, kw_only=True)

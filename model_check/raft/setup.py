@@ -7,7 +7,7 @@ needs a row in `model_check.kernel.means`. To add a network:
    ``has_independent_links`` and ``is_monotonic``.
 2. Name it in this module.
 3. Add the name where no test asks: ``model_check/stepped/protocol/schedule.py``,
-   ``raft_ref/entry/pytest_plugin.py``, ``spec/tla/raft.tla`` and ``docs/reference/bounds.md``.
+   ``raft_ref/testing/conformance.py``, ``spec/tla/raft.tla`` and ``docs/reference/bounds.md``.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.state_changes import changes
-from raft_ref.entry.judge import run_command
+from raft_ref.entry.checker import run_command
 from spec.rules import RULES_BY_ID
 
 SHORTENING_SECONDS = 30.0

@@ -3,11 +3,11 @@
 A project under test may have its own package ``spec`` or ``model_check``. The project's directory
 is first on the import path if it is run with ``python -m`` or named in ``PYTHONPATH``. So each
 process of raft-ref calls `find_ours_first` before it imports the checker. A process of the project,
-such as its pytest, never imports the checker: it starts `judge` as a separate process instead.
+such as its pytest, never imports the checker: it starts a separate process instead (`checker`).
 If the project itself imports the checker, `private_spec` keeps the two packages ``spec`` apart.
 
-The entry points are in ``raft_ref``, although they start `model_check`, because other projects are
-unlikely to have a package of that name.
+The entry points are in ``raft_ref`` because other projects are unlikely to have a package of that
+name. They are launchers: each sets the path, and then starts a function of the checker by its name.
 """
 
 from __future__ import annotations

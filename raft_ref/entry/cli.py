@@ -6,6 +6,8 @@ import io
 import shlex
 import sys
 import traceback
+from collections.abc import Callable
+from pkgutil import resolve_name
 from typing import NoReturn
 
 from raft_ref.entry import STARTED, find_ours_first
@@ -29,9 +31,8 @@ def main() -> NoReturn:
             sys.exit(0)
         _accept_any_character()
         find_ours_first()
-        # Imported only after the path is set; a failed import is an internal error, too.
-        from model_check.cli.main import main as command_line
-
+        # A failed import is an internal error, too.
+        command_line: Callable[[float], NoReturn] = resolve_name("model_check.cli.main:main")
         command_line(STARTED)
     except Exception as error:
         from raft_ref.schema import ShapelessField

@@ -3,7 +3,6 @@
 The test's process imports nothing of the checker, and never runs the Raft:
 
 - `conformance` runs ``raft-ref conform``;
-- `findings` keeps the run of a bug;
 - `classes` turns a class into the command of an adapter;
 - `raft_ref.entry.class_adapter` is that command.
 """

@@ -11,11 +11,11 @@ from tempfile import TemporaryDirectory
 from typing import Literal
 
 from raft_ref.entry import FINDINGS_DIRECTORY
+from raft_ref.entry.checker import Session, message_of, run_command
 from raft_ref.entry.cli import EXIT_UNKNOWN, EXIT_USAGE
-from raft_ref.entry.judge import SESSION_OPTIONS, run_command
+from raft_ref.entry.findings import findings_directory
 from raft_ref.entry.systems import require
 from raft_ref.testing.classes import class_command, is_adapter_process
-from raft_ref.testing.findings import findings_directory
 
 __tracebackhide__ = True  # for pytest: a failure is about the Raft, not about this code
 
@@ -77,7 +77,7 @@ def assert_conforms(
         "step-timeout": step_timeout,
         "workers": workers,
     }
-    chosen = SESSION_OPTIONS | {name: value for name, value in given.items() if value is not None}
+    chosen = Session.options | {name: value for name, value in given.items() if value is not None}
     words = [f"--{name}={value}" for name, value in chosen.items()]
     words += [f"--option={name}={value}" for name, value in option_pairs(options or {})]
     if fail_on in (None, "any"):  # or the first finding might be one that is tolerated
@@ -85,19 +85,18 @@ def assert_conforms(
     words += ["--", *class_command(server)]
     with TemporaryDirectory(prefix="raft-ref-") as folder:
         schedule = Path(folder, "run.json")
-        with findings_directory(server) as findings:
+        with findings_directory(server.__name__) as findings:
             variables = {FINDINGS_DIRECTORY: findings}
             done = run_command(
                 "conform", f"--save-schedule={schedule}", *words, environment=variables
             )
         failure = _traceback_in(schedule)
     # pytest puts an "E" before each line, so only a command of one line can be copied.
-    answer = re.sub(r" \\\n +", " ", done.stdout)
-    text = "\n\n".join(filter(None, map(str.strip, (answer, failure, done.stderr))))
+    answer = re.sub(r" \\\n +", " ", message_of(done))
+    text = "\n\n".join(filter(None, map(str.strip, (answer, failure))))
     text = _in_terms_of(server, text)
     if done.returncode:
-        error = _ERRORS.get(done.returncode, RuntimeError)
-        raise error(text or f"raft-ref ended with exit code {done.returncode}")
+        raise _ERRORS.get(done.returncode, RuntimeError)(text)
     print(text)
 
 

@@ -9,7 +9,7 @@ import pytest
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.play.player import Player
-from model_check.stepped.play.selection import RunSelection, named_runs
+from model_check.stepped.play.selection import RunSelection, exposing_runs
 from model_check.stepped.protocol.core import COMMAND
 from tests.stepped import test_adapter_membership as small
 from tests.stepped.test_adapter_membership import CHANGING, JOINT, ON_APPLY, SINGLE, setup_of
@@ -59,7 +59,7 @@ def test_a_known_bug_is_found_behind_the_adapter(bug: str) -> None:
     setup = setup_of(COMMAND, f"mutant={bug}", Bounds(servers=bounds.servers, voters=bounds.voters))
     plan = RunSelection(kinds=("mutants",), features=bounds.features, voters=bounds.voters)
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
-        breach = player.play(dict(named_runs(plan, bounds.servers))[f"mutants[{bug}]"]).breach
+        breach = player.play(exposing_runs(plan, bounds.servers)[bug]).breach
     # Wrong members are reported before a quorum is counted by them.
     assert breach is not None
     assert breach.rule.id in (MUTANTS[bug].breaks, "MEMBERS-LATEST", "MEMBERS-APPLIED")

@@ -33,7 +33,7 @@ from model_check.runs.choosers.phases.walks import WalkChooser
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.player import Player
-from model_check.stepped.play.selection import JOB, RunSelection, ScheduleKind, named_runs
+from model_check.stepped.play.selection import JOB, RunSelection, ScheduleKind, exposing_runs
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.play.similarity import most_similar
 from model_check.stepped.protocol.cluster import Adapter
@@ -116,7 +116,7 @@ def test_walks_are_the_same_for_the_same_seed() -> None:
 
 @pytest.mark.usefixtures("all_recorded_runs")
 def test_the_runs_of_all_mutants_with_as_many_servers_are_played() -> None:
-    assert len(dict(named_runs(RunSelection(kinds=("mutants",)), 3))) == RUNS > 60
+    assert len(exposing_runs(RunSelection(), 3)) == RUNS > 60
 
 
 def test_every_bug_of_the_catalogue_has_a_recorded_run() -> None:

@@ -27,7 +27,7 @@ from model_check.stepped.coverage import Coverage, Shortfall, shortfalls
 from model_check.stepped.play import campaign
 from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.player import Player
-from model_check.stepped.play.selection import RunSelection, named_runs
+from model_check.stepped.play.selection import RunSelection, exposing_runs
 from model_check.stepped.play.translation import MOST_UNKNOWN
 from raft_ref import AppendEntries, ClientRequest, ElectionTimeout, RequestVote, RequestVoteReply
 from spec.milestones import DESCRIPTIONS
@@ -348,7 +348,7 @@ def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
 )
 def test_bugs_are_found_behind_pre_votes(bug: str, found: str | None) -> None:
     with playing(PREVOTE, bug=bug) as player:
-        runs = named_runs(RunSelection(kinds=("mutants",)), 3)
+        runs = exposing_runs(RunSelection(), 3).items()
         finding = next(filter(None, (player.play(run).finding for _, run in runs)))
     assert finding.is_failure == (found is None)
     assert (finding.breach and finding.breach.rule.id) == found

@@ -49,7 +49,7 @@ def test_the_traces_are_read_as_the_runs_that_they_were_made_of(
 ) -> None:
     (tmp_path / "trace.json").write_bytes(suite.texts["trace.json"])
     runs = zip(suite.traces.cases, cover(TINY).runs, strict=True)
-    assert list(read_traces(tmp_path)) == [(case.id, 2, run) for case, run in runs]
+    assert list(read_traces(tmp_path, 2)) == [run for _, run in runs]
 
 
 @pytest.mark.expensive

@@ -92,7 +92,7 @@ def test_a_trace_with_an_impossible_event_is_refused(suite, tmp_path):
     write(suite, tmp_path)
     edited(tmp_path, "trace.json", lambda data: data["cases"][0]["actions"][0].update(event=event))
     with pytest.raises(NoSuite, match=f"^trace.json: {suite.traces.cases[0].id}: "):
-        list(read_traces(tmp_path))
+        read_traces(tmp_path, 2)
 
 
 @pytest.mark.parametrize(

@@ -78,7 +78,7 @@ def test_garbage_is_not_a_suite(written: Path, text: bytes) -> None:
         with pytest.raises(NoSuite):
             read_suite(overwritten(name))
     with pytest.raises(NoSuite):
-        list(read_traces(overwritten("trace.json")))
+        read_traces(overwritten("trace.json"), 3)
 
 
 def test_a_suite_with_the_extensions_for_elections_exercises_their_rules(tmp_path: Path) -> None:

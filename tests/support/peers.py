@@ -16,7 +16,7 @@ from model_check.raft.setup import NetworkName
 from model_check.stepped.exploring.exploration import Conformance, conform
 from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.player import Player
-from model_check.stepped.play.selection import RunSelection, ScheduleKind, named_runs
+from model_check.stepped.play.selection import RunSelection, ScheduleKind, jobs
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.setup import AdapterSetup
@@ -135,7 +135,7 @@ def situations(
         plan = RunSelection(
             kinds=(kind,), walks=walks, features=frozenset(player.reader.init.features)
         )
-        for _, run in named_runs(plan, 3):
+        for run in (run for job in jobs(plan, 3) for run in job.runs):
             played = player.play(run)
             assert played.finding is None
             found.update(played.coverage.reached.keys())

@@ -14,7 +14,7 @@ from model_check.cli.short_answers import SCRIPT
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.self_test.fixed_size import undeclared_size
 from raft_ref.adapter import AdapterServer
-from raft_ref.entry.judge import Session
+from raft_ref.entry.checker import Session
 from raft_ref.testing import assert_conforms
 from raft_ref.testing.classes import class_command
 from tests.support.answers import details_in, flat, replay_in
@@ -84,16 +84,15 @@ def test_a_failure_has_no_stale_progress_and_no_words_of_the_command_line(projec
         "inconclusive: no leader\n  limits  a (--verbose\n    has 2 more)\n"
         "  next  use a larger --budget; raft-ref adapter test checks your adapter"
     )
-    remarks = "\n".join([*progress, "warning: it matters"])
+    remarks = "\n".join(progress)
     script = f"import sys; print({answer!r}); print({remarks!r}, file=sys.stderr); sys.exit(4)"
-    monkeypatch.setattr("raft_ref.entry.judge.command", lambda _: (sys.executable, "-c", script))
+    monkeypatch.setattr("raft_ref.entry.checker.command", lambda: (sys.executable, "-c", script))
     monkeypatch.setattr(Session, "show_progress", (shown := []).append)
     with pytest.raises(AssertionError) as caught:
         assert_conforms(project().MyRaft)
     assert shown == progress
     assert flat(str(caught.value)) == (
-        "inconclusive: no leader limits a (the details have 2 more) next use a larger budget "
-        "warning: it matters"
+        "inconclusive: no leader limits a (the details have 2 more) next use a larger budget"
     )
 
 

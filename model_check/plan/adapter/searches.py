@@ -251,7 +251,9 @@ class AdapterSearches:
         """Play the schedules of ``planned``: up to the first finding, or all if it ``goes_on``.
         With ``shortcuts``, steps are cached."""
         seed = planned.seed + self.subject.seed
-        selection = RunSelection(kinds=planned.kinds, walks=planned.walks, workers=1, seed=seed)
+        selection = RunSelection(
+            kinds=planned.kinds, walks=planned.walks, vectors=planned.vectors, workers=1, seed=seed
+        )
         finding_of = partial(confirmed_search_finding, setup)
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
             # The search checks only steps, so it would miss a violation in the initial state.

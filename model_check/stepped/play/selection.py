@@ -3,7 +3,8 @@
 The kinds are: the runs that expose the mutants of the catalogue (`mutants`), runs of the
 core that together take each of its local steps (`cover`), random walks that prefer rare
 steps (`random`), random runs with many changes of leader (`partitions`), and random runs for the
-features of an implementation (`elections`, `snapshots`, `reads`, `membership`).
+features of an implementation (`elections`, `snapshots`, `reads`, `membership`). The kind `vectors`
+has the traces of a suite of test vectors.
 
 If only some servers are voters at the start, the runs without changes take place among those.
 """
@@ -12,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import count
 from typing import Literal, TypeAlias, get_args
 
 from model_check.kernel.deadline import Deadline
@@ -28,8 +28,10 @@ from raft_ref.features import FEATURES
 
 SelectedRun: TypeAlias = Sequence[RaftAction] | SeededRun
 """A run of the core, or one whose moves are chosen as it goes."""
-ScheduleKind: TypeAlias = Literal["mutants", "cover", RandomKind]
-SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
+_GeneratedKind: TypeAlias = Literal["mutants", "cover", RandomKind]
+ScheduleKind: TypeAlias = Literal[_GeneratedKind, "vectors"]
+SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(_GeneratedKind)
+"""The kinds that need no input from the user."""
 _FOR_FEATURES = {
     kind: names
     for kind in SCHEDULE_KINDS
@@ -67,6 +69,8 @@ class RunSelection:
     """The features that the implementation declares."""
     voters: int | None = None
     """The number of voters at the start; by default, all servers."""
+    vectors: tuple[tuple[RaftAction, ...], ...] = ()
+    """The runs of the kind `vectors`."""
 
     def for_features(self, features: frozenset[str]) -> RunSelection:
         """Return the selection for an implementation with ``features``: random runs use them."""
@@ -93,17 +97,7 @@ class Job:
     """Whether it is the last of its kind."""
 
 
-def named_runs(selection: RunSelection, servers: int) -> Iterator[tuple[str, SelectedRun]]:
-    """All runs of a selection, with unique names."""
-    mutants = iter(_exposing(selection, servers))
-    numbers = {kind: count() for kind in selection.kinds}
-    for job in jobs(selection, servers):
-        for run in job.runs:
-            name = next(mutants) if job.kind == "mutants" else next(numbers[job.kind])
-            yield f"{job.kind}[{name}]", run
-
-
-def _exposing(selection: RunSelection, servers: int) -> dict[str, tuple[RaftAction, ...]]:
+def exposing_runs(selection: RunSelection, servers: int) -> dict[str, tuple[RaftAction, ...]]:
     """Return the recorded run of each mutant that fits the servers, voters and features."""
     return {
         name: run
@@ -124,7 +118,9 @@ def jobs(selection: RunSelection, servers: int, deadline: Deadline | None = None
     for kind in selection.kinds:
         match kind:
             case "mutants":
-                yield from _in_jobs(kind, list(_exposing(selection, servers).values()))
+                yield from _in_jobs(kind, list(exposing_runs(selection, servers).values()))
+            case "vectors":
+                yield from _in_jobs(kind, selection.vectors)
             case "cover":
                 # Imported here, since the import takes a second and other plans do not need it.
                 from model_check.raft.cover import cover

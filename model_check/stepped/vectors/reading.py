@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeVar
@@ -84,17 +84,23 @@ def read_suite(directory: Path) -> Written:
     return Written(files, texts)
 
 
-def read_traces(directory: Path) -> Iterator[tuple[str, int, tuple[RaftAction, ...]]]:
-    """The trace cases in ``directory``: id, number of servers, and actions.
+def read_traces(directory: Path, servers: int) -> tuple[tuple[RaftAction, ...], ...]:
+    """The actions of each trace case in ``directory`` that has this number of ``servers``.
 
     Raises:
-        NoSuite: as `read_suite`.
+        NoSuite: as `read_suite`, or if there is no such case.
     """
+    traces = []
     for case in _parse(TRACE_FILE, _read(directory / TRACE_FILE), TraceCaseFile).cases:
         try:
-            yield case.id, len(case.configs), run_of(case)
+            run = run_of(case)
         except CodecError as error:
             raise NoSuite(f"{TRACE_FILE}: {case.id}: {error}") from None
+        if len(case.configs) == servers:
+            traces.append(run)
+    if not traces:
+        raise NoSuite(f"{directory} has no trace of {servers} servers")
+    return tuple(traces)
 
 
 def run_of(case: TraceCase) -> tuple[RaftAction, ...]:

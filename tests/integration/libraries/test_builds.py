@@ -42,13 +42,6 @@ def test_the_sources_are_formatted(name, pattern, formatter):
 
 def test_the_pytest_plugin_takes_a_library(tmp_path):
     require_tools("etcd-raft")
-    command = [sys.executable, "-m", "pytest", "--raft-schedules=mutants"]
-    command += [
-        "-k",
-        "vote-not-persisted or truncate-without-conflict",
-        "--raft-option=workarounds=true",
-    ]
-    done = attempt([*command, "--raft-library=etcd-raft"], tmp_path)
-    assert "runs without a violation" in done.stdout, done.stdout + done.stderr
-    done = attempt([*command, "--raft-library=etcd-raft", "--raft-source=."], tmp_path)
-    assert (done.returncode, "is not a checkout of etcd-raft" in done.stderr) == (4, True)
+    command = [sys.executable, "-m", "pytest", "--raft-library=etcd-raft", "--raft-source=."]
+    done = attempt(command, tmp_path)
+    assert (done.returncode, "is not a checkout of etcd-raft" in done.stdout) == (4, True)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import shlex
 import shutil
 import sys
@@ -170,10 +169,10 @@ def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project
     assert json.loads(succeed(check, project, **path, PYTHONPATH="."))["verdict"] == "holds"
     (project / "run.txt").write_text("timeout 1\n")
     assert succeed("raft-ref schedule run.txt", project, **path).startswith("played")
-    both = "python -m pytest -v --raft-schedules mutants --raft-adapter 'raft-ref toy'"
+    both = "python -m pytest -v --raft-depth quick --raft-adapter 'raft-ref toy'"
     printed = succeed(both, project, **path)
     assert "test_own PASSED" in printed
-    assert re.search(r"[1-9]\d+ runs without a violation", printed)
+    assert "conforms: " in printed
 
 
 def test_the_recipe_for_a_pytest_of_its_own_stays_away_from_the_project(environment, project):
@@ -186,7 +185,7 @@ def test_the_recipe_for_a_pytest_of_its_own_stays_away_from_the_project(environm
     (project / "conftest.py").write_text("import a_dependency_of_the_project")
     (project / "pytest.ini").write_text("[pytest]\naddopts = --an-option-of-its-plugins")
     command = rest.replace('"./adapter"', f'"{PYTHON} adapter"')
-    assert re.search(r"[1-9]\d+ runs without a violation", succeed(command, project))
+    assert "conforms: " in succeed(command, project)
 
 
 def test_our_spec_hides_that_of_a_project_in_the_same_environment(environment, project):

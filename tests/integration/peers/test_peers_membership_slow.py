@@ -14,7 +14,7 @@ from model_check.cli.main import run as run_command
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup
 from model_check.stepped.play.player import Played, Player
-from model_check.stepped.play.selection import RunSelection, named_runs
+from model_check.stepped.play.selection import RunSelection, jobs
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.self_test.checks import self_test
@@ -51,7 +51,7 @@ def random_runs(behind: Adapter, walks: int) -> Iterator[tuple[Played, Iterable[
         plan = RunSelection(
             kinds=("membership",), walks=walks, features=features, voters=behind.voters
         )
-        for _, actions in named_runs(plan, behind.servers):
+        for actions in (run for job in jobs(plan, behind.servers) for run in job.runs):
             result = player.play(actions)
             yield result, trace_of(result.run, player.reader.hidden, features)
 

@@ -13,7 +13,6 @@ from pathlib import Path
 import pytest
 
 from raft_ref.entry import OURS
-from tests.stepped.test_campaign import RUNS as MUTANT_RUNS
 from tests.support.paths import ROOT
 from tests.support.tutorials import second_part, shell, write
 
@@ -91,21 +90,17 @@ def said(scripts: Path, directory: Path, *command: str, path: str = "") -> tuple
     return done.returncode, done.stdout + done.stderr
 
 
-FEW_RUNS = ["--raft-schedules", "mutants"]
-"""Few, and not vacuous: entries are committed."""
-
-
 @pytest.mark.parametrize(
     ("command", "path"), [(["python", "-m", "pytest"], ""), (["pytest"], ".")], ids=["-m", "path"]
 )
-def test_pytest_plays_runs_beside_tests_of_packages_with_our_names(
+def test_pytest_runs_the_check_beside_tests_of_packages_with_our_names(
     command: list[str], path: str, installed: Path, tmp_path: Path
 ) -> None:
     own = project(tmp_path, "spec", "model_check", "tests")
     adapter = ["--raft-adapter", f"{sys.executable} {TOY}", "-q", "-p", "no:xdist"]
-    code, out = said(installed, own, *command, *adapter, *FEW_RUNS, path=path)
-    passed = f"{MUTANT_RUNS + 1} passed"
-    assert (code, out.splitlines()[-1].split(" in ")[0]) == (0, passed), out
+    code, out = said(installed, own, *command, *adapter, "--raft-budget=1", path=path)
+    assert (code, "1 failed, 1 passed" in out) == (1, True), out
+    assert "inconclusive" in out
 
 
 PLAY = ["conform", "play", "--schedules", "mutants", "--workers", "1", "--"]

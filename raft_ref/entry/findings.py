@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from raft_ref.entry.judge import Session
+from raft_ref.entry.checker import Session
 
 FOLDER = "raft-ref-findings"
 """Its name has no leading dot, since GitHub does not upload hidden files."""
@@ -19,11 +19,11 @@ _LONGEST_NAME = 100
 
 
 @contextmanager
-def findings_directory(server: type) -> Iterator[str]:
-    """Provide the path at which the running test saves a finding, without its earlier files. Git
-    ignores the directory, which exists only while there is a finding."""
+def findings_directory(subject: str) -> Iterator[str]:
+    """Provide the path at which the running test saves a finding of ``subject``, without its
+    earlier files. Git ignores the directory, which exists only while there is a finding."""
     test = os.environ.get("PYTEST_CURRENT_TEST", "").removesuffix(" (call)").rpartition("/")[2]
-    name = re.sub(r"[^\w.]+", "-", f"{test.replace('.py::', '.')} {server.__name__}").strip("-")
+    name = re.sub(r"[^\w.]+", "-", f"{test.replace('.py::', '.')} {subject}").strip("-")
     root = Path(Session.root or os.getcwd())
     directory = root / FOLDER / name[-_LONGEST_NAME:]
     with suppress(OSError):
