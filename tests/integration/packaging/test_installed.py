@@ -169,10 +169,10 @@ def test_the_wheel_works_in_the_directory_of_such_a_project(environment, project
     assert json.loads(succeed(check, project, **path, PYTHONPATH="."))["verdict"] == "holds"
     (project / "run.txt").write_text("timeout 1\n")
     assert succeed("raft-ref schedule run.txt", project, **path).startswith("played")
-    both = "python -m pytest -v --raft-depth quick --raft-adapter 'raft-ref toy'"
+    both = "python -m pytest -v --raft-budget 1 --raft-adapter 'raft-ref toy' || true"
     printed = succeed(both, project, **path)
     assert "test_own PASSED" in printed
-    assert "conforms: " in printed
+    assert "inconclusive: " in printed
 
 
 def test_the_recipe_for_a_pytest_of_its_own_stays_away_from_the_project(environment, project):

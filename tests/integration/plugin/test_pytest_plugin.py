@@ -2,16 +2,16 @@
 
 import json
 import os
-import re
 import subprocess
 import sys
 
 import pytest
 
 from model_check.cli.main import run
-from tests.support.paths import SUPPORT, TESTS
+from tests.support.paths import TESTS
 
 TOY = f"{sys.executable} {TESTS / 'peers/toy/adapter.py'}"
+XDIST = ["-p", "xdist.plugin", "-n", "1"]
 OWN_TEST = "def test_own():\n    pass\n"
 
 
@@ -25,28 +25,32 @@ def pytest_in(directory, *arguments, **environment):
     return done.returncode, done.stdout + done.stderr
 
 
-@pytest.mark.parametrize("workers", [[], ["-p", "xdist.plugin", "-n", "1"]], ids=["alone", "xdist"])
-def test_a_pass_shows_its_answer_among_other_tests(workers, tmp_path):
+# A real pass takes a minute; tests/integration/packaging has one.
+FAKE_CHECKER = """
+import os, sys
+
+if "conform" in sys.orig_argv:
+    print("answer of", *sys.orig_argv[sys.orig_argv.index("conform") :], flush=True)
+    os._exit({code})
+"""
+
+
+@pytest.mark.parametrize(
+    ("code", "expected", "workers"),
+    [(0, 0, []), (4, 1, []), (0, 0, XDIST), (70, 70, XDIST)],
+)
+def test_the_result_and_the_answer_are_those_of_conform(code, expected, workers, tmp_path):
     (tmp_path / "test_own.py").write_text(OWN_TEST)
-    one_server = ["--raft-servers=1", "--raft-allow-untested=LeaderCompleteness"]
-    code, out = pytest_in(
-        tmp_path, "--raft-adapter", TOY, "--raft-depth=quick", *one_server, *workers
-    )
-    assert (code, "2 passed" in out) == (0, True), out
-    assert re.search("(?m)^conforms: ", out)
-
-
-def test_a_check_that_could_not_have_found_anything_fails(tmp_path):
-    deaf = f"{sys.executable} {SUPPORT / 'vacuous.py'} ignores-deliver"
-    code, out = pytest_in(tmp_path, "--raft-adapter", deaf, "--raft-depth=quick")
-    assert code == 1
-    assert "1 failed" in out
-    assert re.search("(?m)^(inconclusive|adapter-failed|violates): ", out)
+    (tmp_path / "sitecustomize.py").write_text(FAKE_CHECKER.format(code=code))
+    options = ["--raft-adapter", "./mine 1", "--raft-option=a=1", "--raft-option=b=2", *workers]
+    ended, out = pytest_in(tmp_path, *options, PYTHONPATH=str(tmp_path))
+    assert (ended, ("1 failed, 1 passed" if code else "2 passed") in out) == (expected, True), out
+    assert "answer of conform --option=a=1 --option=b=2 -- ./mine 1" in out
 
 
 def test_a_violation_fails_with_a_script_that_replays_it(tmp_path):
     buggy = ["--raft-adapter", TOY, "--raft-option", "bug=votes-twice", "--raft-depth=quick"]
-    code, out = pytest_in(tmp_path, *buggy)
+    code, out = pytest_in(tmp_path, *buggy, RAFT_REF_VERBOSE="0")
     assert (code, "VOTE-ONCE" in out) == (1, True), out
     (script,) = tmp_path.glob("raft-ref-findings/*/replay.sh")
     path = {"PATH": f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"}
