@@ -30,10 +30,10 @@ from spec.extensions.disk.milestones import LOST_WRITE, OUTSTANDING_WRITE
 from spec.extensions.elections import milestones as elections
 from spec.extensions.leases import milestones as leases
 from spec.extensions.membership import milestones as membership
-from spec.extensions.pulling.messages import FetchDiverged
 from spec.extensions.reads import milestones as reads
 from spec.extensions.replication import milestones as replication
 from spec.extensions.snapshots import milestones as snapshots
+from spec.observation.extensions.pulling import FetchDiverged
 from spec.observation.observed_step import becomes_leader
 from spec.observation.sequences import common_length
 from spec.observation.shared_log import differences

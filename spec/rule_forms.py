@@ -97,10 +97,6 @@ class Rule:
         """Whether it binds a server that has these features."""
         return all(each & features for each in self.features) and not self.unless & features
 
-    def __reduce__(self) -> tuple[Callable[[str], Rule], tuple[str]]:
-        """Pickle the id alone: in the module, the predicate's name refers to the rule."""
-        return _of_id, (self.id,)
-
     def check(
         self,
         step: ObservedStep,
@@ -158,12 +154,6 @@ def _may_explain_term(step: ObservedStep) -> bool:
     after = step.after.state
     campaigns = step.starts_election or after.voted_for == step.after.id
     return term is None or after.current_term < term or campaigns
-
-
-def _of_id(rule_id: str) -> Rule:
-    from spec.rules import RULES_BY_ID  # which imports this module
-
-    return RULES_BY_ID[rule_id]
 
 
 def rule(

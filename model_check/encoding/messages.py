@@ -35,7 +35,7 @@ from raft_ref import Entry, Members, Message, NodeId
 from raft_ref.messages import AppendEntriesReply, BasicMessage, ReadIndex
 from raft_ref.schema import members_of
 from raft_ref.tracing import kind_name
-from spec.extensions.pulling.messages import IMPLIED_FIELDS, PULL_TYPES, LastEntryReply
+from spec.observation.extensions.pulling import IMPLIED_FIELDS, PULL_TYPES, LastEntryReply
 
 _T = TypeVar("_T")
 

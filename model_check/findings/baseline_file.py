@@ -32,7 +32,7 @@ from raft_ref.files.errors import InputError
 from raft_ref.files.limits import MAX_TEXT, size
 from raft_ref.files.text import abridged, printable
 from raft_ref.schema import members_of
-from spec.extensions.pulling.messages import PULL_TYPES, LastEntryReply
+from spec.observation.extensions.pulling import PULL_TYPES, LastEntryReply
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 

@@ -34,9 +34,9 @@ from raft_ref import (
     TransferRequest,
     role_name,
 )
-from spec.extensions.disk.evidence import disk_of
-from spec.extensions.pulling.messages import paper_type
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import disk_of
+from spec.observation.extensions.pulling import paper_type
 
 RESTART, LOST_WRITE = "restart", "lost write"
 COMPACTION, TRUNCATION, TRANSFER = "snapshot", "truncation", "transfer"

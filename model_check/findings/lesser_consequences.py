@@ -33,9 +33,9 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
-from spec.extensions.disk.evidence import disk_at_crash, disk_of, from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions.disk import disk_at_crash, disk_of, from_durable_state
 from spec.observation.key_value import ReadValue
 from spec.properties import LeaderCompleteness
 from spec.properties.figure_3 import RaftStep, newly_committed

@@ -19,9 +19,9 @@ from raft_ref import (
     Restart,
     Send,
 )
-from spec.extensions.disk.evidence import Released, disk_at_crash, disk_of
 from spec.extensions.disk.losable import has_unreported_disk, shown_vote
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import Released, disk_at_crash, disk_of
 from spec.observation.shared_log import differences
 from spec.observation.writes import is_waiting
 

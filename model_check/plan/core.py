@@ -45,9 +45,9 @@ from model_check.runs.core import CoreServers, Swarm, bounds_with, events_with
 from model_check.runs.run import Run
 from raft_ref import Message, disk
 from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
-from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.profiles import ON_APPLY, PAPER, PROFILES, VARIANT_FEATURES, Profile
+from spec.observation.extensions.disk import disk_of
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 

@@ -25,9 +25,9 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted, complete, submit
 from raft_ref.events import ChangeRequest, Compact, ReadRequest
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import Released
-from spec.extensions.reads.evidence import ReadEvidence
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import Released
+from spec.observation.extensions.reads import ReadEvidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 

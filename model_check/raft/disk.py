@@ -29,7 +29,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
 from raft_ref import Message, NodeId, NodeState, Output, Restart, Send, disk
 from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
-from spec.extensions.disk.evidence import DiskState, Released, from_durable_state, with_disk
+from spec.observation.extensions.disk import DiskState, Released, from_durable_state, with_disk
 from spec.observation.sequences import common_length
 from spec.observation.writes import is_waiting, no_longer_waiting
 from spec.property_forms import Milestone, Property, Renaming, Step

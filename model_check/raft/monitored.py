@@ -27,7 +27,6 @@ from model_check.raft.system import RaftNode
 from raft_ref import Event, Message, NodeId, NodeState, Output, Receive
 from raft_ref.disk import ServerEvent
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import ExtendedState, disk_of
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
 from spec.monitor.run import MonitoredStep
 from spec.observation.aspects import aspects_of
@@ -39,6 +38,7 @@ from spec.observation.evidence import (
     Evidence,
     initial_evidence,
 )
+from spec.observation.extensions.disk import ExtendedState, disk_of
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.properties import RaftStep

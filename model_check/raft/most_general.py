@@ -22,12 +22,12 @@ from model_check.raft.monitored import MonitoredState, monitored, step_of
 from raft_ref import Message, NodeId, NodeState, Output, Receive, Restart, Send
 from raft_ref.disk import AsyncDisk, ServerEvent
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import DiskState, disk_of, with_disk
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.monitor.run import MonitoredStep
 from spec.most_general.reads import ONE_READ
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS, MostGeneralServer
+from spec.observation.extensions.disk import DiskState, disk_of, with_disk
 from spec.observation.monitor_state import MonitorState
 from spec.property_forms import Milestone, Property, Renaming
 from spec.renaming import rename

@@ -41,9 +41,9 @@ from raft_ref import (
     Term,
     role_name,
 )
-from spec.extensions.disk.evidence import disk_of
-from spec.extensions.pulling.messages import PULL_TYPES, Fetch, FetchSnapshotReply
 from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.extensions.disk import disk_of
+from spec.observation.extensions.pulling import PULL_TYPES, Fetch, FetchSnapshotReply
 from spec.observation.observed_step import first_conflict
 
 

@@ -38,9 +38,9 @@ from raft_ref import (
     RequestVote,
     TransferRequest,
 )
-from spec.extensions.disk.evidence import disk_of
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import disk_of
 
 
 def of_server(

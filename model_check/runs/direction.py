@@ -21,9 +21,9 @@ from raft_ref import (
     RequestVoteReply,
     Send,
 )
-from spec.extensions.pulling.messages import PullMessage, PullResponse
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
+from spec.observation.extensions.pulling import PullMessage, PullResponse
 
 ELECTION_MESSAGES = RequestVote, RequestVoteReply, PreVote, PreVoteReply
 """The message types of elections."""

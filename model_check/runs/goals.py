@@ -42,7 +42,7 @@ from raft_ref import (
     TimeoutNow,
 )
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 
 MOST_EXCHANGED = 24
 """The maximum number of moves in one exchange: servers may answer each other for ever."""

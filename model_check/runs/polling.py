@@ -18,7 +18,7 @@ from model_check.runs.run import Run, RunMove, SentMessage
 from model_check.runs.servers import MessageT
 from raft_ref import ApplyTurn, Leader, Message, NodeId, NodeState, Receive, RequestTimeout
 from raft_ref.disk import WriteCompleted
-from spec.extensions.pulling.messages import Fetch, FetchRefused, FetchReply
+from spec.observation.extensions.pulling import Fetch, FetchRefused, FetchReply
 
 MOST_RETRIES = 2
 """The maximum number of request timeouts of a lagging server between two other events. The first

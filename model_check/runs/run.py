@@ -42,7 +42,6 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
 from spec.extensions.disk.losable import (
     Losable,
     acknowledged_at,
@@ -53,6 +52,7 @@ from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
+from spec.observation.extensions.disk import disk_of
 from spec.properties import PROPERTY_NAMES, RaftStep
 from spec.rules import RULES_BY_ID
 

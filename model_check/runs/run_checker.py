@@ -15,9 +15,9 @@ from model_check.findings.monitor import BaselineMonitor
 from model_check.findings.promises import LibraryPromise, broken_promises
 from model_check.runs.servers import Checks
 from raft_ref import NodeState
-from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
+from spec.observation.extensions.disk import from_durable_state
 from spec.properties import RaftStep
 from spec.properties.changes import Changes, changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty

@@ -26,11 +26,11 @@ from model_check.raft.check import Setup
 from model_check.raft.custom_events import EventDeclaration
 from raft_ref import NodeId, NodeState
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.observation.events import ObservedEvent
+from spec.observation.extensions.disk import disk_of
 from spec.property_forms import Property
 from spec.rules import RULES_BY_ID
 

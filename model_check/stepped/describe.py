@@ -75,10 +75,10 @@ from raft_ref.files.text import abridged, shortened
 from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
-from spec.extensions.disk.evidence import Acknowledged, Released, disk_of
-from spec.extensions.pulling.messages import IMPLIED_FIELDS
-from spec.extensions.timers.evidence import TimerUnobserved
 from spec.observation.answers import ClientAnswer
+from spec.observation.extensions.disk import Acknowledged, Released, disk_of
+from spec.observation.extensions.pulling import IMPLIED_FIELDS
+from spec.observation.extensions.timers import TimerUnobserved
 from spec.observation.key_value import StoreOutput
 
 _T = TypeVar("_T")

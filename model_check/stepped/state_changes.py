@@ -9,7 +9,7 @@ from model_check.stepped.protocol.observed import ObservedState
 from raft_ref import Candidate, Follower, Leader, NodeState, PreCandidate, Role, role_name
 from raft_ref.disk import AsyncDisk
 from spec.describe import servers_text
-from spec.extensions.disk.evidence import disk_of, storage_of
+from spec.observation.extensions.disk import disk_of, storage_of
 from spec.observation.observed_step import ShutDown
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spec.extensions.elections.evidence import LOST_CANDIDACY
+from spec.observation.extensions.elections import LOST_CANDIDACY
 from spec.observation.observed_step import ObservedStep
 
 

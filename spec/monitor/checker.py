@@ -12,10 +12,7 @@ from raft_ref.messages import AppendEntriesReply, PreVote, PreVoteReply
 from raft_ref.node import restart
 from raft_ref.types import Leader, NodeState
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import Released, disk_of, holds_base, storage_of
 from spec.extensions.elections.contact import may_ignore_old_leader, rejoin
-from spec.extensions.pulling.messages import PullRequest
-from spec.extensions.snapshots.compaction import before_compaction
 from spec.extensions.snapshots.rules import (
     snapshot_truthful,
     with_current_snapshots,
@@ -27,6 +24,9 @@ from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.reconfiguration import split_at_reconfiguration, unreported
 from spec.observation.aspects import aspects_of
 from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
+from spec.observation.extensions.compaction import before_compaction
+from spec.observation.extensions.disk import Released, disk_of, holds_base, storage_of
+from spec.observation.extensions.pulling import PullRequest
 from spec.observation.observed_step import ObservedStep, observe
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import TIMER_RULES, rules_of

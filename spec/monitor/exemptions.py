@@ -10,8 +10,8 @@ from dataclasses import replace
 from raft_ref.events import Apply, Output, ReadReady, Restore, Send
 from raft_ref.messages import InstallSnapshot, LeaderRequest, Message, RequestVote
 from raft_ref.types import Candidate, Leader, NodeState
-from spec.extensions.disk.evidence import storage_of
 from spec.extensions.disk.losable import has_unreported_disk
+from spec.observation.extensions.disk import storage_of
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, ShutDown
 from spec.rule_forms import Rule

@@ -26,8 +26,8 @@ from raft_ref.events import (
 )
 from raft_ref.messages import AppendEntries, InstallSnapshot, TimeoutNow
 from raft_ref.types import Candidate, Follower, Index, Leader, Log, NodeState
-from spec.extensions.disk.evidence import ReportedState, StorageReport, storage_of
-from spec.extensions.snapshots.compaction import before_compaction
+from spec.observation.extensions.compaction import before_compaction
+from spec.observation.extensions.disk import ReportedState, StorageReport, storage_of
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, observe
 
 _OTHER_TIMERS = ElectionTimeout, HeartbeatTimeout, LeaseExpired, RequestTimeout, TransferTimeout

@@ -17,12 +17,12 @@ from typing import NamedTuple, TypeAlias
 from raft_ref.events import Output, Send
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import Members, NodeId, NodeState
-from spec.extensions.disk.evidence import Released, ReportedState, disk_of
-from spec.extensions.pulling.messages import paper_type
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import UNREAD_EVIDENCE, Evidence, initial_evidence
+from spec.observation.extensions.disk import Released, ReportedState, disk_of
+from spec.observation.extensions.pulling import paper_type
 from spec.observation.held import Held, held_after, merged_arrival
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe

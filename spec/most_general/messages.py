@@ -28,9 +28,9 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import Leader, NodeId, Term
-from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.most_general.scope import Scope
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.reads import LeaseEvidence, ReadEvidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Rule

@@ -18,7 +18,7 @@ from raft_ref.events import (
 )
 from raft_ref.types import Command, Index, Members, NodeState, Term
 from spec.describe import members_text
-from spec.extensions.disk.evidence import ReportedState, disk_of
+from spec.observation.extensions.disk import ReportedState, disk_of
 
 ClientWrite: TypeAlias = Command | Members
 WriteOutcome: TypeAlias = Literal["accepted", "committed", "refused", "unknown"]

@@ -20,8 +20,8 @@ from typing import get_args
 from raft_ref.events import Event, Output, Receive, Send
 from raft_ref.messages import Message
 from raft_ref.types import Candidate, Leader, NodeState
-from spec.extensions.disk.evidence import ReportedState, reported_members
-from spec.extensions.pulling.messages import FetchRefused
+from spec.observation.extensions.disk import ReportedState, reported_members
+from spec.observation.extensions.pulling import FetchRefused
 from spec.observation.observed_step import ObservedStep
 
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from raft_ref.messages import RequestVote, RequestVoteReply
 from raft_ref.types import Leader, NodeState, Term
-from spec.extensions.disk.evidence import Released
-from spec.extensions.elections.evidence import EarlierCandidacy
 from spec.observation.changed import changed
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import Released
+from spec.observation.extensions.elections import EarlierCandidacy
 
 
 def with_earlier(

@@ -10,7 +10,7 @@ Each field of `Evidence` is declared with the `Variable` that says how it begins
 when one value includes another, and how much a message may have changed it that the monitor could
 not read. To add a variable, add a field; everything else follows from its declaration.
 
-See `spec.observation.variables`, and for reads `spec.extensions.reads.evidence`.
+See `spec.observation.variables`, and for reads `spec.observation.extensions.reads`.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ from typing import Any, TypeGuard, cast
 
 from raft_ref.messages import AppendEntries, Message, RequestVoteReply
 from raft_ref.types import Index, IndexMap, Log, NodeId, NodeState, PersistentState, Term
-from spec.extensions.elections import evidence as elections
-from spec.extensions.reads.begun import BegunRead
-from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
-from spec.extensions.timers.evidence import IDLE, TimerEvidence
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions import elections
+from spec.observation.extensions.begun_reads import BegunRead
+from spec.observation.extensions.reads import LeaseEvidence, ReadEvidence
+from spec.observation.extensions.timers import IDLE, TimerEvidence
 from spec.observation.records import monitor_record
 from spec.observation.variables import (
     Acknowledged,

@@ -13,9 +13,9 @@ from typing import TypeAlias, cast
 from raft_ref.events import Receive, Restart, Send
 from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Entry, Index, NodeState
-from spec.extensions.disk.evidence import last_common_index
-from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.events import ObservedEvent
+from spec.observation.extensions.compaction import before_compaction
+from spec.observation.extensions.disk import last_common_index
 from spec.observation.monitor_state import taken_part
 from spec.observation.variables import log_contains
 from spec.property_forms import O, Step

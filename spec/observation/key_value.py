@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 from raft_ref.events import ReadLost
 from raft_ref.types import Command, NodeState, Term
-from spec.extensions.disk.evidence import storage_of
+from spec.observation.extensions.disk import storage_of
 
 KEY_VALUE = "key_value"
 """The name by which an adapter declares these observations."""

@@ -19,21 +19,21 @@ from raft_ref.messages import (
     as_append_entries,
 )
 from raft_ref.types import Index, Leader, Log, Members, NodeId, NodeState, PersistentState, Term
-from spec.extensions.disk.evidence import (
+from spec.observation import candidacies
+from spec.observation.changed import changed
+from spec.observation.events import ObservedEvent, UnknownMessage, term_received
+from spec.observation.evidence import MESSAGE_VARIABLES, NO_EVIDENCE, Evidence
+from spec.observation.extensions import elections
+from spec.observation.extensions.disk import (
     Released,
     after_crash,
     holds_base,
     last_common_index,
     storage_of,
 )
-from spec.extensions.elections import evidence as elections
-from spec.extensions.pulling.messages import PullResponse
-from spec.extensions.reads.evidence import ReadStep
-from spec.extensions.timers.evidence import TimerStep, reporting_timer
-from spec.observation import candidacies
-from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, UnknownMessage, term_received
-from spec.observation.evidence import MESSAGE_VARIABLES, NO_EVIDENCE, Evidence
+from spec.observation.extensions.pulling import PullResponse
+from spec.observation.extensions.reads import ReadStep
+from spec.observation.extensions.timers import TimerStep, reporting_timer
 from spec.observation.records import derived, monitor_record
 from spec.observation.updates import with_applied, with_event, with_expiring, with_reads
 from spec.observation.variables import ApplyStep

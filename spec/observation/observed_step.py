@@ -26,10 +26,10 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.extensions.disk.evidence import Released, acknowledged_disk, holds_base, storage_of
-from spec.extensions.pulling.messages import FetchDiverged
-from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
+from spec.observation.extensions.disk import Released, acknowledged_disk, holds_base, storage_of
+from spec.observation.extensions.pulling import FetchDiverged
+from spec.observation.extensions.reads import PendingRead
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.records import derived, monitor_record
 from spec.observation.sequences import id_of, places_of

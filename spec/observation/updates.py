@@ -8,10 +8,6 @@ from typing import Any, get_args
 from raft_ref.events import Receive
 from raft_ref.messages import AppendEntries, Message
 from raft_ref.types import Candidate, NodeState
-from spec.extensions.elections import evidence as elections
-from spec.extensions.pulling.messages import PULL_TYPES, FetchRefused, LastEntryReply
-from spec.extensions.reads.begun import begun_after
-from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, TermlessHeartbeat, may_bring_evidence
 from spec.observation.evidence import (
@@ -20,6 +16,10 @@ from spec.observation.evidence import (
     MESSAGE_VARIABLES,
     Evidence,
 )
+from spec.observation.extensions import elections
+from spec.observation.extensions.begun_reads import begun_after
+from spec.observation.extensions.pulling import PULL_TYPES, FetchRefused, LastEntryReply
+from spec.observation.extensions.reads import ReadStep
 from spec.observation.variables import ApplyStep, MessageVariable
 
 _CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]] = {

@@ -15,8 +15,8 @@ from typing import Generic, TypeVar
 
 from raft_ref.messages import AppendEntries, AppendEntriesReply, Message
 from raft_ref.types import Index, IndexMap, Log, NodeId
-from spec.extensions.elections import evidence as elections
-from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
+from spec.observation.extensions import elections
+from spec.observation.extensions.pulling import FetchDiverged, LastEntryReply
 from spec.observation.records import monitor_record
 from spec.observation.shared_log import differences, unshared_entries
 

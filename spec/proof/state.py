@@ -45,7 +45,7 @@ class ClusterState:
     ever_applied: Annotated[StateSymbol, "Int", 1]
     last_applied: Annotated[StateSymbol, "Int", 1]
 
-    # --- evidence on rounds, by server: see `spec.extensions.reads.evidence` ---------------------
+    # --- evidence on rounds, by server: see `spec.observation.extensions.reads` -------------------
     sent_round: Annotated[StateSymbol, "Int", 1]
     received_round: Annotated[StateSymbol, "Int", 1]
     acknowledged_round: Annotated[StateSymbol, "Int", 2]

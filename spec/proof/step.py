@@ -49,7 +49,7 @@ class SymbolicServer(SymbolicPersistent):
 
 @dataclass(frozen=True, slots=True)
 class SymbolicRead:
-    """The evidence about a read: see `spec.extensions.reads.evidence.PendingRead`."""
+    """The evidence about a read: see `spec.observation.extensions.reads.PendingRead`."""
 
     is_pending: Expr
     """The other fields are meaningful only if it is."""

@@ -13,7 +13,7 @@ from typing import TypeAlias
 from raft_ref.events import Apply, Event, Output
 from raft_ref.types import Entry, Index, Leader, Log, NodeId, NodeState, Term
 from spec.describe import entry_in_log, entry_text, indexed_entry, servers_text
-from spec.extensions.snapshots.compaction import before_compaction
+from spec.observation.extensions.compaction import before_compaction
 from spec.observation.observed_step import leads_within, stays_leader
 from spec.observation.shared_log import differences
 from spec.property_forms import HistoryProperty, PairProperty, Renaming, Step, StepProperty

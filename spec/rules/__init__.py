@@ -17,6 +17,7 @@ of the rule: one sentence, shown to users. Each rule cites the paper ("Fig. 2" i
 
 from __future__ import annotations
 
+import copyreg
 from functools import cache
 from types import ModuleType
 
@@ -58,3 +59,11 @@ RULES_BY_ID = {each.id: each for each in ALL_RULES}
 def rules_of(features: frozenset[str]) -> tuple[Rule, ...]:
     """The rules that bind a server with these features (`raft_ref.features`), in their order."""
     return tuple(each for each in RULES + FEATURE_RULES if each.applies_with(features))
+
+
+def _rule_with_id(rule_id: str) -> Rule:
+    return RULES_BY_ID[rule_id]
+
+
+# A rule is pickled by its id. Its predicate cannot be, since that name refers to the rule itself.
+copyreg.pickle(Rule, lambda rule: (_rule_with_id, (rule.id,)))

@@ -7,7 +7,7 @@ from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Leader
 from spec.describe import entry_at, entry_text, term_text
 from spec.extensions.pulling.conditions import untrue_divergence, untrue_fetch
-from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
+from spec.observation.extensions.pulling import FetchDiverged, LastEntryReply
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import unshared_entries
 from spec.rule_forms import Mismatch, rule

@@ -6,7 +6,7 @@ from raft_ref import commit
 from raft_ref.events import Apply, Restore
 from raft_ref.types import Index
 from spec.describe import base_text, entry_at, entry_text
-from spec.extensions.disk.evidence import storage_of
+from spec.observation.extensions.disk import storage_of
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 

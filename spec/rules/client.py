@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raft_ref import NotLeader, replication
 from spec.describe import servers_text
-from spec.extensions.pulling.messages import FetchRefused
+from spec.observation.extensions.pulling import FetchRefused
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 

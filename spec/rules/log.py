@@ -6,7 +6,7 @@ from raft_ref import node, replication
 from raft_ref.messages import AppendEntries
 from spec.describe import entry_at, entry_text, term_text
 from spec.extensions.pulling.conditions import unfounded_truncation
-from spec.extensions.pulling.messages import FetchDiverged
+from spec.observation.extensions.pulling import FetchDiverged
 from spec.observation.observed_step import ObservedStep, additions, first_conflict
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch, rule

@@ -21,7 +21,7 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Entry, Index, Log, Term
 from raft_ref.wellformed import MalformedEvent, check_contents
-from spec.extensions.pulling.messages import Fetch, FetchDiverged, FetchRefused
+from spec.observation.extensions.pulling import Fetch, FetchDiverged, FetchRefused
 from spec.observation.long_log import LONG
 from spec.observation.observed_step import ObservedStep
 from spec.observation.sequences import term_of

@@ -16,10 +16,10 @@ from model_check.stepped.describe import describe_message
 from raft_ref import Members, Receive, Send
 from raft_ref.messages import ReadIndex, ReadIndexReply
 from spec.describe import members_text
-from spec.extensions.reads.evidence import ReadEvidence
 from spec.extensions.reads.rules import REPLIED_REQUEST, read_reply
 from spec.monitor.profiles import DEVIATIONS, Profile
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.reads import ReadEvidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from tests.stepped.test_legal_habits import sent

@@ -21,8 +21,8 @@ from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.play.player import Played, Player
 from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.setup import AdapterSetup
-from spec.extensions.disk.evidence import Acknowledged
 from spec.monitor.profiles import PAPER
+from spec.observation.extensions.disk import Acknowledged
 from tests.differential.harness import Comparison, assert_equal
 from tests.differential.local_adapter import LocalAdapter
 from tests.differential.setups import core_of, cores, without_defaults

@@ -10,7 +10,7 @@ from model_check.findings.monitor import BaselineMonitor, protects
 from model_check.findings.signature import Signature
 from raft_ref import Compact, HeartbeatTimeout, ReadRequest, Receive, Restart, Send, TransferRequest
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import with_disk
+from spec.observation.extensions.disk import with_disk
 from spec.property_forms import Step
 from spec.rules import RULES_BY_ID
 from tests.support.given_runs import configuration, unwritten

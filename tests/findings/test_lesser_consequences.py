@@ -28,8 +28,8 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import with_disk
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions.disk import with_disk
 from spec.property_forms import Step
 from tests.simulator.test_healing import ALL, COMMAND_1, led
 from tests.support.given_runs import unwritten

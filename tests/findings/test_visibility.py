@@ -16,7 +16,7 @@ from raft_ref import (
     Send,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import ReportedState, with_disk
+from spec.observation.extensions.disk import ReportedState, with_disk
 from spec.property_forms import Step
 from tests.support.observed_steps import LEADER, A, B, server
 

@@ -21,7 +21,7 @@ from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from model_check.raft.system import AnyDiskAction
 from raft_ref import ElectionTimeout, Message, PersistentState, Restart
 from raft_ref.disk import AsyncDisk, WriteCompleted
-from spec.extensions.disk.evidence import DiskState
+from spec.observation.extensions.disk import DiskState
 
 ELECTIONS = Bounds(disk="async", max_log=0, restarts=True)
 

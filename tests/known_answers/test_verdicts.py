@@ -8,12 +8,12 @@ from functools import cache
 import pytest
 
 from raft_ref import Members
-from spec.extensions.disk.evidence import disk_of
 from spec.milestones import milestones_of
 from spec.monitor.checker import RuleChecker, atomic_steps
 from spec.monitor.conditions import QUANTITIES
 from spec.monitor.profiles import PROFILES
 from spec.observation.evidence import NO_EVIDENCE
+from spec.observation.extensions.disk import disk_of
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.properties import ALL_PROPERTIES

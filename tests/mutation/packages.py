@@ -40,7 +40,7 @@ OWNERS: dict[str, str | None] = {
     "raft_ref/extensions": "extensions",
     "spec/extensions": "extensions",
     **{f"spec/extensions/{name}/evidence.py": "monitor" for name in ("disk", "elections", "reads")},
-    "spec/extensions/snapshots/compaction.py": "monitor",
+    "spec/observation/extensions/compaction.py": "monitor",
     "spec/extensions/leases/clocks.py": "properties",
     **{f"spec/extensions/{name}/milestones.py": "properties" for name in _EXTENSIONS},
     "spec/most_general": "most_general",

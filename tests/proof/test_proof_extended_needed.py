@@ -28,9 +28,9 @@ from raft_ref import (
 )
 from raft_ref.events import ChangeRequest, Compact
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import disk_of
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import disk_of
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.proof.extended.actions import EXTENDED_ACTIONS

@@ -25,8 +25,8 @@ from raft_ref import (
 from raft_ref.events import ReadReady, Restore
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Members
-from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.reads import PendingRead, ReadEvidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.proof.guards import GUARDS

@@ -13,7 +13,7 @@ import pytest
 from model_check.proof.replay import DEFAULTS, UNDEFINED, action_named, after, initial_state
 from raft_ref import Apply, Leader, Output, Receive, Send
 from raft_ref.events import ReadLost, ReadReady, ReadRequest, Restore
-from spec.extensions.reads.evidence import PendingRead
+from spec.observation.extensions.reads import PendingRead
 from spec.observation.monitor_state import taken_part
 from spec.observation.observed_step import ObservedStep
 from spec.proof.actions import ACTIONS

@@ -7,7 +7,7 @@ from random import Random
 
 from raft_ref import Apply, Entry, HeartbeatTimeout, Log, PersistentState, Restart
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import ReportedState
+from spec.observation.extensions.disk import ReportedState
 from spec.observation.long_log import LONG
 from spec.observation.observed_step import BARE_ROLES
 from spec.property_forms import Step

@@ -14,8 +14,8 @@ from model_check.runs.servers import Checks
 from model_check.stepped.confirming.servers import AdapterMonitor
 from raft_ref import Entry, Log, PersistentState, Restart
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import ReportedState, from_durable_state
 from spec.monitor.checker import STRICT
+from spec.observation.extensions.disk import ReportedState, from_durable_state
 from spec.properties import PROPERTIES, figure_3, properties_of
 from spec.property_forms import HistoryProperty, PairProperty, Step
 from tests.shortcuts.definitions import DEFINED, History

@@ -7,7 +7,6 @@ import pytest
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from raft_ref import Members, NodeState, PersistentState, Restart, Send
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.checker import RuleChecker, atomic_steps
 from spec.monitor.profiles import PROFILES
 from spec.monitor.run import RunMonitor
@@ -17,6 +16,7 @@ from spec.observation.evidence import (
     UNREAD_EVIDENCE,
     initial_evidence,
 )
+from spec.observation.extensions.disk import ReportedState
 from spec.observation.held import held_after, merged_arrival
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe

@@ -34,8 +34,8 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import ReportedState
 from spec.observation.answers import ClientAnswer
+from spec.observation.extensions.disk import ReportedState
 from spec.properties import ClientAnswers
 from spec.properties.answers.shared_map import SharedMap
 from spec.property_forms import Step

@@ -18,8 +18,8 @@ from model_check.stepped.protocol.observed import Arrival, observed_event
 from raft_ref import ElectionTimeout, Receive, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.messages import ReadIndex
-from spec.extensions.disk.evidence import disk_of
 from spec.observation.events import HarmlessMessage
+from spec.observation.extensions.disk import disk_of
 from tests.simulator.test_guided import core, only
 
 

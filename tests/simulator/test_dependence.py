@@ -41,9 +41,9 @@ from raft_ref import (
     Restart,
     Send,
 )
-from spec.extensions.disk.evidence import ReportedState, StorageReport
 from spec.monitor.checker import STRICT
 from spec.monitor.run import rule_violations
+from spec.observation.extensions.disk import ReportedState, StorageReport
 from spec.property_forms import Step
 from tests.plan.test_surveys import with_bugs
 from tests.simulator.test_against_runs import build, commits, failing, gets, sending

@@ -5,7 +5,7 @@ import pytest
 from model_check.runs.details import of_backlogs
 from raft_ref import Entry, Log, PersistentState
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import ReportedState
+from spec.observation.extensions.disk import ReportedState
 
 WRITTEN = PersistentState(1, log=Log((Entry(1, "a"),)))
 

@@ -6,7 +6,7 @@ from model_check.runs.choosers.disks import is_torn
 from model_check.runs.guided.disks import DiskSearch
 from raft_ref import Entry, Log, Restart
 from raft_ref.types import PersistentState
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 from tests.simulator.test_backlogs import servers_with
 
 

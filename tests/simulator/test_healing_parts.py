@@ -23,7 +23,7 @@ from raft_ref import (
     RequestTimeout,
     TransferRequest,
 )
-from spec.extensions.pulling.messages import Fetch, FetchDiverged, FetchRefused
+from spec.observation.extensions.pulling import Fetch, FetchDiverged, FetchRefused
 from spec.property_forms import Step
 from tests.support.given_runs import configuration, deliveries, on_link, run_in, sent, unwritten
 from tests.support.observed_steps import (

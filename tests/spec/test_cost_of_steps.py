@@ -32,7 +32,7 @@ from raft_ref import (
     Restart,
     disk,
 )
-from spec.extensions.disk.evidence import with_disk
+from spec.observation.extensions.disk import with_disk
 from spec.observation.long_log import indexed
 from spec.properties import PROPERTY_NAMES
 

@@ -22,10 +22,10 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.types import IndexMap
-from spec.extensions.disk.evidence import Acknowledged, ReportedState, StorageReport
 from spec.extensions.disk.faults import with_term_of_log
 from spec.monitor.checker import STRICT
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import Acknowledged, ReportedState, StorageReport
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ShutDown, observe
 from spec.properties.snapshots import SnapshotsAreCommitted

@@ -45,10 +45,6 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
-from spec.extensions.elections.evidence import EarlierCandidacy
-from spec.extensions.reads.begun import BegunRead
-from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
-from spec.extensions.timers.evidence import TimerEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
@@ -57,6 +53,10 @@ from spec.observation.evidence import (
     READ_EVIDENCE,
     Evidence,
 )
+from spec.observation.extensions.begun_reads import BegunRead
+from spec.observation.extensions.elections import EarlierCandidacy
+from spec.observation.extensions.reads import LeaseEvidence, ReadEvidence
+from spec.observation.extensions.timers import TimerEvidence
 from spec.proof.step import SymbolicServer
 from spec.property_forms import Renaming, Step
 from spec.renaming import rename

@@ -9,8 +9,8 @@ from operator import attrgetter
 import pytest
 
 from raft_ref import AppendEntries, Apply, Entry, HeartbeatTimeout, Log, Receive
-from spec.extensions.reads.evidence import ALL_ROUNDS, PendingRead
-from spec.extensions.snapshots.compaction import before_compaction
+from spec.observation.extensions.compaction import before_compaction
+from spec.observation.extensions.reads import ALL_ROUNDS, PendingRead
 from tests.support.arbitrary_observations import EVERYONE, ObservedFacts, observed_facts
 
 pytestmark = pytest.mark.expensive

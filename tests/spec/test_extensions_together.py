@@ -10,8 +10,8 @@ from model_check.raft.bounds import following
 from model_check.raft.check import Means, Setup, check
 from raft_ref import Members, PersistentState
 from raft_ref.disk import AsyncDisk, submit
-from spec.extensions.reads.evidence import LeaseEvidence
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.reads import LeaseEvidence
 from spec.observation.monitor_state import MonitorState
 from tests.support.observed_steps import A, server, success
 

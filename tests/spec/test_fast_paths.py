@@ -19,9 +19,9 @@ from raft_ref import (
     codec,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.reads import pending
-from spec.extensions.reads.begun import BegunRead, _with_answer
-from spec.extensions.reads.pending import PendingRead
+from spec.observation.extensions import pending_reads as pending
+from spec.observation.extensions.begun_reads import BegunRead, _with_answer
+from spec.observation.extensions.pending_reads import PendingRead
 from spec.observation.long_log import LONG, LongLog, indexed
 from spec.observation.observed_step import first_conflict
 from spec.observation.sequences import without_ids

@@ -17,9 +17,9 @@ from raft_ref import (
     Restart,
     Send,
 )
-from spec.extensions.reads.evidence import MOST_PASSED
 from spec.monitor.run import RunMonitor
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions.reads import MOST_PASSED
 from spec.property_forms import Step
 from tests.spec.test_diagnoses import assert_reads_well
 from tests.spec.test_feature_rules import History, violations

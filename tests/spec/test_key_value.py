@@ -14,8 +14,8 @@ from raft_ref import (
     Receive,
     Restart,
 )
-from spec.extensions.disk.evidence import ReportedState
 from spec.observation.answers import ClientAnswer
+from spec.observation.extensions.disk import ReportedState
 from spec.observation.held import held_after, merged_arrival
 from spec.observation.key_value import (
     AppliedCommands,

@@ -19,9 +19,9 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import with_disk
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import profile_named
+from spec.observation.extensions.disk import with_disk
 from tests.spec.test_feature_rules import STANDING, History, violations
 from tests.spec.test_read_rules import AT_0, AT_1, COMMITTED, EMPTY, READ, TICK, answer, heartbeat
 from tests.support.observed_steps import LEADER, LED, A, append, request_vote, server, vote

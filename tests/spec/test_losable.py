@@ -24,10 +24,10 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.types import IndexMap
-from spec.extensions.disk.evidence import ReportedState, StorageReport
 from spec.extensions.disk.losable import acknowledged_at, losable_after
-from spec.extensions.pulling.messages import Fetch
 from spec.observation.events import HarmlessMessage, TermlessHeartbeat, UnknownMessage
+from spec.observation.extensions.disk import ReportedState, StorageReport
+from spec.observation.extensions.pulling import Fetch
 from spec.property_forms import Step
 
 A, B, C = Entry(1, "v1"), Entry(1, "v2"), Entry(2, "v3")

@@ -22,8 +22,8 @@ from raft_ref import (
     TimeoutNow,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.checker import RuleChecker
+from spec.observation.extensions.disk import ReportedState
 from spec.rules import FEATURE_RULES
 from tests.core.test_membership import JOINT, ON_APPLY, SINGLE, configuration
 from tests.spec.test_feature_rules import History, violations

@@ -9,10 +9,10 @@ import pytest
 
 from raft_ref import Entry, Follower, IndexMap, Log, NodeState, PersistentState
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import after_crash, last_common_index
-from spec.extensions.elections.evidence import EarlierCandidacy
-from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import after_crash, last_common_index
+from spec.observation.extensions.elections import EarlierCandidacy
+from spec.observation.extensions.reads import LeaseEvidence, ReadEvidence
 from tests.support.observed_steps import LEADER
 
 TERMS = [(), (1,), (2,), (1, 1), (1, 2), (2, 2), (1, 1, 1), (1, 1, 2), (1, 2, 2)]

@@ -21,7 +21,10 @@ from raft_ref import (
     Restart,
 )
 from spec.describe import DISCARDED
-from spec.extensions.pulling.messages import (
+from spec.monitor.checker import STRICT, RuleChecker
+from spec.observation.events import HarmlessMessage
+from spec.observation.evidence import Evidence
+from spec.observation.extensions.pulling import (
     Fetch,
     FetchDiverged,
     FetchRefused,
@@ -29,9 +32,6 @@ from spec.extensions.pulling.messages import (
     FetchSnapshot,
     FetchSnapshotReply,
 )
-from spec.monitor.checker import STRICT, RuleChecker
-from spec.observation.events import HarmlessMessage
-from spec.observation.evidence import Evidence
 from spec.rule_forms import NotDecidable
 from tests.spec.test_feature_rules import violations
 from tests.support.observed_steps import (

@@ -2,7 +2,7 @@
 
 import pytest
 
-from spec.extensions.pulling.messages import Fetch, FetchDiverged
+from spec.observation.extensions.pulling import Fetch, FetchDiverged
 from tests.support.pulling_model import PullingModel
 
 pytestmark = pytest.mark.slow("rules")

@@ -30,9 +30,9 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import from_durable_state, with_disk
 from spec.extensions.leases.clocks import BoundedClockDrift
-from spec.extensions.reads.evidence import ALL_ROUNDS
+from spec.observation.extensions.disk import from_durable_state, with_disk
+from spec.observation.extensions.reads import ALL_ROUNDS
 from spec.properties import LinearizableReads, RaftStep
 from spec.property_forms import Step
 from spec.rules import FEATURE_RULES

@@ -4,9 +4,9 @@ import pytest
 
 from raft_ref import Apply, ElectionTimeout, HeartbeatTimeout, Restart
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import Released, with_disk
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PROFILES
+from spec.observation.extensions.disk import Released, with_disk
 from tests.spec.test_feature_rules import violations
 from tests.support.observed_steps import (
     CANDIDATE,

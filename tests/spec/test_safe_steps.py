@@ -16,7 +16,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk, Write, WriteCompleted
-from spec.extensions.disk.evidence import Released
+from spec.observation.extensions.disk import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rules import RULES_BY_ID

@@ -24,9 +24,9 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, Write
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import with_disk
 from spec.extensions.snapshots.rules import snapshot_truthful
 from spec.monitor.checker import STRICT, RuleChecker
+from spec.observation.extensions.disk import with_disk
 from spec.properties import (
     LeaderCompleteness,
     LogTermOrder,

@@ -22,8 +22,8 @@ from raft_ref import (
     Send,
     TimeoutNow,
 )
-from spec.extensions.disk.evidence import ReportedState
-from spec.extensions.pulling.messages import Fetch, FetchReply
+from spec.observation.extensions.disk import ReportedState
+from spec.observation.extensions.pulling import Fetch, FetchReply
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rules import TIMER_RULES

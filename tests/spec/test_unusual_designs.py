@@ -7,11 +7,11 @@ from itertools import product
 import pytest
 
 from raft_ref import ClientRequest, ElectionTimeout, NotLeader
-from spec.extensions.disk.evidence import ReportedState
-from spec.extensions.pulling.messages import LastEntryReply
 from spec.monitor.checker import STRICT
 from spec.observation.events import ForcedElection, TermlessHeartbeat
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import ReportedState
+from spec.observation.extensions.pulling import LastEntryReply
 from spec.properties.auxiliary import ClientRedirection
 from spec.property_forms import Step
 from tests.spec.test_feature_rules import violations

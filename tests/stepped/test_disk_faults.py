@@ -13,10 +13,10 @@ from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.protocol.custom import check_declarations
 from raft_ref import ApplyTurn, Entry, Log, PersistentState, ReadReady
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import ReportedState, StorageReport
 from spec.extensions.disk.faults import left_by_damage, left_by_reordering, left_by_resuming
 from spec.extensions.reads.rules import read_applied
 from spec.monitor.run import rule_violations
+from spec.observation.extensions.disk import ReportedState, StorageReport
 from tests.support.failing_disk_adapter import COMMAND
 from tests.support.observed_steps import step
 from tests.support.schedules import played

@@ -22,10 +22,10 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from raft_ref.messages import ReadIndex
 from raft_ref.types import PersistentState
-from spec.extensions.disk.evidence import Released
 from spec.extensions.elections.contact import rejoin
 from spec.extensions.membership.rules import members_applied
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rules.message import message_well_formed

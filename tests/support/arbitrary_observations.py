@@ -9,10 +9,10 @@ from functools import cache
 from raft_ref import events as e
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.types import IndexMap, Members, NodeState, PersistentState, PreCandidate
-from spec.extensions.disk.evidence import ReportedState
-from spec.extensions.reads.evidence import LeaseEvidence, PendingRead, ReadEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import ReportedState
+from spec.observation.extensions.reads import LeaseEvidence, PendingRead, ReadEvidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.property_forms import Step

@@ -10,7 +10,7 @@ from raft_ref import events as e
 from raft_ref import messages as m
 from raft_ref import types as t
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import with_disk
+from spec.observation.extensions.disk import with_disk
 from spec.property_forms import Step
 
 

@@ -51,11 +51,11 @@ from raft_ref.schema import Array, Field, Kind, Nullable, Record, Scalar, SetOf,
 from raft_ref.tracing import kind_name
 from raft_ref.types import Members
 from raft_ref.wellformed import MalformedEvent, check_message
-from spec.extensions.reads.evidence import ReadEvidence
 from spec.most_general.messages import AllowedMessages
 from spec.most_general.scope import Scope
 from spec.most_general.server import GUARDS
 from spec.observation.evidence import NO_EVIDENCE, READ_EVIDENCE, Evidence
+from spec.observation.extensions.reads import ReadEvidence
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.proof import vocabulary
 from spec.properties import RaftStep

@@ -21,10 +21,10 @@ from raft_ref import (
     ReadReady,
     TimeoutNow,
 )
-from spec.extensions.elections.evidence import LOST_CANDIDACY
-from spec.extensions.reads.begun import BegunRead
-from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.begun_reads import BegunRead
+from spec.observation.extensions.elections import LOST_CANDIDACY
+from spec.observation.extensions.reads import PendingRead, ReadEvidence
 from tests.support.observed_steps import (
     CANDIDATE,
     LEADER,

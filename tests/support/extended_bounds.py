@@ -23,8 +23,8 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import Released
 from spec.observation.evidence import NO_EVIDENCE, Evidence
+from spec.observation.extensions.disk import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.proof.interpretation import subsets

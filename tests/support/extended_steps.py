@@ -29,7 +29,7 @@ from raft_ref.disk import AsyncDisk, ServerEvent, Write, WriteCompleted
 from raft_ref.events import ChangeRequest, Compact, ReadRequest
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import Released
+from spec.observation.extensions.disk import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from tests.support.random_steps import DrawnWithFeatures, Way

@@ -10,8 +10,8 @@ from model_check.runs.core import CoreServers, Swarm
 from model_check.runs.run import Run, SentMessage, delivery_of
 from raft_ref import Entry, Members, Receive
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import with_disk
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions.disk import with_disk
 from tests.support.observed_steps import server
 
 

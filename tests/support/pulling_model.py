@@ -28,8 +28,8 @@ from raft_ref import (
     Send,
 )
 from raft_ref.disk import AsyncDisk
-from spec.extensions.pulling.messages import Fetch, FetchDiverged, FetchReply
 from spec.monitor.checker import STRICT
+from spec.observation.extensions.pulling import Fetch, FetchDiverged, FetchReply
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, observe
 

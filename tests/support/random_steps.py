@@ -39,9 +39,9 @@ from raft_ref import (
 from raft_ref.events import Compact, ReadLost, ReadReady, ReadRequest, Restore
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Members
-from spec.extensions.reads.evidence import PendingRead, ReadEvidence
 from spec.most_general.server import ROLES
 from spec.observation.evidence import NO_EVIDENCE, Evidence
+from spec.observation.extensions.reads import PendingRead, ReadEvidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 

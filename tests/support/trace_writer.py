@@ -30,8 +30,8 @@ from raft_ref.tracing import (
     start_line,
     state_part,
 )
-from spec.extensions.disk.evidence import Acknowledged, reported_members
 from spec.observation.answers import ClientAnswer
+from spec.observation.extensions.disk import Acknowledged, reported_members
 from spec.observation.shared_log import differences
 from spec.property_forms import Step
 

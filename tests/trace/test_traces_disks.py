@@ -17,7 +17,7 @@ from model_check.raft.system import RaftNode
 from raft_ref import Apply, ElectionTimeout, Message, NodeState, Receive, Restart, Send
 from raft_ref.disk import ServerEvent, WriteCompleted
 from raft_ref.tracing import EVENTS, TracePart, event_line, output_lines, start_line, state_part
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 from tests.support.trace_lines import (
     ENTRY,
     RESTART,

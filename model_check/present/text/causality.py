@@ -20,8 +20,8 @@ from model_check.kernel.actions import Deliver, Occur
 from model_check.stepped.describe import AnyMessage, AnyMoment
 from model_check.stepped.protocol.observed import AdapterSend, Arrival, Continued
 from raft_ref import Leader, Log, ReadRequest, Restart, Send
-from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import RuleViolation
+from spec.observation.extensions.disk import disk_of
 
 
 class MessageOrigin(NamedTuple):

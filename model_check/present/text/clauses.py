@@ -59,8 +59,9 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import shortened
 from spec.describe import members_text
-from spec.extensions.disk.evidence import NO_STORAGE_REPORT, storage_of
-from spec.extensions.pulling.messages import (
+from spec.observation.answers import ClientAnswer, answers_in
+from spec.observation.extensions.disk import NO_STORAGE_REPORT, storage_of
+from spec.observation.extensions.pulling import (
     Fetch,
     FetchDiverged,
     FetchRefused,
@@ -70,7 +71,6 @@ from spec.extensions.pulling.messages import (
     LastEntryReply,
     PullMessage,
 )
-from spec.observation.answers import ClientAnswer, answers_in
 from spec.observation.key_value import AppliedCommands, Contents, ReadValue
 
 NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7

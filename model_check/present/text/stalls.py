@@ -31,7 +31,7 @@ from raft_ref import (
 )
 from raft_ref.files.text import listed
 from spec.describe import members_text
-from spec.extensions.pulling.messages import PullMessage
+from spec.observation.extensions.pulling import PullMessage
 
 MOST_REPEATED = 6
 """The number of kinds of repeated steps that are listed."""

@@ -16,8 +16,8 @@ from model_check.runs.servers import Stepped
 from raft_ref import LeaseExpired, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent
 from raft_ref.event_kinds import EVENT_KINDS
-from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import ReportedState
 from spec.property_forms import Step
 
 _EVENTS = frozenset[type](each.type for each in EVENT_KINDS.values())

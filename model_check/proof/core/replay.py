@@ -36,9 +36,9 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, ServerEvent, WriteCompleted
 from raft_ref.features import WITH_RULES, features_of
-from spec.extensions.disk.evidence import Released
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import initial_evidence
+from spec.observation.extensions.disk import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.properties import ClientAnswers

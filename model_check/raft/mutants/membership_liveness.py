@@ -26,7 +26,7 @@ from raft_ref import (
 )
 from raft_ref.extensions import contact, membership
 from raft_ref.members import members, members_as_of
-from spec.extensions.disk.evidence import ReportedState, reported_members
+from spec.observation.extensions.disk import ReportedState, reported_members
 
 _ON_APPEND = Bounds(servers=2, max_log=2, values=1, membership="single")
 _ON_APPLY = replace(_ON_APPEND, max_log=1, effective="apply")

@@ -25,10 +25,10 @@ from raft_ref.events import ContactLost, ElectionTimeout, Event, HeartbeatTimeou
 from raft_ref.messages import Message
 from raft_ref.types import Entry, Log, Members, NodeState, PersistentState, RoleName, role_name
 from spec.describe import position_text
-from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import profile_named
 from spec.observation.evidence import NO_EVIDENCE
+from spec.observation.extensions.disk import ReportedState
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.rule_forms import Mismatch

@@ -20,9 +20,9 @@ from model_check.recorded.traces.shown_logs import changed_log, holds_entry, reb
 from model_check.recorded.traces.steps import LogBase, ObservedFields, TraceStep
 from raft_ref import Entry, Index, NodeId, NodeState, PersistentState, RoleName, Term
 from raft_ref.types import Members
-from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import NO_EVIDENCE, UNREAD_EVIDENCE, Evidence
+from spec.observation.extensions.disk import ReportedState
 from spec.observation.observed_step import BARE_ROLES
 from spec.observation.shared_log import Chain, Chains, SharedLog
 

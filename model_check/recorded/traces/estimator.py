@@ -43,10 +43,10 @@ from raft_ref import (
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Members
 from spec.describe import describe_undecidable
-from spec.extensions.disk.evidence import last_common_index
 from spec.monitor.checker import RuleChecker
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import last_common_index
 from spec.observation.monitor_state import MonitorState, updated_evidence
 from spec.observation.observed_step import ObservedStep, observe
 from spec.observation.shared_log import Chains, SharedLog

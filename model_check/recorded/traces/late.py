@@ -53,10 +53,10 @@ from raft_ref import (
     Term,
 )
 from raft_ref.messages import LeaderRequest, as_append_entries
-from spec.extensions.disk.evidence import holds_base
 from spec.monitor.checker import RuleChecker
 from spec.monitor.deviations import Deviation
 from spec.observation.events import ObservedEvent
+from spec.observation.extensions.disk import holds_base
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chain, SharedLog, differences
 from spec.rule_forms import Rule

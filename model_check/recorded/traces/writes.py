@@ -37,9 +37,9 @@ from model_check.recorded.traces.steps import (
 )
 from raft_ref import AppendEntries, Index, InstallSnapshot, NodeId, Receive, Restart, Term
 from spec.describe import entry_text
-from spec.extensions.disk.evidence import last_common_index
 from spec.monitor.profiles import Profile
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions.disk import last_common_index
 from spec.observation.shared_log import Chain, Chains, SharedLog
 from spec.rule_forms import Mismatch
 from spec.rule_text import candidate_text

@@ -14,8 +14,8 @@ from model_check.runs.servers import MessageT
 from raft_ref import ClientRequest, HeartbeatTimeout, Leader, ReadRequest, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import disk_of
 
 MOST_WAITING = 16
 """The length of a disk's queue (writes, and messages that wait for them) above which a burst lets a

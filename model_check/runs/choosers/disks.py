@@ -28,7 +28,7 @@ from model_check.runs.servers import MessageT
 from raft_ref import AppendEntries, NodeId, Receive, Restart
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.types import PersistentState
-from spec.extensions.disk.evidence import disk_of, holds_base, last_common_index, storage_of
+from spec.observation.extensions.disk import disk_of, holds_base, last_common_index, storage_of
 
 MOST_REPEATED = 4
 """The maximum number of messages that arrive late, or again after an error."""

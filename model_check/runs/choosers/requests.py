@@ -30,7 +30,7 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.reads.evidence import ALL_ROUNDS
+from spec.observation.extensions.reads import ALL_ROUNDS
 
 VALUES = 3
 """The number of distinct commands that a run's `Bounds` declare. It does not limit the run."""

@@ -36,8 +36,8 @@ from raft_ref import (
     TransferRequest,
 )
 from raft_ref.disk import WriteCompleted
-from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.reads import ALL_ROUNDS
 
 MAX_MOVES_PER_SERVER = 16
 """The limit on stabilizing, per server. Then the script goes on, even if the cluster is busy."""

@@ -35,8 +35,8 @@ from raft_ref import (
     Send,
 )
 from raft_ref.replication import is_consistent, merge
-from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import from_durable_state
 
 _Correction: TypeAlias = Callable[[MonitoredStep], MonitoredStep]
 

@@ -24,11 +24,11 @@ from typing import Any, NamedTuple, TypeAlias
 from model_check.runs.consequences.corrections import stand_ins
 from raft_ref import Log, Message, NodeId, NodeState, PersistentState, Receive, Send, Term
 from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import DiskState, ExtendedState, Released, disk_of, storage_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.exemptions import is_outdated
 from spec.monitor.run import MonitoredStep, RuleViolation, RunMonitor
 from spec.observation.evidence import Evidence
+from spec.observation.extensions.disk import DiskState, ExtendedState, Released, disk_of, storage_of
 from spec.rule_forms import Rule
 
 MOST_TRIALS = 5_000

@@ -28,7 +28,7 @@ from raft_ref import (
     Receive,
     RequestVoteReply,
 )
-from spec.extensions.disk.evidence import disk_of, reported_members
+from spec.observation.extensions.disk import disk_of, reported_members
 
 MAX_MISSING_VOTES = 3
 """The cap on the number of missing votes: greater numbers score the same."""

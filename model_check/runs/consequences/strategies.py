@@ -39,7 +39,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 from spec.rule_forms import RuleGroup
 from spec.rules import RULES_BY_ID
 

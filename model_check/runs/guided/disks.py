@@ -29,7 +29,7 @@ from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 from raft_ref import Restart
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of, storage_of
+from spec.observation.extensions.disk import disk_of, storage_of
 
 MOST_DRAWS = 100
 """The number of draws of settings in which the search looks for split writes."""

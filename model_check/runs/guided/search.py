@@ -54,10 +54,10 @@ from raft_ref import (
     Receive,
     RequestVote,
 )
-from spec.extensions.disk.evidence import Released
-from spec.extensions.timers.evidence import TimerUnobserved
 from spec.milestones import RaftMilestone
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import Released
+from spec.observation.extensions.timers import TimerUnobserved
 from spec.properties import RaftStep
 
 STEPS_PER_SERVER = 50

@@ -18,7 +18,7 @@ from model_check.runs.kit_events import LONG_WAIT
 from model_check.runs.run import Run, RunMove
 from model_check.runs.servers import MessageT
 from raft_ref import NodeId, Restart
-from spec.extensions.disk.evidence import storage_of
+from spec.observation.extensions.disk import storage_of
 
 
 def damaged_servers(run: Run[Any]) -> frozenset[NodeId]:

@@ -48,8 +48,8 @@ from raft_ref import (
     TransferTimeout,
 )
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import storage_of
-from spec.extensions.reads.evidence import ALL_ROUNDS
+from spec.observation.extensions.disk import storage_of
+from spec.observation.extensions.reads import ALL_ROUNDS
 
 LONGEST_CIRCLE = 32
 """The number of earlier deliveries of a message whose receiver states are kept, to detect servers

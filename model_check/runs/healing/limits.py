@@ -23,8 +23,8 @@ from raft_ref import (
     Receive,
     Term,
 )
-from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import MonitoredStep
+from spec.observation.extensions.disk import disk_of
 
 PERIODS = 20
 """The minimum number of periods before a stall is reported."""

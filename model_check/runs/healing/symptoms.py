@@ -36,7 +36,7 @@ from raft_ref import (
     RequestVote,
     RequestVoteReply,
 )
-from spec.extensions.pulling.messages import FetchDiverged, FetchRefused, PullRequest
+from spec.observation.extensions.pulling import FetchDiverged, FetchRefused, PullRequest
 
 
 class StallSymptom(NamedTuple):

@@ -20,8 +20,8 @@ from model_check.stepped.protocol.observed import (
     observed_event,
 )
 from raft_ref import NodeId
-from spec.extensions.disk.evidence import Acknowledged
 from spec.extensions.disk.losable import Losable, acknowledged_at, losable_after
+from spec.observation.extensions.disk import Acknowledged
 
 
 class RunLosses:

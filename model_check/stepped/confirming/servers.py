@@ -31,9 +31,9 @@ from model_check.stepped.protocol.observed import (
 from raft_ref import NodeId, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of, from_durable_state
 from spec.extensions.membership.unique_ids import UNIQUE_IDS, UniqueIds
 from spec.milestones import reachable_milestones
+from spec.observation.extensions.disk import disk_of, from_durable_state
 from spec.property_forms import Milestone, Property, Step
 
 AdapterSystem: TypeAlias = System[

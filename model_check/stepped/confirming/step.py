@@ -63,7 +63,6 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import Acknowledged, Released, disk_of, storage_of
 from spec.extensions.disk.faults import (
     left_by_damage,
     left_by_reordering,
@@ -73,6 +72,7 @@ from spec.extensions.disk.faults import (
 from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import ForcedElection
+from spec.observation.extensions.disk import Acknowledged, Released, disk_of, storage_of
 from spec.observation.key_value import ReadValue, StoreOutput
 from spec.observation.records import monitor_record
 from spec.property_forms import Step

@@ -56,10 +56,10 @@ from raft_ref import ChangeRequest, ClientRequest, Compact, InstallSnapshot, Rea
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import events_of
 from raft_ref.messages import BasicMessage, ReadMessage
-from spec.extensions.disk.evidence import from_durable_state
 from spec.milestones import RaftMilestone
 from spec.monitor.profiles import Profile
 from spec.monitor.run import MonitoredStep, RuleViolation
+from spec.observation.extensions.disk import from_durable_state
 from spec.properties import RaftStep
 from spec.rules import RULES_BY_ID
 

@@ -25,7 +25,7 @@ from raft_ref import (
     Term,
 )
 from raft_ref.messages import LeaderRequest
-from spec.extensions.pulling.messages import FetchDiverged, FetchReply
+from spec.observation.extensions.pulling import FetchDiverged, FetchReply
 
 
 def has_pulled(driver: RecordingDriver) -> bool:

@@ -21,7 +21,7 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
-from spec.extensions.pulling.messages import Fetch, paper_type
+from spec.observation.extensions.pulling import Fetch, paper_type
 
 Similarity: TypeAlias = tuple[bool, int]
 """How similar two messages are; a greater one is more similar.

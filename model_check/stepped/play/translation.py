@@ -70,7 +70,7 @@ from raft_ref import (
 )
 from raft_ref.event_kinds import EnvironmentEvent
 from raft_ref.tracing import kind_name
-from spec.extensions.disk.evidence import holds_base
+from spec.observation.extensions.disk import holds_base
 
 MOST_UNKNOWN = 4
 """The most messages of unknown kinds to deliver per server, to get the wanted message: a request

@@ -61,9 +61,9 @@ from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import all_events_of
 from raft_ref.tracing import message_part
 from raft_ref.types import Reads
-from spec.extensions.disk.evidence import DiskState, disk_of
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.observation.answers import answers_of_core
+from spec.observation.extensions.disk import DiskState, disk_of
 from spec.observation.observed_step import ShutDown
 
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")

@@ -43,7 +43,6 @@ from raft_ref import (
 )
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
-from spec.extensions.disk.evidence import Acknowledged, ReportedState, disk_of
 from spec.extensions.disk.losable import Losable
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import (
@@ -52,6 +51,7 @@ from spec.observation.events import (
     TermlessHeartbeat,
     UnknownMessage,
 )
+from spec.observation.extensions.disk import Acknowledged, ReportedState, disk_of
 from spec.observation.key_value import StoreOutput
 from spec.observation.records import monitor_record
 

@@ -29,7 +29,7 @@ from model_check.stepped.protocol.stored import durable_state, persistent_state
 from model_check.stepped.protocol.timers import reports_timer
 from raft_ref import Follower, Leader, NodeId, Role, RoleName
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.evidence import StorageReport
+from spec.observation.extensions.disk import StorageReport
 from spec.observation.observed_step import BARE_ROLES, ShutDown
 
 _encoded = msgspec.json.Encoder().encode

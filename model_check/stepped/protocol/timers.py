@@ -8,7 +8,7 @@ from typing import Literal, TypeAlias
 
 from model_check.stepped.protocol.declarations import ELECTION_TIMER
 from raft_ref import ResetElectionTimer
-from spec.extensions.timers.evidence import TimerUnobserved
+from spec.observation.extensions.timers import TimerUnobserved
 from spec.rule_forms import Rule
 from spec.rules import TIMER_RULES
 

@@ -48,7 +48,7 @@ from raft_ref.event_kinds import EnvironmentEvent, kind_of
 from raft_ref.files.text import printable_json
 from raft_ref.schema import Kind
 from raft_ref.tracing import message_part
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 
 
 def schedule_text(setup: AdapterSetup, run: AdapterReplay) -> str:

@@ -30,7 +30,7 @@ from model_check.stepped.self_test.contradictions import OR_A_BUG
 from model_check.stepped.self_test.recording import MOST_TIMEOUTS, RecordedStep, RunRecorder
 from raft_ref import AppendEntries, AppendEntriesReply, RequestVote
 from raft_ref.messages import Message, PreVote
-from spec.extensions.disk.evidence import last_common_index
+from spec.observation.extensions.disk import last_common_index
 
 _HEARTBEATS = ("heartbeat_timeout",) * MOST_TIMEOUTS
 _NO_FLAG = "describe a reply without a flag as a LastEntryReply"

@@ -56,7 +56,7 @@ from raft_ref import (
 )
 from raft_ref.events import ExtensionEvent
 from raft_ref.members import members
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 
 LABELS = {
     "timeout": "Election timeout",

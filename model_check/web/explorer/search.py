@@ -28,8 +28,8 @@ from model_check.web.explorer.run import LivePosition, moves_for, retaken
 from model_check.web.explorer.scenarios import SCENARIOS
 from model_check.web.explorer.subjects import AnySystem
 from raft_ref import Event, Leader, NodeState, Output
-from spec.extensions.disk.evidence import disk_of
 from spec.milestones import RaftMilestone
+from spec.observation.extensions.disk import disk_of
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 

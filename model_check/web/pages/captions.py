@@ -54,8 +54,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.messages import BasicMessage
-from spec.extensions.pulling.messages import PullMessage
 from spec.monitor.run import RuleViolation
+from spec.observation.extensions.pulling import PullMessage
 
 Alarms: TypeAlias = Mapping[int, tuple[str, ...]]
 """By the number of an action, from 1: what is wrong with it."""

@@ -9,7 +9,7 @@ from typing import assert_never
 from model_check.stepped.describe import describe_log, describe_members, server_name
 from raft_ref import Candidate, Entry, Follower, Leader, NodeState, PreCandidate, Role, role_name
 from raft_ref.types import Reads
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 
 MOST_CELLS = 16
 """The number of entries that are drawn, from the end of a log."""

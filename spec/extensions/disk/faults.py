@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.types import Index, Log, PersistentState
-from spec.extensions.disk.evidence import StorageReport, holds_base, last_common_index
+from spec.observation.extensions.disk import StorageReport, holds_base, last_common_index
 
 
 def left_by_reordering(

@@ -39,15 +39,20 @@ from raft_ref.types import (
     Role,
     Term,
 )
-from spec.extensions.disk.evidence import Acknowledged, ReportedState, last_common_index, storage_of
 from spec.extensions.disk.faults import left_by_damage
-from spec.extensions.pulling.messages import LastEntryReply
 from spec.observation.events import (
     HarmlessMessage,
     ObservedEvent,
     TermlessHeartbeat,
     may_bring_evidence,
 )
+from spec.observation.extensions.disk import (
+    Acknowledged,
+    ReportedState,
+    last_common_index,
+    storage_of,
+)
+from spec.observation.extensions.pulling import LastEntryReply
 from spec.observation.observed_step import ShutDown
 from spec.property_forms import O, Step
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raft_ref.events import Event, Output, Restart
 from raft_ref.types import NodeState
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Milestone
 

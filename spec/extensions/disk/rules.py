@@ -20,8 +20,8 @@ from raft_ref.messages import (
 )
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
 from spec.describe import base_text, entry_at, entry_text
-from spec.extensions.disk.evidence import holds_base, last_common_index, storage_of
-from spec.extensions.pulling.messages import LastEntryReply
+from spec.observation.extensions.disk import holds_base, last_common_index, storage_of
+from spec.observation.extensions.pulling import LastEntryReply
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule

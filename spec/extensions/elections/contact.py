@@ -15,8 +15,8 @@ from raft_ref.messages import (
     RequestVote,
 )
 from raft_ref.types import Candidate, PreCandidate
-from spec.extensions.disk.evidence import ReportedState
-from spec.extensions.pulling.messages import PullResponse
+from spec.observation.extensions.disk import ReportedState
+from spec.observation.extensions.pulling import PullResponse
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import contact_role, contact_text, majority_text, voters_text

@@ -10,8 +10,8 @@ from raft_ref.extensions import prevote
 from raft_ref.messages import PreVote, PreVoteReply, RequestVote, TimeoutNow
 from raft_ref.types import Candidate, PreCandidate
 from spec.describe import position_text
-from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import ForcedElection
+from spec.observation.extensions.disk import ReportedState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import (

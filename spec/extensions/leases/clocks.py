@@ -13,7 +13,7 @@ from operator import itemgetter
 from raft_ref.events import ContactLost, ElectionTimeout, Event, LeaseExpired, Output, Receive
 from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Leader, NodeId, NodeState, Round, Term
-from spec.extensions.reads.evidence import ALL_ROUNDS
+from spec.observation.extensions.reads import ALL_ROUNDS
 from spec.observation.observed_step import stays_leader
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Assumption, Renaming

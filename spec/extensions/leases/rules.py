@@ -5,8 +5,8 @@ from __future__ import annotations
 from raft_ref import role_name
 from raft_ref.extensions import leases
 from raft_ref.messages import RequestVote, TimeoutNow
-from spec.extensions.reads.evidence import LeaseEvidence
 from spec.extensions.reads.rules import early_round, read_evidence, unconfirmed
+from spec.observation.extensions.reads import LeaseEvidence
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import vote_text

@@ -13,7 +13,7 @@ from raft_ref.extensions import membership, snapshots
 from raft_ref.messages import AppendEntries, InstallSnapshot, RequestVote
 from raft_ref.types import Candidate, Follower, Index, Members
 from spec.describe import members_text, position_text, term_text
-from spec.extensions.disk.evidence import ReportedState, reported_members
+from spec.observation.extensions.disk import ReportedState, reported_members
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from raft_ref.types import Log
 from spec.describe import term_text
-from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
+from spec.observation.extensions.pulling import FetchDiverged, LastEntryReply
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch
 

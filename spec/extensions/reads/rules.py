@@ -14,8 +14,8 @@ from raft_ref import role_name
 from raft_ref.events import ReadReady
 from raft_ref.extensions import follower_reads, reads
 from raft_ref.messages import AppendEntriesReply, ReadIndexReply
-from spec.extensions.disk.evidence import storage_of
-from spec.extensions.reads.evidence import PendingRead, ReadEvidence
+from spec.observation.extensions.disk import storage_of
+from spec.observation.extensions.reads import PendingRead, ReadEvidence
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import current_term_text

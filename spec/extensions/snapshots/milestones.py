@@ -7,7 +7,7 @@ from functools import partial
 from raft_ref.events import Event, Output, Receive, Send
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import NodeState
-from spec.extensions.disk.evidence import holds_base
+from spec.observation.extensions.disk import holds_base
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Milestone
 

@@ -16,8 +16,8 @@ from raft_ref.extensions import snapshots
 from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Leader
 from spec.describe import base_text, entry_at, members_text, term_text
-from spec.extensions.disk.evidence import last_common_index
-from spec.extensions.pulling.messages import FetchDiverged
+from spec.observation.extensions.disk import last_common_index
+from spec.observation.extensions.pulling import FetchDiverged
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch, rule

@@ -7,9 +7,9 @@ from raft_ref import election, replication
 from raft_ref.events import ElectionTimeout
 from raft_ref.messages import PreVote, RequestVote
 from raft_ref.types import Leader
-from spec.extensions.disk.evidence import ReportedState, reported_members
-from spec.extensions.timers.evidence import TimerStep, reporting_timer
 from spec.observation.events import UnknownMessage
+from spec.observation.extensions.disk import ReportedState, reported_members
+from spec.observation.extensions.timers import TimerStep, reporting_timer
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 

@@ -1,4 +1,4 @@
-"""Actions on pending reads, as in `spec.extensions.reads.evidence.ReadEvidence` without leases.
+"""Actions on pending reads, as in `spec.observation.extensions.reads.ReadEvidence` without leases.
 
 They change only evidence and ghost variables. Each is about one read; a step takes it for every
 read that it concerns.

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from raft_ref.messages import Message
 from raft_ref.types import Index, Members, NodeId, PersistentState
-from spec.extensions.disk.evidence import last_common_index
 from spec.extensions.membership.rules import are_adjacent, is_direct_change
+from spec.observation.extensions.disk import last_common_index
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.proof.interpretation import Undefined, entry_and_set_symbols, message_symbols

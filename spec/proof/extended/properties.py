@@ -11,7 +11,7 @@ from spec.proof.vocabulary import LEADER
 
 FROM_DURABLE_STATE = ("MonotonicTerm", "VoteOncePerTerm", "CommitStability")
 """Properties that compare a restart with the state that the crash has left, as monitors do
-(`spec.extensions.disk.evidence.from_durable_state`). They say nothing about the crash itself."""
+(`spec.observation.extensions.disk.from_durable_state`). They say nothing about the crash itself."""
 
 
 def leader_append_only(post: ClusterState) -> Expr:

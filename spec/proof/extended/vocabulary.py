@@ -105,7 +105,7 @@ def holds(log: SymbolicLog, term: Expr, index: Expr) -> Expr:
 
 
 def holds_base(log: SymbolicLog, other: SymbolicLog) -> Expr:
-    """Whether a log holds the base of another: see `spec.extensions.disk.evidence.holds_base`."""
+    """The formula for `spec.observation.extensions.disk.holds_base`."""
     return Or(other.base < log.base, log.has_term(other.base, other.base_term))
 
 
@@ -125,6 +125,6 @@ def have_same_entries(log: SymbolicLog, other: SymbolicLog, index: Expr) -> Expr
 
 
 def agree_up_to(log: SymbolicLog, other: SymbolicLog, index: Expr) -> Expr:
-    """Whether an index is at most `spec.extensions.disk.evidence.last_common_index`."""
+    """Whether an index is at most `spec.observation.extensions.disk.last_common_index`."""
     is_discarded = And(index <= log.base, index <= other.base)
     return Or(is_discarded, And(hold_bases(log, other), have_same_entries(log, other, index)))

@@ -16,7 +16,7 @@ from model_check.targets.catalogue import choose
 from raft_ref import ElectionTimeout
 from raft_ref.disk import WriteCompleted
 from raft_ref.types import role_name
-from spec.extensions.disk.evidence import storage_of
+from spec.observation.extensions.disk import storage_of
 from tests.support.libraries import (
     LIBRARIES,
     adapter_command,

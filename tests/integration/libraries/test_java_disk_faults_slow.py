@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from spec.extensions.disk.evidence import storage_of
+from spec.observation.extensions.disk import storage_of
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import played_on
 

@@ -1,6 +1,6 @@
 """Tracks a server's heartbeat rounds, leases and reads on the fast path of the trace checker.
 
-This follows `spec.extensions.reads.evidence` while the term, the role and the members stay the
+This follows `spec.observation.extensions.reads` while the term, the role and the members stay the
 same. A step takes constant time, however many reads are pending: whether a read is confirmed is
 computed only when it is answered, or when the full check takes over.
 
@@ -18,8 +18,8 @@ from msgspec import Struct
 from model_check.recorded.traces.routine.steps import PlainStep
 from raft_ref import Index, Members, NodeId, Term
 from raft_ref.types import IndexMap, Round
-from spec.extensions.reads.evidence import LeaseEvidence, PendingRead, ReadEvidence
 from spec.observation.changed import changed
+from spec.observation.extensions.reads import LeaseEvidence, PendingRead, ReadEvidence
 
 
 class Rounds(Struct, gc=False):

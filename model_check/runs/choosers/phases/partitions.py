@@ -35,7 +35,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import disk_of
+from spec.observation.extensions.disk import disk_of
 
 LATE_CHANCE = 0.1
 """The probability that some earlier message arrives before a delivery."""

@@ -23,7 +23,7 @@ from raft_ref import (
     TransferRequest,
     TransferTimeout,
 )
-from spec.extensions.reads.evidence import ALL_ROUNDS
+from spec.observation.extensions.reads import ALL_ROUNDS
 
 
 class ReadChooser(PartitionChooser[MessageT]):

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from raft_ref.events import ReadLost, ReadReady, ReadRequest, Receive
 from raft_ref.messages import AppendEntriesReply, Message
 from raft_ref.types import Index, Leader, Members, NodeId, ReadId, Round, Term
-from spec.extensions.reads.evidence import ReadEvidence, ReadStep
 from spec.observation.changed import changed
+from spec.observation.extensions.reads import ReadEvidence, ReadStep
 from spec.observation.sequences import first_where, id_of, mapped_between, places_of, without_ids
 
 

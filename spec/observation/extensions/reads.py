@@ -47,7 +47,9 @@ from raft_ref.types import (
     Round,
     Term,
 )
-from spec.extensions.reads.pending import (
+from spec.observation.changed import changed
+from spec.observation.events import ObservedEvent, may_bring_evidence
+from spec.observation.extensions.pending_reads import (
     PendingRead,
     PendingRequest,
     begun_anew,
@@ -56,8 +58,6 @@ from spec.extensions.reads.pending import (
     with_confirmed,
     with_unknown,
 )
-from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, may_bring_evidence
 from spec.observation.records import monitor_record
 from spec.observation.sequences import first_where, id_of, without_ids
 

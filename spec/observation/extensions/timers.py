@@ -37,9 +37,9 @@ from raft_ref.messages import (
     TimeoutNow,
 )
 from raft_ref.types import Candidate, Leader, NodeState
-from spec.extensions.disk.evidence import ExtendedState, ReportedState
-from spec.extensions.pulling.messages import FetchReply, PullRequest
 from spec.observation.events import HarmlessMessage, ObservedEvent
+from spec.observation.extensions.disk import ExtendedState, ReportedState
+from spec.observation.extensions.pulling import FetchReply, PullRequest
 
 _NO_CAUSE = ClientRequest, ReadRequest, ChangeRequest, TransferRequest, Compact, WriteCompleted
 """The events that say nothing about a leader or an election, and in which no time passes."""
