@@ -14,6 +14,8 @@ from model_check.cli.output import readable, write_json
 from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
 from model_check.cli.short_answers import show_answer
 from model_check.cli.verbose import verbose_option
+from model_check.inputs.documents import read_json_or_text
+from model_check.inputs.sources import InputFile
 from model_check.output.files.kinds import REPLAY_REPORT
 from model_check.present.json.check import ReplayVerdict, SavedReport, replay_report
 from model_check.present.pytest_file import as_pytest
@@ -24,8 +26,6 @@ from model_check.present.text.summary import describe_violation
 from model_check.present.text.tables import show_table
 from model_check.raft.check import RaftReplay, Setup, reference_reach
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
-from raft_ref.files.documents import read_json_or_text
-from raft_ref.files.sources import InputFile
 
 
 @click.command("check replay")

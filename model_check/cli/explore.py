@@ -36,6 +36,7 @@ from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, read_schedule
 from model_check.cli.trace import PROFILE_OF
 from model_check.cli.wire import corrections_in
+from model_check.inputs.finding import files_in
 from model_check.raft.setup import NETWORK_NAMES, NetworkName
 from model_check.recorded.traces.files import TraceFormat, read_trace
 from model_check.recorded.traces.steps import TraceError
@@ -53,7 +54,6 @@ from model_check.web.explorer.server import serve
 from model_check.web.explorer.subjects import adapter_subject
 from model_check.web.explorer.traces import traced_run
 from model_check.web.explorer.wires import wire_run
-from raft_ref.files.finding import files_in
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PROFILES, Profile
 

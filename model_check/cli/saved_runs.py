@@ -16,6 +16,8 @@ from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output import readable
 from model_check.encoding.decoding import AdapterProtocolError
+from model_check.inputs.documents import read_json_or_text, require_json
+from model_check.inputs.sources import InputFile
 from model_check.kernel.counterexample import replay
 from model_check.present.json.check import SavedReport, is_report, parse_report
 from model_check.raft.bounds import Bounds
@@ -27,8 +29,6 @@ from model_check.runs.healing.replay import replay_healed
 from model_check.stepped.protocol.schedule import Schedule, parse_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from raft_ref.files.documents import read_json_or_text, require_json
-from raft_ref.files.sources import InputFile
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -13,7 +13,7 @@ from typing import Any
 
 from msgspec import inspect
 
-from raft_ref.files.loggers import plain
+from model_check.inputs.loggers import plain
 from raft_ref.files.text import listed, shortened
 
 _NUMBER = re.compile(r"-?[0-9]{1,20}")

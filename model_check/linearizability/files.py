@@ -9,6 +9,10 @@ from itertools import chain
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.inputs.finding import files_in, logs_of
+from model_check.inputs.loggers import without_colours
+from model_check.inputs.records import FRAGMENT
+from model_check.inputs.sources import InputFile
 from model_check.linearizability.clocks import HistoryClock
 from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.jepsen import events
@@ -27,11 +31,7 @@ from model_check.linearizability.jepsen.operations import operations_of
 from model_check.linearizability.native import PAGE, read_lines
 from model_check.linearizability.values import unified
 from raft_ref.files.errors import InputError, NotText
-from raft_ref.files.finding import files_in, logs_of
 from raft_ref.files.limits import MAX_LINE
-from raft_ref.files.loggers import without_colours
-from raft_ref.files.records import FRAGMENT
-from raft_ref.files.sources import InputFile
 
 HistoryFormat: TypeAlias = Literal["raft-ref", "edn", "edn-in-log", "json", "columns"]
 """All but the first are Jepsen's. ``columns`` are those of ``history.txt`` and of its log."""

@@ -8,6 +8,9 @@ from typing import Any
 
 import msgspec
 
+from model_check.inputs.loggers import has_level, is_logger_field, plain
+from model_check.inputs.records import Loose, RecordFormat, Skipped, as_json, records
+from model_check.inputs.sources import InputFile
 from model_check.linearizability.clocks import TIME_FIELDS, HistoryClock
 from model_check.linearizability.decimals import EXACT_PARSER, LongNumber, exact_number
 from model_check.linearizability.format import (
@@ -16,9 +19,6 @@ from model_check.linearizability.format import (
     AnyOperationLine,
     CompareAndSetLine,
 )
-from raft_ref.files.loggers import has_level, is_logger_field, plain
-from raft_ref.files.records import Loose, RecordFormat, Skipped, as_json, records
-from raft_ref.files.sources import InputFile
 
 PAGE = "see spec/formats/history_format.md"
 _FIELDS = {"operation", "client", "key", "value", "expected", "invoked", "responded", "result"}

@@ -1,4 +1,4 @@
-"""Reads a file whole: as text, as JSON or as TOML.
+"""Reads a small file that people edit, such as settings or a profile, as text or as TOML.
 
 All functions raise `InputError` if the file has another format or exceeds a limit, and `OSError` if
 it cannot be read.
@@ -6,15 +6,18 @@ it cannot be read.
 
 from __future__ import annotations
 
+import io
 import re
+import sys
 import tomllib
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
-from raft_ref.files.errors import TOO_DEEP, InputError
-from raft_ref.files.limits import MAX_DOCUMENT, MAX_NESTING, MAX_TEXT, is_too_deep, size
-from raft_ref.files.sources import InputFile, decoded
-from raft_ref.files.syntax import NotJson, parse_at
+from raft_ref.files.errors import TOO_DEEP, InputError, file_name, too_large
+from raft_ref.files.limits import MAX_NESTING, MAX_TEXT
+from raft_ref.files.utf8 import require_utf8
 
 _TOML_PLACE = re.compile(r"(.*) \(at line (\d+), column (\d+)\)", re.DOTALL)
 _LONG_KEY = re.compile(
@@ -23,62 +26,31 @@ _LONG_KEY = re.compile(
 )
 
 
-def read_text(path: Path, most: int = MAX_TEXT) -> str:
-    """The text of a file of at most this many bytes, with line feeds as line ends."""
-    source, chunks, length = InputFile(path), [], 0
-    for chunk in source.chunks():
-        chunks.append(chunk)
-        length += len(chunk)
-        if length > most:
-            raise _too_large(source, most)
-    text = decoded(b"".join(chunks)).removesuffix("\x1a")
-    if text.startswith("```") and text.rstrip().endswith("\n```"):  # as copied from Markdown
-        return text[text.index("\n") :].rstrip().removesuffix("```")
-    return text
+def read_text(path: Path) -> str:
+    """The text of a file, with line feeds as line ends. The path ``-`` is standard input."""
+    with opened(path) as file:
+        data = file.read(MAX_TEXT + 1)
+    if len(data) > MAX_TEXT:
+        raise too_large(path, MAX_TEXT)
+    text = b"".join(require_utf8([data], file_name(path))).decode()
+    return io.StringIO(text, newline=None).read()
 
 
-def read_json(path: Path, most: int = MAX_DOCUMENT) -> bytes:
-    """The text of a JSON file, for a decoder. If that fails, `require_json` may say why."""
-    return _as_json(read_text(path, most), path)
-
-
-def _as_json(text: str, path: Path) -> bytes:
-    data = text.encode()
-    if is_too_deep(data):
-        raise InputFile(path).error(*TOO_DEEP)
-    return data
-
-
-def read_json_or_text(path: Path) -> bytes | str:
-    """As `read_json` if the file has an object, and otherwise as `read_text`."""
-    text = read_text(path, MAX_DOCUMENT)
-    return _as_json(text, path) if text.lstrip().startswith("{") else text
-
-
-def _too_large(source: InputFile, most: int) -> InputError:
-    cause = f"it is longer than {size(most)}, which is the limit for such a file"
-    return source.error(cause, "check its name, or shorten it")
-
-
-def require_json(data: bytes, path: Path) -> None:
-    """Say where and why the result of `read_json` is no JSON, if it is none."""
-    text, file = data.decode(), InputFile(path).name
-    if not text.strip():
-        raise InputError("it is empty", "check its name", file=file)
-    try:
-        _, end = parse_at(text, len(text) - len(text.lstrip()))
-        if rest := text[end:].lstrip():
-            raise NotJson("more follows after the JSON", "remove it", text, len(text) - len(rest))
-    except NotJson as error:
-        before, line, column = error.place
-        raise InputError(
-            error.cause, error.remedy, file=file, number=before + 1, line=line, column=column
-        ) from None
+@contextmanager
+def opened(path: Path) -> Iterator[BinaryIO]:
+    """Open a file to read its bytes. The path ``-`` is standard input, which is left open."""
+    if str(path) != "-":
+        with path.open("rb") as file:
+            yield file
+    elif sys.stdin is None:
+        raise InputError("it is closed", "give a file", file=file_name(path))
+    else:
+        yield sys.stdin.buffer
 
 
 def read_toml(path: Path) -> dict[str, Any]:
     """The tables of a TOML file."""
-    text, file = read_text(path), InputFile(path).name
+    text, file = read_text(path), file_name(path)
     try:
         # The parser takes quadratic time for a key with many dots.
         tables = None if _LONG_KEY.search(text) else tomllib.loads(text)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from raft_ref.files.limits import MAX_NESTING
+from pathlib import Path
+
+from raft_ref.files.limits import MAX_NESTING, size
 from raft_ref.files.text import abridged, printable, shortened
 
 
@@ -40,11 +42,7 @@ class InputError(ValueError):
 
 
 class NotText(InputError):
-    """A file is binary, or packed in a way that is not read."""
-
-
-class PackedFile(NotText):
-    """A file is packed in a way that is not read."""
+    """A file is binary, and not a text in another encoding. In a directory it may be skipped."""
 
 
 TOO_DEEP = (
@@ -52,6 +50,17 @@ TOO_DEEP = (
     "write deep values as strings",
 )
 """The cause and the remedy."""
+
+
+def file_name(path: Path) -> str:
+    """The name of a file for a message. The path ``-`` is standard input."""
+    return "standard input" if str(path) == "-" else str(path)
+
+
+def too_large(path: Path, most: int) -> InputError:
+    """The error for a file that has more than ``most`` bytes."""
+    cause = f"it is longer than {size(most)}, which is the limit for such a file"
+    return InputError(cause, "check its name, or shorten it", file=file_name(path))
 
 
 def excerpt(line: bytes, column: int = 0) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import accumulate
 
 MAX_LINE = 64 << 20
-"""The most bytes of a line or a record, unpacked; also of blank lines in a row."""
+"""The most bytes of a line, unpacked; also of blank lines in a row."""
 MAX_DOCUMENT = 64 << 20
 """The most bytes of a schedule, or of a JSON file that is read whole, unpacked."""
 MAX_SUITE = 256 << 20
@@ -40,12 +40,6 @@ def _brackets(json: bytes) -> bytes:
     """The brackets and braces of a JSON text that are outside its strings."""
     unescaped = json.replace(b"\\\\", b"").replace(b'\\"', b"") if b"\\" in json else json
     return b"".join(unescaped.translate(None, _OTHERS).replace(b'""', b"").split(b'"')[::2])
-
-
-def open_objects(json: bytes) -> int:
-    """The number of objects that a text opens and does not close."""
-    outside = _brackets(json)
-    return outside.count(b"{") - outside.count(b"}")
 
 
 def is_too_deep(json: bytes, most: int = MAX_NESTING) -> bool:

@@ -14,12 +14,12 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli import linearizable
 from model_check.cli.main import run
+from model_check.inputs import sources
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.jepsen.edn import first_form
 from model_check.linearizability.jepsen.edn_values import as_text
 from model_check.linearizability.judging import judge_history
 from model_check.present.text.linearizable import outcome_lines
-from raft_ref.files import sources
 from raft_ref.files.errors import InputError
 from spec import formats
 from tests.support.untested import UNTESTED_HISTORY
@@ -92,8 +92,8 @@ FORMS = {
     "exceptions": lambda text: maps(text).replace("}\n", f", {ERROR}}}\n"),
     "maps in a log": lambda text: "starting\n" + each_line(maps(text), "12:00 INFO ".__add__),
     "JSON": lambda text: "\n".join(map(json.dumps, objects(text))),
-    "a JSON array": lambda text: json.dumps(objects(text), indent=2),
-    "Windows": lambda text: maps(text).replace("\n", "\r\n\r\n").encode("utf-16"),
+    "a JSON array": lambda text: json.dumps(objects(text)),
+    "Windows": lambda text: maps(text).replace("\n", "\r\n\r\n").encode("utf-8-sig"),
     "gzip": lambda text: gzip.compress(text.encode()),
 }
 
@@ -190,6 +190,8 @@ WRITE = columns("write 1")
         (maps(WRITE) + "{:valid? true}", "line 3: a map has no :process"),
         (maps(WRITE) + "{:value " + "[" * 200, "nested more than 100 levels"),
         (gzip.compress(WRITE.encode())[:-6], "the compressed file is damaged (it is cut off)"),
+        (json.dumps(objects(WRITE), indent=2), "jq -c"),
+        (WRITE.encode("utf-16"), "iconv -f UTF-16"),
         ("a note\n", "line 1: no line has an operation"),
     ],
     ids=lambda each: each[-30:] if isinstance(each, str) else "gzip",
@@ -259,15 +261,15 @@ CLEAN = ours(CREATE, GET)
     "text",
     [
         gzip.compress(CLEAN.encode()),
-        CLEAN.encode("utf-16"),
+        CLEAN.encode("utf-8-sig"),
         "starting\n" + each_line(CLEAN, "2024-01-31T10:00:00Z INFO ".__add__),
-        json.dumps([json.loads(each) for each in CLEAN.splitlines()], indent=1),
+        json.dumps([json.loads(each) for each in CLEAN.splitlines()]),
         ours(CREATE | {"ts": 1, "level": "info"}, GET | {"operation": "READ"}),
         ours({"operation": "append", "value": "1"}, GET),
         ours({"operation": "set", "value": 1, "key": 7}, GET | {"key": "7"}, client=0),
         ours({"operation": "txn", "key": None, "value": [["w", "x", 1]]}, GET),
     ],
-    ids=["gzip", "UTF-16", "prefix", "array", "fields", "append", "numbers", "transaction"],
+    ids=["gzip", "mark", "prefix", "array", "fields", "append", "numbers", "transaction"],
 )
 def test_ordinary_operations_are_read(text, judge):
     code, said = judge(text)

@@ -176,7 +176,7 @@ def test_the_format_of_etcd(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
         (b"", "trace.ndjson: the trace is empty"),
         (b"x\n", "trace.ndjson, line 1: the trace is empty: no line is a JSON object"),
         (b'{"event": {"nid": "1", "state": {}}}\n', "(or is it --format etcd?)"),
-        (b"\xff\xfe\n", "trace.ndjson: the trace is empty"),
+        (b"\xff\xfe\n", "trace.ndjson: it is not UTF-8"),
         (b'{"a": ' + b"[" * 100_000, "trace.ndjson, line 1: it is nested more than 100 levels"),
     ],
 )

@@ -67,8 +67,9 @@ READERS = {
 @pytest.mark.parametrize("kind", READERS)
 def test_every_encoding_gives_the_clean_result(kind, tmp_path):
     path, found = tmp_path / "file", {}
-    for name, encode in ENCODINGS.items():
-        path.write_bytes(encode(KINDS[kind][0]()))
+    may_be_compressed = kind not in ("profile", "settings")
+    for name in ENCODINGS if may_be_compressed else ("clean", "bom", "crlf", "cr", "blank-lines"):
+        path.write_bytes(ENCODINGS[name](KINDS[kind][0]()))
         found[name] = READERS[kind](path)
     assert [name for name in found if found[name] != found["clean"]] == []
 
@@ -93,7 +94,7 @@ def test_standard_input_is_a_file(monkeypatch):
 
 def test_the_lock_of_a_profile_may_be_saved_likewise(tmp_path):
     for name in ("etcd.toml", "etcd.toml.lock"):
-        (tmp_path / name).write_bytes((RELEASED / name).read_text().encode("utf-16"))
+        (tmp_path / name).write_bytes((RELEASED / name).read_text().encode("utf-8-sig"))
     assert profile_named(str(tmp_path / "etcd.toml")).safety_deviations
 
 
@@ -147,7 +148,7 @@ def test_a_report_may_have_any_highest_term(tmp_path):
 
 def test_a_profile_on_standard_input(tmp_path, monkeypatch):
     def judged(profile):
-        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(profile.encode("utf-16"))))
+        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(profile.encode("utf-8-sig"))))
         return command("trace", TRACES / "raftos.ndjson", "--profile", "-")
 
     monkeypatch.chdir(tmp_path)

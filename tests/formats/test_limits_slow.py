@@ -23,13 +23,10 @@ def limited(*arguments):
     return subprocess.run(command, capture_output=True, text=True, preexec_fn=limit)  # noqa: S603
 
 
-@pytest.mark.parametrize("unit", [b"x", b"\n", b"[", b"x\0"])
+@pytest.mark.parametrize("unit", [b"x", b"\n", b"["])
 @pytest.mark.parametrize(
     "words",
-    [
-        *("trace", "trace --format etcd", "linearizable", "schedule", "check replay"),
-        *("trace - --profile", "cluster node --config"),
-    ],
+    ["trace", "trace --format etcd", "linearizable", "schedule", "check replay"],
 )
 def test_an_archive_of_gigabytes_is_refused(words, unit, tmp_path):
     head = HEAD if words == "trace" and len(unit) == 1 else b""

@@ -16,14 +16,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raft_ref.files import documents, records, sources
+from model_check.inputs import records, sources
+from model_check.inputs.finding import files_in, logs_of
+from model_check.inputs.records import Loose, RecordFormat, Skipped
+from model_check.inputs.sources import InputFile
+from raft_ref.files import documents
 from raft_ref.files.errors import InputError
-from raft_ref.files.finding import files_in, logs_of
 from raft_ref.files.limits import MAX_NESTING, is_too_deep
-from raft_ref.files.records import Loose, RecordFormat, Skipped
-from raft_ref.files.sources import InputFile
 from raft_ref.files.text import printable
-from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
+from tests.support.file_variants import ENCODINGS, LOGGERS, REFUSED_ENCODINGS, text_of
 
 
 def _strictly(line):
@@ -77,15 +78,15 @@ def test_lines_keep_their_numbers_and_lose_the_marks_of_joined_files():
 @pytest.mark.parametrize(
     ("data", "complaint"),
     [
-        (gzip.compress(b"a\n")[:-8] + bytes(8), "damaged (its checksum is wrong)"),
+        (gzip.compress(b"a\n")[:-8] + bytes(8), "the compressed file is damaged"),
         (gzip.compress(b"a\n")[:10] + b"\xff" * 9, "the compressed file is damaged"),
         (gzip.compress(b"a\n")[:-1], "damaged (it is cut off); copy it again"),
         (gzip.compress(b"a\n") + b"more", "the compressed file is damaged"),
-        (gzip.compress(gzip.compress(b"a\n")), "packed with gzip a second time"),
-        (bz2.compress(b"a\n"), "packed with bzip2; unpack it first"),
-        (lzma.compress(b"a\n", preset=0), "packed with xz; unpack it first"),
+        (gzip.compress(gzip.compress(b"a\n", mtime=1)), "unpack it"),
+        (bz2.compress(b"a\n")[:-5], "damaged (it is cut off)"),
+        (lzma.compress(b"a\n", preset=0)[:30] + bytes(40), "the compressed file is damaged"),
         (bytes(range(256)), "it is not a text file"),
-        ("a\n".encode("utf-16") + b"\x00\xd8a\x00", "begins as UTF-16-LE, but goes on otherwise"),
+        (b"a\n" * 200_000 + "b\n".encode("utf-16-le"), "it has zero bytes"),
     ],
     ids=range(9),
 )
@@ -99,13 +100,10 @@ def test_a_file_that_cannot_be_read_says_why(data, complaint):
     [
         (b"a\n", b"x", "line 2: the line is longer than"),
         (b"a\n", b"\n", "blank lines in a row"),
-        (b'{"op":\n', b" 1\n", "line 1: the record is longer than"),
-        (b"", b"2026-01-05T10:00:00Z stdout P abcdefghijklmnop\n", "the record is longer than"),
     ],
 )
 def test_nothing_longer_than_the_limit_is_kept(start, unit, complaint, monkeypatch):
-    for module in (sources, records):
-        monkeypatch.setattr(module, "MAX_LINE", 3000)
+    monkeypatch.setattr(sources, "MAX_LINE", 3000)
     monkeypatch.setattr(sources, "_CHUNK", 100)
     with pytest.raises(InputError, match=complaint):
         records_in(gzip.compress(start + unit * 5000))
@@ -142,7 +140,7 @@ def test_only_the_beginning_of_a_record_is_taken_as_cut_off():
     line = '{"op": [true, null, -1.5e3, "\\u00e9é", {"a": false}]}'.encode()
     for end in range(1, len(line)):
         assert records_in(b'{"op": 1}\nINFO ' + line[:end], skipped := Skipped()) == [1]
-        assert skipped.cut == (2, b"INFO " + line[:end])
+        assert skipped.cut == (2, b"INFO " + line[:end].decode(errors="replace").encode())
 
 
 @pytest.mark.parametrize(
@@ -155,7 +153,7 @@ def test_only_the_beginning_of_a_record_is_taken_as_cut_off():
         ('"op": 1}', "no whole JSON object"),
         ('{"op": “a”}', "typographic quotes"),
         ('{"op": 1 // one\n}', "no comments"),
-        ('msg="{\\"op\\": 1"', "the JSON ends too early"),
+        ('msg="{\\"op\\": 1"', "only a part of an object"),
         ('{"op": ' + "[" * 101 + "]" * 101 + "}", "nested more than 100 levels"),
         ('{"op": ' + "9" * 5000 + "}", "thousands of digits"),
     ],
@@ -250,14 +248,19 @@ def test_toml_that_cannot_be_read_says_why(text, complaint, tmp_path):
         documents.read_toml(tmp_path / "f")
 
 
-def test_a_text_in_the_code_page_of_windows_is_read(tmp_path):
-    (tmp_path / "f").write_bytes('a = "café €"'.encode("cp1252"))
-    assert documents.read_toml(tmp_path / "f") == {"a": "café €"}
+@pytest.mark.parametrize("encoding", REFUSED_ENCODINGS)
+def test_another_encoding_is_refused_with_its_remedy(encoding, tmp_path):
+    encode, remedy = REFUSED_ENCODINGS[encoding]
+    (tmp_path / "f").write_bytes(encode("a = 1\n"))
+    with pytest.raises(InputError, match=remedy):
+        documents.read_toml(tmp_path / "f")
+    with pytest.raises(InputError, match=remedy):
+        lines_in(gzip.compress(encode("a = 1\n")))
 
 
-def test_a_text_may_be_copied_from_markdown(tmp_path):
-    (tmp_path / "f").write_text("```toml\na = 1\n```\n")
-    assert documents.read_text(tmp_path / "f") == "\na = 1\n"
+def test_the_contents_show_the_compression_and_not_the_name(tmp_path):
+    (tmp_path / "unpacked.gz").write_bytes(b"a\n")
+    assert list(InputFile(tmp_path / "unpacked.gz").lines()) == [(1, b"a")]
 
 
 @given(st.lists(st.sampled_from(["::", "error", " ", "\n", "##", "[", "\x1b", "\x85", "é"])))

@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.damaged_files import HOSTILE, command, require_text
 from tests.support.etcd_traces import random_etcd_trace
-from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
+from tests.support.file_variants import ENCODINGS, LOGGERS, REFUSED_ENCODINGS, SPLITTERS, text_of
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import random_trace
 from tests.support.trace_lines import BEAT, SPARSE, START, TIMEOUT, receives, sends, showing
@@ -82,6 +82,25 @@ def test_a_loggers_object_with_fields_of_the_same_names_is_no_line(judge, form):
     assert result(judge(others + SAMPLES[form], "--format", form)) == clean
 
 
+@pytest.mark.expensive
+@pytest.mark.parametrize("form", SAMPLES)
+@pytest.mark.parametrize("splitter", SPLITTERS)
+def test_a_line_that_is_split_is_never_skipped(judge, form, splitter):
+    *whole, last = SAMPLES[form]
+    report, text = judge([*whole, *SPLITTERS[splitter]([last])], "--format", form)
+    assert report["verdict"] == "malformed"
+    assert "jq -c" in text
+
+
+@pytest.mark.parametrize("encoding", REFUSED_ENCODINGS)
+def test_a_servers_log_in_another_encoding_is_not_skipped(judge, encoding):
+    encode, remedy = REFUSED_ENCODINGS[encoding]
+    other = encode(text_of(map(json.dumps, [SPARSE, START | {"server": 2}])))
+    report, text = judge({"s1": [SPARSE, START, TIMEOUT], f"s2.{encoding}": other})
+    assert report["verdict"] == "malformed"
+    assert remedy in text
+
+
 def _as_csv(text):
     return "".join('INFO,"{}"\n'.format(line.replace('"', '""')) for line in text.splitlines())
 
@@ -89,8 +108,9 @@ def _as_csv(text):
 @pytest.mark.parametrize(
     ("first", "rest", "cause"),
     [
-        (lambda text: text.encode("utf-16"), str.encode, "begins as UTF-16"),
-        (str.encode, lambda text: gzip.compress(text.encode()), "goes on compressed"),
+        (lambda text: text.encode("utf-16"), str.encode, "begins like UTF-16"),
+        (str.encode, lambda text: text.encode("utf-16-le"), "it has zero bytes"),
+        (str.encode, lambda text: gzip.compress(text.encode()), "it is not "),
         (str.encode, lambda text: _as_csv(text).encode(), "as in CSV"),
     ],
 )
@@ -214,7 +234,7 @@ def test_an_unknown_word_of_etcd_is_inconclusive(judge):
 
 def test_the_verdict_says_what_was_read(judge):
     logged = ["hello", SPARSE, START | {"ts": 1, "zone": "a"}, TIMEOUT | {"ts": 2}, "bye"]
-    report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"\1" * 99})
+    report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"\0\1"})
     assert report["verdict"] == "conforms"
     assert text.splitlines()[2:6] == [
         "  read         3 lines of a/s1",
@@ -234,7 +254,7 @@ def test_the_verdict_says_what_was_read(judge):
     ("files", "doubt"),
     [
         ({"s2.log": ["S2 votes twice"]}, "s2.log has no line of a trace, and there is none of"),
-        ({"s2.bin": b"\1" * 99}, "s2.bin is not a text file, and there is none of server 2, 3"),
+        ({"s2.bin": b"\0\1" * 99}, "s2.bin is not a text file, and there is none of server 2, 3"),
         ({"s1": [SPARSE, START, TIMEOUT, {"what": "restart"}]}, "at line 4: an object is neither"),
     ],
 )

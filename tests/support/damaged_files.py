@@ -23,7 +23,7 @@ from raft_ref.cluster.io.settings import SettingsError, read_settings
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import abridged
 from spec.monitor.profiles import ProfileError, read_profile
-from tests.support.file_variants import ENCODINGS, LOGGERS, text_of
+from tests.support.file_variants import ENCODINGS, LOGGERS, SPLITTERS, text_of
 from tests.support.paths import TESTS, TRACES
 from tests.support.recorded_runs import CALM, random_trace
 from tests.support.untested import UNTESTED
@@ -186,7 +186,8 @@ def damaged(kind, seed):
     chance = random.Random(f"{kind} {seed}")  # noqa: S311
     text = KINDS[kind][0]()
     if kind.startswith(("trace", "etcd")) and chance.random() < 0.25:
-        text = text_of(LOGGERS[chance.choice(sorted(LOGGERS))](text.splitlines()[:30]))
+        logger = chance.choice([*LOGGERS.values(), *SPLITTERS.values()])
+        text = text_of(logger(text.splitlines()[:30]))
     for _ in range(chance.randint(1, 3)):
         # Half of the files stay readable, so that their numbers reach the checks.
         text = _replaced(text, r"\d+", VALID, chance) if seed % 2 else _changed_text(text, chance)

@@ -2,28 +2,45 @@
 
 from __future__ import annotations
 
+import bz2
 import gzip
+import io
 import json
+import lzma
+import zipfile
 
 TIME = "2026-01-05T10:00:00.000Z"
 
 ENCODINGS = {
     "clean": str.encode,
     "bom": lambda text: text.encode("utf-8-sig"),
-    "utf-16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "utf-16-be-bom": lambda text: f"\ufeff{text}".encode("utf-16-be"),
-    "utf-16-le": lambda text: text.encode("utf-16-le"),
-    "utf-16-be": lambda text: text.encode("utf-16-be"),
-    "utf-32": lambda text: text.encode("utf-32"),
     "crlf": lambda text: text.replace("\n", "\r\n").encode(),
     "cr": lambda text: text.replace("\n", "\r").encode(),
     "blank-lines": lambda text: ("\n \n" + text.replace("\n", "\n\t\n\n")).encode(),
     "no-last-end": lambda text: text.rstrip("\n").encode(),
     "gzip": lambda text: gzip.compress(text.encode()),
     "gzip-members": lambda text: b"".join(gzip.compress(b.encode()) for b in (text[:9], text[9:])),
-    "gzip-utf-16": lambda text: gzip.compress(text.encode("utf-16")),
+    "bzip2": lambda text: bz2.compress(text.encode()),
+    "xz": lambda text: lzma.compress(text.encode("utf-8-sig"), preset=0),
 }
 """From a text to the bytes of a file."""
+
+
+def _zipped(text):
+    with zipfile.ZipFile(data := io.BytesIO(), "w") as archive:
+        archive.writestr("log", text)
+    return data.getvalue()
+
+
+REFUSED_ENCODINGS = {
+    "utf-16": (lambda text: text.replace("\n", "\r\n").encode("utf-16"), "iconv -f UTF-16"),
+    "utf-16-le": (lambda text: text.encode("utf-16-le"), "iconv"),
+    "utf-32": (lambda text: text.encode("utf-32"), "iconv"),
+    "windows-1252": (lambda text: f"# März\n{text}".encode("cp1252"), "iconv -f WINDOWS-1252"),
+    "after-a-hole": (lambda text: bytes(5000) + text.encode(), "tr -d"),
+    "zip": (_zipped, "unpack it"),
+}
+"""The same for files that are not read, with the remedy that the error names."""
 
 
 def _each(form, other=None):
@@ -94,30 +111,34 @@ LOGGERS = {
     "python": _each(lambda line: f"INFO:raft.trace:{line}", "INFO:raft:peers {'a': 1}"),
     "docker": _each(lambda line: _docker("stdout", line, True)),
     "docker-slog": _each(lambda line: _docker("stdout", _slog_text(line), True)),
-    "docker-split": lambda lines: _split((f"{TIME} {each}" for each in lines), _docker, 60),
-    "docker-slog-split": lambda lines: _split(map(_slog_text, lines), _docker, 90),
     "fluentd": _each(lambda line: _docker("stdout", line, False)),
-    "cri": lambda lines: _split(lines, _cri, 50),
+    "cri": _each(lambda line: _cri("stdout", line, True)),
+    "journal-json": _each(lambda line: _journal("stdout", line, True)),
     "kubectl": _each(lambda line: f"[pod/raft-0/raft] {TIME} {line}"),
     "compose": _each(lambda line: f"\x1b[36mraft-1  |\x1b[0m {line}"),
     "journal-short": _each(lambda line: f"Jan 05 10:00:00 host raft[12]: {line}", "-- Boot 1 --"),
-    "journal-json": lambda lines: _split(lines, _journal, 70),
-    "journal-bytes": _each(lambda line: json.dumps({"MESSAGE": [*_coloured(line).encode()]})),
     "colours": _each(_coloured),
     "array": lambda lines: [f"[{','.join(lines)}]"],
     "array-by-line": lambda lines: ["[", ",\n".join(lines), "]"],
+    "between-dumps": _each("INFO {}".format, "DEBUG Raft {\n    term: 1,\n}\nDEBUG begin {"),
+    "zap-console-fields": _each(lambda line: f'{TIME}\tINFO\tt\t{{"zone": 1, {line[1:]}', "INFO"),
+    "without-line-ends": lambda lines: ["".join(lines)],
+}
+"""From JSON objects to the lines of a file."""
+
+SPLITTERS = {
+    "docker-split": lambda lines: _split((f"{TIME} {each}" for each in lines), _docker, 60),
+    "docker-slog-split": lambda lines: _split(map(_slog_text, lines), _docker, 90),
+    "cri": lambda lines: _split(lines, _cri, 50),
+    "journal-json": lambda lines: _split(lines, _journal, 70),
     "array-indented": lambda lines: [json.dumps([*map(json.loads, lines)], indent=2)],
     "array-in-object": lambda lines: [json.dumps({"lines": [*map(json.loads, lines)]}, indent=1)],
     "indented": lambda lines: [json.dumps(json.loads(line), indent=2) for line in lines],
     "indented-after-prefix": lambda lines: _indented(lines, str),
     "indented-in-journal": lambda lines: _indented(lines, "Jan 05 10:00:00 h raft[12]: ".__add__),
     "indented-in-docker": lambda lines: _indented(lines, lambda it: _docker("stdout", it, True)),
-    "between-dumps": _each("INFO {}".format, "DEBUG Raft {\n    term: 1,\n}\nDEBUG begin {"),
-    "zap-console-fields": _each(lambda line: f'{TIME}\tINFO\tt\t{{"zone": 1, {line[1:]}', "INFO"),
-    "without-line-ends": lambda lines: ["".join(lines)],
-    "after-a-hole": lambda lines: ["\0" * 5000 + lines[0], *lines[1:]],
 }
-"""From JSON objects to the lines of a file."""
+"""The same for forms that spread an object over several lines, and so are not read."""
 
 
 def text_of(lines):

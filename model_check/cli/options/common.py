@@ -13,9 +13,9 @@ from model_check.cli.options.usage import refuse
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import readable
 from model_check.cli.output_files import OutputFile
+from model_check.inputs.finding import files_in, hidden_in
 from model_check.output.files.kinds import PAGE, REPORT, OutputKind
 from raft_ref.files.errors import InputError
-from raft_ref.files.finding import files_in, hidden_in
 from raft_ref.files.text import listed
 
 if TYPE_CHECKING:

@@ -12,12 +12,12 @@ from typing import Any, TypeAlias
 
 import msgspec
 
+from model_check.inputs.loggers import without_colours
+from model_check.inputs.records import Loose, RecordFormat, Skipped, records
+from model_check.inputs.sources import InputFile
 from model_check.linearizability.decimals import EXACT_PARSER, LongNumber, exact_number
 from model_check.linearizability.jepsen.edn import EdnParser, NotEdn, first_form
 from model_check.linearizability.jepsen.edn_values import as_text, atom, content, double, string
-from raft_ref.files.loggers import cleaned, piece_of_object, without_colours
-from raft_ref.files.records import Loose, RecordFormat, Skipped, records
-from raft_ref.files.sources import InputFile, decoded
 
 _PART_OF_EVENT = re.compile(rb"(?:^|[\s{]):\w|\b(?i:ok|fail)\b|\w\t|^\s*\d+ |^[^{]*\}\s*$")
 
@@ -74,11 +74,11 @@ class _Values(dict[bytes, Any]):
         if text.isdigit() or _WORD.fullmatch(text):
             value = atom(text.decode())
         elif text[:1] == b'"' and text.find(b'"', 1) == len(text) - 1 and b"\\" not in text:
-            value = string(decoded(text[1:-1]))
+            value = string(text[1:-1].decode())
         elif _FLAT.fullmatch(text):
-            value = tuple(map(atom, decoded(text[1:-1]).replace(",", " ").split()))
+            value = tuple(map(atom, text[1:-1].decode().replace(",", " ").split()))
         else:
-            value = first_form(decoded(text))
+            value = first_form(text.decode())
         if len(text) < 200:
             self[text] = value
         return value
@@ -163,14 +163,14 @@ def edn_events(  # noqa: C901 - for speed
                     break
             else:
                 for blank in range(parsed + 1, number) if parser.is_in_string else ():
-                    yield from parser.feed(decoded(source.recent_line(blank)), end_before(blank))
+                    yield from parser.feed(source.recent_line(blank).decode(), end_before(blank))
                 parsed = number
                 is_logged = is_between and not parser.wrapper and _LOGGED.match(line)
                 text = _map_in(line) if is_logged else line
                 if is_logged and not text and not _OF_MAP.search(line):
                     skipped.add(number, line)
                     continue
-                for form in parser.feed(decoded(text or line), end_before(number)):
+                for form in parser.feed((text or line).decode(), end_before(number)):
                     yield _event_of_map(form, source, number, is_first=not seen)
                     seen[keys := tuple(form)] += 1
                     if len(layouts) < _MOST_LAYOUTS:
@@ -203,6 +203,8 @@ _INVOCATION = re.compile(rb':type\s+[:"]?(?i:invoke)\b')
 _EVENT = re.compile(rb"\{:|:(?:invoke|ok|fail|info)\b")
 _STRINGS = re.compile(f"({_STRING})".encode())
 _RSYSLOG_TAB = b"#011"
+_MESSAGE_FIELDS = ("MESSAGE", "log", "message", "msg")
+"""Where journalctl, Docker and loggers put the text of a line."""
 _QUOTED = re.compile(rb'(?:^| )msg=("(?:[^"\\]++|\\.)*+")')
 
 
@@ -233,27 +235,26 @@ def _message(line: bytes) -> bytes:
     if line.startswith(b'{"'):
         with suppress(ValueError, RecursionError):
             value = json.loads(line)
-            text = value.get("message", value.get("msg"))
-            if piece := piece_of_object(value):
-                line = piece.text
-            elif isinstance(text, str):
-                line = text.encode(errors="replace")
+            texts = (value[name] for name in _MESSAGE_FIELDS if isinstance(value.get(name), str))
+            text = next(texts, None)
+            if text is not None:
+                line = text.rstrip("\r\n").encode(errors="replace")
     elif quoted := _QUOTED.search(line):
         with suppress(ValueError):
             line = json.loads(quoted[1]).encode(errors="replace")
-    is_clean = not (b"\x1b" in line or b"\0" in line or _RSYSLOG_TAB in line)
+    is_clean = not (b"\x1b" in line or _RSYSLOG_TAB in line)
     return line if is_clean else _cleaned_around_strings(line)
 
 
 def _cleaned_around_strings(line: bytes) -> bytes:
-    """A line without colours, zeros and escaped tabs, except in the event's strings: there they
+    """A line without colours and escaped tabs, except in the event's strings: there they
     are data."""
     start = found.start() if (found := _EVENT.search(line)) else len(line)
     parts = _STRINGS.split(line[start:])
     parts[0] = line[:start] + parts[0]
     if any(b"\x1b" in each for each in parts[::2]):  # a highlighter also colours inside strings
         parts[1::2] = map(without_colours, parts[1::2])
-    parts[::2] = [cleaned(each).encode().replace(_RSYSLOG_TAB, b"\t") for each in parts[::2]]
+    parts[::2] = [without_colours(each).replace(_RSYSLOG_TAB, b"\t") for each in parts[::2]]
     return b"".join(parts)
 
 
@@ -338,7 +339,7 @@ def column_events(source: InputFile, skipped: SkippedLines) -> Iterator[JepsenEv
     search = _COLUMNS.search
     has_any = False
     for number, raw in source.lines():
-        line = _message(raw) if raw[0] == _BRACE or _ESCAPE in raw or 0 in raw else raw
+        line = _message(raw) if raw[0] == _BRACE or _ESCAPE in raw else raw
         if (found := search(line)) is None:
             found = search(line := _message(raw))
         before = line[: found.start()] if found else b""
@@ -356,7 +357,7 @@ def column_events(source: InputFile, skipped: SkippedLines) -> Iterator[JepsenEv
         try:
             value = None if process == b":nemesis" else values[text]
             if type(value) is str and value[:1] == "'" and kind in (b":invoke", b":ok"):
-                _require_one_word(value[1:], decoded(text))
+                _require_one_word(value[1:], text.decode())
             yield JepsenEvent(
                 values[process], _TYPES[kind], values[f], None, value, None, source, number
             )

@@ -10,9 +10,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
+from model_check.inputs.sources import InputFile
 from model_check.linearizability.jepsen.edn_values import as_text
 from model_check.linearizability.jepsen.events import JepsenEvent, SkippedLines
-from raft_ref.files.sources import InputFile
 
 _COMPLETION = rb":(?i:ok|fail|info)\b|^[^{]*\}\s*$"
 

@@ -16,10 +16,10 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from model_check.inputs.loggers import plain
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.shapes import NotUnderstood, ShapeTable, kind_by_name
 from raft_ref.field_names import RAFT_FIELD
-from raft_ref.files.loggers import plain
 
 LEADER_REQUESTS = ("append", "heartbeat", "snapshot")
 

@@ -15,6 +15,9 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, Literal, TypeAlias, assert_never
 
+from model_check.inputs.finding import logs_of
+from model_check.inputs.records import FRAGMENT, Loose, RecordFormat, Skipped, records
+from model_check.inputs.sources import InputFile
 from model_check.recorded.traces.etcd import variants as etcd
 from model_check.recorded.traces.etcd.reader import read_records as read_etcd
 from model_check.recorded.traces.migration import read_upgraded
@@ -22,10 +25,7 @@ from model_check.recorded.traces.native.variants import Variants, is_header
 from model_check.recorded.traces.reading import FileRead
 from model_check.recorded.traces.steps import EmptyTrace, MissingHeader, Place, TraceError
 from model_check.recorded.traces.whole import Trace
-from raft_ref.files.errors import InputError, NotText, PackedFile, excerpt
-from raft_ref.files.finding import logs_of
-from raft_ref.files.records import FRAGMENT, Loose, RecordFormat, Skipped, records
-from raft_ref.files.sources import InputFile
+from raft_ref.files.errors import InputError, NotText, excerpt
 from raft_ref.files.text import abridged, listed, printable
 
 TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
@@ -145,8 +145,8 @@ class _TraceFiles:
                     if not each.records % _RECORDS_PER_UPDATE:
                         self._on_progress(sum(one.file.position for one in self._files), self._size)
                     yield Place(number, name, rank=rank), record
-            except NotText as error:
-                if self._is_one or len(log) > 1 or isinstance(error, PackedFile):
+            except NotText:
+                if self._is_one or len(log) > 1:
                     raise
                 each.unread = "is not a text file"
             if each.records and each.skipped.fragment:

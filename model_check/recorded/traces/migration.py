@@ -18,6 +18,7 @@ from typing import Any
 
 from msgspec import UnsetType, structs
 
+from model_check.inputs.records import Loose
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.traces.claims import STEP_NAMES, Claims
 from model_check.recorded.traces.judge import judge_trace
@@ -28,7 +29,6 @@ from model_check.recorded.traces.native.variants import Variants, is_header
 from model_check.recorded.traces.steps import Place, TraceError
 from model_check.recorded.traces.verdict import TraceVerdict
 from model_check.recorded.traces.whole import Trace
-from raft_ref.files.records import Loose
 
 _IMPLIED = STEP_NAMES | {"send"}
 _BARE = frozenset({"format", "version", "servers"})

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from model_check.inputs.loggers import plain
 from model_check.recorded.wire.calls import MemberChange
 from model_check.recorded.wire.shapes import NotUnderstood
 from raft_ref.field_names import MEMBERSHIP_FIELD
-from raft_ref.files.loggers import plain
 
 _NEW_STATUS = {
     "addnode": "voter",

@@ -15,6 +15,8 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
+from model_check.inputs.records import FRAGMENT, Loose, RecordFormat, Skipped, records
+from model_check.inputs.sources import InputFile
 from model_check.recorded.wire.checks import Allowance
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.format import MalformedWire, WireRecord
@@ -22,8 +24,6 @@ from model_check.recorded.wire.recording import WireRecording
 from model_check.recorded.wire.report import WireVerdict
 from model_check.recorded.wire.verdict import check_recording
 from raft_ref.files.errors import InputError, excerpt
-from raft_ref.files.records import FRAGMENT, Loose, RecordFormat, Skipped, records
-from raft_ref.files.sources import InputFile
 
 _SEE = "see spec/formats/wire_format.md"
 _FORMAT: RecordFormat[WireRecord] = RecordFormat(

@@ -14,6 +14,7 @@ from itertools import islice
 from typing import Any
 
 from model_check.encoding.parts import MOST
+from model_check.inputs.loggers import plain
 from model_check.recorded.wire.calls import (
     LEADER_REQUESTS,
     NO_TERM,
@@ -38,7 +39,6 @@ from raft_ref.field_names import (
     TRANSFER,
     TRANSFER_FLAG,
 )
-from raft_ref.files.loggers import plain
 
 _MOST_NOTES = 20
 

@@ -13,10 +13,10 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
+from model_check.inputs.loggers import plain
 from model_check.recorded.wire.calls import NO_TERM, MemberChange
 from model_check.recorded.wire.configurations import configuration_in
 from model_check.recorded.wire.shapes import NotUnderstood
-from raft_ref.files.loggers import plain
 
 _KINDS = {
     "vote": "vote",

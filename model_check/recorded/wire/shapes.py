@@ -24,6 +24,7 @@ from functools import lru_cache
 from operator import itemgetter
 from typing import Any, TypeAlias
 
+from model_check.inputs.loggers import plain
 from model_check.recorded.wire.corrections import FieldCorrections
 from raft_ref.field_names import (
     AFFIRMING_FLAG,
@@ -42,7 +43,6 @@ from raft_ref.field_names import (
     MethodKind,
     respelt,
 )
-from raft_ref.files.loggers import plain
 from raft_ref.files.text import listed
 
 FieldPath: TypeAlias = tuple[str, ...]

@@ -9,6 +9,7 @@ import msgspec
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
 from model_check.encoding.values import Natural
+from model_check.inputs.documents import read_json, require_json
 from model_check.stepped.vectors.format import GeneratorPart
 from model_check.stepped.vectors.reading import NoSuite
 from model_check.stepped.vectors.values import (
@@ -18,7 +19,6 @@ from model_check.stepped.vectors.values import (
     OutputPart,
     VectorPart,
 )
-from raft_ref.files.documents import read_json, require_json
 from raft_ref.files.errors import InputError
 from raft_ref.files.limits import MAX_SUITE
 

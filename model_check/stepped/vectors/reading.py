@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from model_check.encoding.decoding import AdapterProtocolError
+from model_check.inputs.documents import read_document, read_json, require_json
 from model_check.kernel.actions import Deliver, Occur
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftAction
@@ -25,7 +26,6 @@ from model_check.stepped.vectors.format import (
 )
 from raft_ref import Event, NodeId, Receive
 from raft_ref.codec import CodecError, decode_event
-from raft_ref.files.documents import read_json, read_text, require_json
 from raft_ref.files.errors import InputError
 from raft_ref.files.limits import MAX_SUITE
 from raft_ref.files.text import abridged
@@ -112,7 +112,7 @@ def _read(path: Path) -> bytes:
     packed = path.with_name(f"{path.name}.gz")
     found = packed if packed.exists() and not path.exists() else path
     try:
-        return read_json(found, MAX_SUITE) if path.suffix == ".json" else read_text(found).encode()
+        return read_json(found, MAX_SUITE) if path.suffix == ".json" else read_document(found)
     except OSError as error:
         raise NoSuite(f"cannot read {path}: {error.strerror}") from None
     except InputError as error:

@@ -12,13 +12,13 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.findings.stall import PROGRESS
+from model_check.inputs.documents import read_json, require_json
 from model_check.recorded.threaded.harness import FIRST_DATE, Harness
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.judges import check_of
 from model_check.recorded.threaded.world.notes import RunSchedule
 from model_check.recorded.threaded.world.records import Checkpoint, checkpoints
-from raft_ref.files.documents import read_json, require_json
 from raft_ref.files.errors import InputError
 
 REMEDY = (

@@ -26,6 +26,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
+from model_check.inputs.records import Loose
 from model_check.recorded.traces.claims import ALL_CLAIMS
 from model_check.recorded.traces.etcd.applying import AppliedConfigurations
 from model_check.recorded.traces.etcd.changes import with_explicit_changes
@@ -40,7 +41,6 @@ from model_check.recorded.traces.steps import EmptyTrace, Place, PlacedLines, Tr
 from model_check.recorded.traces.whole import Trace, TraceSteps
 from raft_ref import Index, NodeId, Term
 from raft_ref.features import MEMBERSHIP
-from raft_ref.files.records import Loose
 
 _CLAIMS = replace(ALL_CLAIMS, complete=ALL_CLAIMS.complete - {"apply"}, ignores_apply_order=True)
 

@@ -11,11 +11,11 @@ import msgspec
 from msgspec import UNSET, Struct, UnsetType, structs
 
 from model_check.encoding.spelling import kind_spelt, respelt, shape_of, word_among
+from model_check.inputs.loggers import has_level, plain
+from model_check.inputs.records import Loose, RecordFormat, as_json
 from model_check.recorded.traces.etcd.lines import EVENT_WORDS, ROLES, TYPE_OF, TYPES, EtcdEvent
 from model_check.recorded.traces.steps import Place, TraceError
 from raft_ref.files.limits import MAX_SERVERS
-from raft_ref.files.loggers import has_level, plain
-from raft_ref.files.records import Loose, RecordFormat, as_json
 from raft_ref.files.text import shortened
 
 

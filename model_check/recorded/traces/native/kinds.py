@@ -8,8 +8,8 @@ from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from model_check.inputs.loggers import plain
 from model_check.recorded.traces.steps import Place
-from raft_ref.files.loggers import plain
 from raft_ref.files.text import shortened
 
 _OF_RAFT = re.compile("vote|ballot|append|replicat", re.IGNORECASE)

@@ -20,6 +20,8 @@ from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
 from model_check.encoding.messages import MESSAGE_FIELDS, MESSAGE_TYPES, decoded_message
 from model_check.encoding.parts import value_of
 from model_check.encoding.spelling import UnknownWord, kind_spelt, respelt, shape_of
+from model_check.inputs.loggers import plain
+from model_check.inputs.records import as_json
 from model_check.recorded.traces.native.kinds import OtherKinds
 from model_check.recorded.traces.native.lines import (
     EVENT_LINES,
@@ -60,8 +62,6 @@ from model_check.recorded.traces.steps import (
     source_of,
 )
 from raft_ref import AppendEntries, Compact, Entry, InstallSnapshot, NodeId, RequestVote
-from raft_ref.files.loggers import plain
-from raft_ref.files.records import as_json
 from raft_ref.files.text import listed, shortened
 from raft_ref.schema import Kind
 from raft_ref.tracing import kind_name

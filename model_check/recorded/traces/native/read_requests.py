@@ -25,6 +25,7 @@ from msgspec import UNSET, Meta, UnsetType
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
 from model_check.encoding.parts import MOST
 from model_check.encoding.values import Natural, ProtocolPart
+from model_check.inputs.loggers import plain
 from model_check.recorded.traces.native.lines import (
     AnyStepLine,
     ObservedMessagePart,
@@ -35,7 +36,6 @@ from model_check.recorded.traces.native.parts import Parts
 from model_check.recorded.traces.spilling import SpillingDict
 from model_check.recorded.traces.steps import Cause, MessageArrival, MessageSent, Place
 from raft_ref import NodeId, ReadIndex, ReadIndexReply, ReadRequest, Restart
-from raft_ref.files.loggers import plain
 from raft_ref.tracing import kind_name
 from raft_ref.types import ReadId, ReadRequestId
 

@@ -20,6 +20,7 @@ from msgspec import UNSET, UnsetType
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
 from model_check.encoding.spelling import UnknownWord
+from model_check.inputs.records import Loose, as_json
 from model_check.recorded.traces.claims import Claims
 from model_check.recorded.traces.native.drafts import StepDraft
 from model_check.recorded.traces.native.header import decoded_line, header_in, malformed_line
@@ -66,7 +67,6 @@ from model_check.recorded.traces.whole import Trace, TraceSteps
 from raft_ref import HeartbeatTimeout, Index, NodeId, ReadIndexReply, ReadLost, ReadReady
 from raft_ref.disk import WriteCompleted
 from raft_ref.features import FEATURES, MEMBERSHIP, supported
-from raft_ref.files.records import Loose, as_json
 from raft_ref.tracing import kind_name
 
 _OBJECT = msgspec.json.Decoder(dict[str, Any])

@@ -21,6 +21,8 @@ from msgspec import Raw, Struct
 from msgspec.structs import fields
 
 from model_check.encoding.spelling import required_word, respelt, shape_of, word_among
+from model_check.inputs.loggers import has_level, is_logger_field, plain
+from model_check.inputs.records import Loose, RecordFormat, as_json
 from model_check.recorded.traces.native.lines import (
     AnyTraceLine,
     Header,
@@ -28,8 +30,6 @@ from model_check.recorded.traces.native.lines import (
     ObservedMessagePart,
 )
 from raft_ref.files.limits import MAX_OPAQUE_NESTING
-from raft_ref.files.loggers import has_level, is_logger_field, plain
-from raft_ref.files.records import Loose, RecordFormat, as_json
 
 LINE = msgspec.json.Decoder(AnyTraceLine)
 _OBJECT = msgspec.json.Decoder(dict[str, Raw])

@@ -25,6 +25,7 @@ from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import TypeAlias
 
+from model_check.inputs.sources import COMPRESSED_SUFFIXES
 from raft_ref.files.errors import InputError
 
 _DAY = r"\d{4}[-_.]?[01]\d[-_.]?[0-3]\d[-T_.:+0-9]*?(?:Z|UTC)?"
@@ -129,7 +130,7 @@ def logs_of(
     """
     names: dict[Path, Path] = {}
     for file in files:
-        name = file.parent / file.name.removesuffix(".gz")
+        name = _unpacked_name(file)
         if names.setdefault(name, file) != file:
             cause = f"a file is given twice, also as {names[name]}"
             raise InputError(cause, "give only one of them", file=str(file))
@@ -138,6 +139,10 @@ def logs_of(
         log, order = _rotation(name, names)
         logs.setdefault(log, []).append((order, file))
     return [log for parts in logs.values() for log in _in_order(sorted(parts), begins_log)]
+
+
+def _unpacked_name(file: Path) -> Path:
+    return file.with_suffix("") if file.suffix in COMPRESSED_SUFFIXES else file
 
 
 def _in_order(
@@ -153,7 +158,7 @@ def _in_order(
         else:
             # Files that were copied have nearly the same times; then only the names can tell.
             lead = highest.stat().st_mtime - lowest.stat().st_mtime
-            is_within = bool(_WITHIN.fullmatch(highest.name.removesuffix(".gz")))
+            is_within = bool(_WITHIN.fullmatch(_unpacked_name(highest).name))
             is_rising = lead >= (0 if is_within else _COPY_SECONDS)
         numbered = numbered[::-1] if is_rising else numbered
     logs: list[list[Path]] = []

@@ -52,18 +52,6 @@ def parse_at(text: str, start: int, parser: json.JSONDecoder = PARSER) -> tuple[
     return value, end
 
 
-def syntax_problem(text: str, start: int) -> NotJson:
-    """Why a text that is meant as a record has no JSON object from an index on."""
-    brace = text.find("{", start)
-    if brace >= 0:
-        try:
-            parse_at(text, brace)
-        except NotJson as error:
-            return error
-    cause = "it has the fields of a record, but no whole JSON object"
-    return NotJson(cause, "log each record as JSON, in one line", text, 0)
-
-
 def _explained(text: str, start: int, error: json.JSONDecodeError) -> NotJson:
     index = error.pos
     before, rest = text[max(start, index - 200) : index].rstrip(), text[index : index + 200].strip()

@@ -1,0 +1,247 @@
+"""Finds the JSON objects of a format, its *records*, in the lines of a log.
+
+A record must be whole within one line. `records` passes each line, from its first brace on, to the
+format's strict decoder. Only if that fails is the line searched: a record may stand among other
+text or objects, or in a field of a logger's object, or in a quoted string.
+
+A line without a record is skipped and counted, unless it looks like a damaged one. That is an
+error, since a verdict that ignores the line could be wrong.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any, Generic, NamedTuple, TypeVar
+
+from model_check.inputs.loggers import is_logger_field, without_colours
+from model_check.inputs.sources import InputFile
+from model_check.inputs.syntax import PARSER, NotJson, parse_at
+from raft_ref.files.errors import TOO_DEEP
+from raft_ref.files.limits import MAX_NESTING, is_too_deep
+
+T = TypeVar("T")
+
+_MAKE_WHOLE = (
+    "complete it, or remove it. Join indented JSON with jq -c . (an array with jq -c '.[]'), and "
+    "lines that a container has split with docker logs or kubectl logs"
+)
+FRAGMENT = "the line has only a part of an object", _MAKE_WHOLE
+"""The cause and the remedy for `Skipped.fragment`."""
+
+_BRACE = ord("{")
+_OPENING = re.compile(r'\{\s*(?:\\*"|$)')
+"""Where an object may begin. Other braces are those of a logger's prefix."""
+_KEY = re.compile(r'"(\w+)\\*"\s*:')
+_STRING_VALUE = re.compile(r'(?<=:)\s*"(?:[^"\\]++|\\.)*+"')
+_PUNCTUATION = " \t[],\x1a\x1e"
+_MOST_QUOTINGS = 4
+"""The most strings around a record, as when Docker wraps a line in which slog quotes it."""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordFormat(Generic[T]):
+    """How the records of a format are known."""
+
+    decode: Callable[[bytes], T]
+    """Decodes a clean record, and raises `ValueError` for anything else."""
+    is_record: Callable[[dict[str, Any]], bool]
+    """Whether an object is meant as a record, valid or not."""
+    hint: re.Pattern[str]
+    """Is found in text that is meant as a record. If it has none, that is an error."""
+    nesting: int = MAX_NESTING
+    """The limit on the nesting of a clean record."""
+    parser: json.JSONDecoder = PARSER
+    """Parses the records that are not clean."""
+    keys: frozenset[str] = frozenset()
+    """Names of fields by which a record is known that has lost its beginning or its end."""
+
+
+class Loose(NamedTuple):
+    """A record that the strict decoder has not accepted: its reader must mend it, or refuse it."""
+
+    value: dict[str, Any]
+    line: bytes
+    """The line that it was found in."""
+
+    @property
+    def has_prefix(self) -> bool:
+        """Whether a logger has written the line, so that it may have added any fields."""
+        return self.line.lstrip(b" \t[,")[:1] not in (b"{", b"")
+
+
+@dataclass(slots=True)
+class Skipped:
+    """The lines of a file that have given no record."""
+
+    count: int = 0
+    """The number of other lines, such as those that a program logs for people."""
+    first: tuple[int, bytes] | None = None
+    """The first of them, after its number."""
+    strange: tuple[int, bytes] | None = None
+    """The first of them that is an object without any field of a logger."""
+    fragment: tuple[int, bytes] | None = None
+    """The first of them that is a part of an object, with a field of the format."""
+    cut: tuple[int, bytes] | None = None
+    """The line in whose middle the file ends, after its number."""
+
+
+def records(
+    source: InputFile, form: RecordFormat[T], skipped: Skipped
+) -> Iterator[tuple[int, T | Loose]]:
+    """The records of a file, each after the number of its line; ``skipped`` gets the other lines.
+
+    Raises:
+        InputError: if a line seems to have a record but is no JSON, and as `InputFile` does.
+        OSError: if the file cannot be read.
+    """
+    decode = form.decode
+    shallow = 2 * form.nesting  # no line of at most this length is nested too deep
+    for number, line in source.lines():
+        try:
+            record = decode(line if line[0] == _BRACE else _after_prefix(line))
+        except (ValueError, RecursionError):
+            pass
+        else:
+            if len(line) <= shallow or not is_too_deep(line, form.nesting):
+                yield number, record
+                continue
+        for value in _search_line(source, number, line, form, skipped):
+            yield number, Loose(value, line)
+
+
+def _after_prefix(line: bytes) -> bytes:
+    """The line from its first brace on. A prefix with a quote stays: it may be a cut-off record."""
+    start = line.find(b"{")
+    return line if start < 0 or b'"' in line[:start] else line[start:]
+
+
+def _search_line(
+    source: InputFile, number: int, line: bytes, form: RecordFormat[Any], skipped: Skipped
+) -> Iterator[dict[str, Any]]:
+    """The records in a line that the strict decoder has refused."""
+    text = without_colours(line).decode()
+    may_be_cut = source.is_open_ended and number == source.count
+    has_record = False
+    try:
+        for value in _records_in_text(text, form, may_be_cut=may_be_cut):
+            has_record = True
+            yield value
+    except NotJson as error:
+        if error.is_cut and may_be_cut:
+            skipped.cut = number, line
+            return
+        remedy = _MAKE_WHOLE if error.is_cut else error.remedy
+        _, shown, column = error.place
+        raise source.error(error.cause, remedy, number, shown, column) from None
+    except RecursionError:
+        raise source.error(*TOO_DEEP, number, line) from None
+    if has_record or not text.strip(_PUNCTUATION):
+        return
+    skipped.count += 1
+    skipped.first = skipped.first or (number, line)
+    if skipped.strange is None and _is_strange(text):
+        skipped.strange = number, line
+    if skipped.fragment is None and _is_fragment(text, form.keys):
+        skipped.fragment = number, line
+
+
+def _records_in_text(
+    text: str, form: RecordFormat[Any], quotings: int = 0, *, may_be_cut: bool = False
+) -> Iterator[dict[str, Any]]:
+    """The records in a line, or in a string that stands within this many ``quotings`` in a line.
+
+    Raises:
+        NotJson: if a part of the text is meant as a record, but is none.
+        RecursionError: if a record is nested too deep.
+    """
+    end = 0  # of the last JSON value
+    has_record = False
+    has_hint_before = False
+    while opening := _OPENING.search(text, end):
+        start = opening.start()
+        if opening[0].endswith('\\"'):  # within a string, as in msg="{\"event\": ...}"
+            start = _opening_quote(text, end, start)
+        has_hint_before |= bool(form.hint.search(text, end, start))
+        try:
+            value, end = parse_at(text, start, form.parser)
+        except NotJson as error:
+            begins_line = opening[0].endswith('"') and not text[:start].strip(_PUNCTUATION)
+            if quotings:  # a logger may quote any text, but a container may have split a record
+                is_meant = not form.keys.isdisjoint(_KEY.findall(text)) and begins_line
+            else:
+                is_meant = begins_line or (error.is_cut and may_be_cut)
+            if is_meant or form.hint.search(text, start):
+                raise
+            break
+        for record in _records_in_value(value, form, quotings):
+            has_record = True
+            yield record
+    has_hint_after = form.hint.search(text, end)
+    if not has_record and '{""' in text and form.hint.search(text.replace('""', '"')):
+        raise NotJson("its quotes are doubled, as in CSV", "export it as text or JSON", text)
+    if has_hint_after and (not has_record or "{" in text[end:]):
+        raise _why_no_record(text, end)
+    if has_hint_before and not has_record:
+        raise _why_no_record(text, len(text))
+
+
+def _records_in_value(
+    value: object, form: RecordFormat[Any], quotings: int
+) -> Iterator[dict[str, Any]]:
+    """A JSON value if it is a record, and otherwise the records that it holds."""
+    if isinstance(value, dict) and form.is_record(value):
+        yield value
+    elif isinstance(value, dict | list):
+        for each in value.values() if isinstance(value, dict) else value:
+            yield from _records_in_value(each, form, quotings)
+    elif isinstance(value, str) and ("{" in value or '"' in value) and quotings < _MOST_QUOTINGS:
+        try:
+            yield from _records_in_text(value, form, quotings + 1)
+        except NotJson as error:
+            if error.is_cut:  # but the string is whole, so its writer was not killed here
+                raise NotJson(*FRAGMENT, value) from None
+            raise
+
+
+def _why_no_record(text: str, start: int) -> NotJson:
+    """Why a text that is meant as a record has no JSON object from an index on."""
+    brace = text.find("{", start)
+    if brace >= 0:
+        try:
+            parse_at(text, brace)
+        except NotJson as error:
+            return error
+    cause = "it has the fields of a record, but no whole JSON object"
+    remedy = "log each record as JSON, in one line. Join indented JSON with jq -c ."
+    return NotJson(cause, f"{remedy} (an array with jq -c '.[]')", text)
+
+
+def _is_strange(text: str) -> bool:
+    try:
+        value = json.loads(text.strip(_PUNCTUATION))
+    except (ValueError, RecursionError):
+        return False
+    return isinstance(value, dict) and not any(map(is_logger_field, value))
+
+
+def _is_fragment(text: str, keys: frozenset[str]) -> bool:
+    if keys.isdisjoint(_KEY.findall(text)):
+        return False
+    outside = _STRING_VALUE.sub("", text)
+    return outside.count("{") != outside.count("}") and text.count("{") != text.count("}")
+
+
+def _opening_quote(text: str, start: int, inside: int) -> int:
+    """The index of the quote that begins the string around an index; else that index."""
+    quote = text.rfind('"', start, inside)
+    while quote > start and text[quote - 1] == "\\":
+        quote = text.rfind('"', start, quote)
+    return inside if quote < 0 else quote
+
+
+def as_json(value: object) -> bytes:
+    """A mended record, for the strict decoder."""
+    return json.dumps(value).encode()

@@ -1,0 +1,157 @@
+"""Opens a file, and gives its lines, without holding the whole file in memory.
+
+The file must be UTF-8. It may be compressed with gzip, bzip2, xz or zstd, which is recognised by
+its contents, so standard input may be compressed, too. Lines stay bytes, for the JSON decoder.
+"""
+
+from __future__ import annotations
+
+import codecs
+from collections.abc import Iterator
+from functools import partial
+from io import BufferedReader, RawIOBase
+from itertools import chain
+from operator import itemgetter
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from raft_ref.files.documents import opened
+from raft_ref.files.errors import InputError, file_name
+from raft_ref.files.limits import MAX_LINE, size
+from raft_ref.files.utf8 import require_utf8
+
+COMPRESSED_SUFFIXES = (".gz", ".bz2", ".xz", ".zst")
+_ARCHIVE_SUFFIXES = (".zip", ".tar", ".tgz", ".7z", ".lz4")
+"""Those of files that may hold a log, and so must not be skipped as binary."""
+_CHUNK = 1 << 18
+
+
+class InputFile:
+    """A file to read; the path ``-`` is standard input.
+
+    Its methods raise `InputError` if it is damaged, no text or past a limit, and `OSError` if it
+    cannot be read.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.name = file_name(path)
+        self.count = 0
+        """The number of lines so far, with the blank ones."""
+        self.position = 0
+        """The bytes read so far, before unpacking."""
+        self.is_open_ended = False
+        """Whether the last line has no line end. It is set before that line is given."""
+        self._recent: list[bytes] = []
+
+    def error(
+        self, cause: str, remedy: str = "", number: int = 0, line: bytes = b"", column: int = 0
+    ) -> InputError:
+        """An error in this file."""
+        return InputError(cause, remedy, file=self.name, number=number, line=line, column=column)
+
+    def lines(self) -> Iterator[tuple[int, bytes]]:
+        """The lines that are not blank, without their ends, each after its number."""
+        return chain.from_iterable(self._batches())
+
+    def recent_line(self, number: int) -> bytes:
+        """A line that `lines` has just given, for a message; empty if it is no longer at hand."""
+        back = self.count - number
+        return self._recent[-1 - back] if 0 <= back < len(self._recent) else b""
+
+    def chunks(self) -> Iterator[bytes]:
+        """The text in pieces, in which every line ends with a line feed alone."""
+        held = b""
+        for chunk in require_utf8(self._unpacked(), self.name):
+            text = held + chunk
+            held = b"\r" * text.endswith(b"\r")
+            yield self._with_line_feeds(text.removesuffix(held))
+        yield self._with_line_feeds(held)
+
+    def _with_line_feeds(self, text: bytes) -> bytes:
+        return text.replace(b"\r\n", b"\n").replace(b"\r", b"\n") if b"\r" in text else text
+
+    def _batches(self) -> Iterator[Iterator[tuple[int, bytes]]]:
+        """The whole lines of each chunk. Splitting many lines at once is faster than `readline`."""
+        self.count = 0
+        begun: list[bytes] = []  # the pieces of the line that has no end yet
+        line_length = 0
+        blank_length = 0  # of the blank lines in a row so far
+        for chunk in self.chunks():
+            end = chunk.find(b"\n")
+            line_length += len(chunk) if end < 0 else end
+            if line_length > MAX_LINE:
+                raise self.error(
+                    f"the line is longer than {size(MAX_LINE)}, which is the limit",
+                    "write one record a line, and a digest in place of a large value",
+                    self.count + 1,
+                    begun[0] or begun[1],
+                )
+            begun.append(chunk)
+            if end < 0:
+                continue
+            text, _, rest = b"".join(begun).rpartition(b"\n")
+            begun = [rest]
+            line_length = len(rest)
+            if not text.isspace():
+                blank_length = 0
+                yield self._numbered(text)
+                continue
+            blank_length += len(text)
+            self._recent = []
+            self.count += text.count(b"\n") + 1
+            if blank_length > MAX_LINE:
+                cause = f"more than {size(MAX_LINE)} of blank lines in a row, which is the limit"
+                raise self.error(cause, "remove them", self.count)
+        if line_length:
+            self.is_open_ended = True
+            yield self._numbered(b"".join(begun))
+
+    def _numbered(self, text: bytes) -> Iterator[tuple[int, bytes]]:
+        if codecs.BOM_UTF8[0] in text:  # files that were joined have marks in their middle
+            text = text.removeprefix(codecs.BOM_UTF8).replace(b"\n" + codecs.BOM_UTF8, b"\n")
+        self._recent = lines = text.split(b"\n")
+        numbered = enumerate(lines, self.count + 1)
+        self.count += len(lines)
+        if any(map(bytes.isspace, lines)):
+            return (each for each in numbered if each[1].strip())
+        return filter(itemgetter(1), numbered)
+
+    def _unpacked(self) -> Iterator[bytes]:
+        from xopen import xopen  # not at the top, since most commands read no such file
+
+        if self.path.suffix in _ARCHIVE_SUFFIXES:
+            raise self.error("it is an archive", "unpack it first")
+        self.position = 0
+        with opened(self.path) as file:
+            # xopen would trust the name of a file, and a browser may have unpacked a .gz in place.
+            contents = xopen(BufferedReader(_Unnamed(file, self)), "rb", threads=0)
+            yield from iter(partial(self._next_chunk, contents), b"")
+
+    def _next_chunk(self, contents: BinaryIO) -> bytes:
+        try:
+            return contents.read(_CHUNK)
+        except EOFError:
+            remedy = "copy it again; if its writer was killed, unpack what it has, as by gzip -dc"
+            raise self.error("the compressed file is damaged (it is cut off)", remedy) from None
+        except Exception as error:  # each decompressor has its own class of errors
+            if isinstance(error, OSError) and error.errno:
+                raise
+            cause = f"the compressed file is damaged ({error})"
+            raise self.error(cause, "copy or compress it again") from None
+
+
+class _Unnamed(RawIOBase):
+    """The bytes of an open file, without its name. It counts them in `InputFile.position`."""
+
+    def __init__(self, file: BinaryIO, source: InputFile) -> None:
+        self._file, self._source = file, source
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        data = self._file.read(len(buffer))
+        buffer[: len(data)] = data
+        self._source.position += len(data)
+        return len(data)
