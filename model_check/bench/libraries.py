@@ -20,7 +20,7 @@ from rich.table import Table
 
 from model_check.adapters.kits import GOROUTINES
 from model_check.bench.installations import BenchFailed, TimedProcess, python_of, timed
-from model_check.present.json.report import Duration, ReportPart
+from model_check.output.report import Duration, ReportPart
 
 GO_EXAMPLE = "go"
 """The name of the project that ``adapter new --lang go`` writes."""

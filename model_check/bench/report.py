@@ -19,7 +19,7 @@ from model_check.bench.real_bugs.project import SimulationSpeed
 from model_check.bench.searches.comparison import SearchComparison
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireSpeed
-from model_check.present.json.report import Report
+from model_check.output.report import Report
 
 
 class MeasuredReport(Report, frozen=True, kw_only=True):

@@ -16,9 +16,9 @@ from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import WithSpeed, long_phase, write_json
+from model_check.output.rows import as_rows
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
-from model_check.present.text.summary import as_rows
 from model_check.raft.bounds import Bounds
 from model_check.stepped.self_test.checks import self_test, with_five_servers
 from model_check.stepped.self_test.contradictions import with_contradictions

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from model_check.cli.output_files import usable
-from model_check.present.text.summary import as_rows
+from model_check.output.rows import as_rows
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import Library, as_folder, libraries
 from model_check.targets.checkout import mirror, read_files

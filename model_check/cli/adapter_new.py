@@ -20,7 +20,7 @@ from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.output_files import usable
-from model_check.present.text.summary import as_rows
+from model_check.output.rows import as_rows
 from model_check.raft.own_core import core_named
 from model_check.targets.catalogue import libraries
 from model_check.targets.errors import TargetError

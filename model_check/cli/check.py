@@ -7,7 +7,6 @@ Only ``--max-term`` narrows the check to the exploration, so no pass rests on a 
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -15,9 +14,12 @@ from pathlib import Path
 import click
 
 from model_check.adequacy import OF_SEARCH
-from model_check.cli.check_replay import show_run
+from model_check.check.answer import check_answer, core_name
+from model_check.check.graph import FORMATS, graph_file
+from model_check.check.report import report
+from model_check.cli.answers import give_answer
+from model_check.cli.check_replay import export_run
 from model_check.cli.command import LongCommand
-from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.github import annotate, github_option
 from model_check.cli.options.budget import BudgetOptions, deadline_of
 from model_check.cli.options.checkpoints import CheckpointOptions
@@ -44,6 +46,8 @@ from model_check.cli.output_files import OutputFile, save
 from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress
 from model_check.cli.short_answers import show_answer
 from model_check.cli.verbose import verbose_option
+from model_check.explain.bounds import describe_bounds
+from model_check.explain.runs import Rendering, run_steps
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means
@@ -51,6 +55,9 @@ from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import GRAPH, SAVED_RUN
+from model_check.output.rows import as_rows, count
+from model_check.output.tables import table_lines
+from model_check.output.text import steps_table
 from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES, features_in
@@ -59,12 +66,6 @@ from model_check.plan.report import core_plan_report
 from model_check.plan.text import answer_of_core_plan, describe_core_finding, summary_of_core_plan
 from model_check.plan.verdict import PlanResult
 from model_check.plan.watchdog import watchdog
-from model_check.present.graph import FORMATS, graph_file
-from model_check.present.json.check import report
-from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.check_answer import WorstFindings, check_answer, core_name
-from model_check.present.text.runs import Rendering
-from model_check.present.text.summary import as_rows, count, describe_bounds, summary
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
 from model_check.raft.fallbacks import check_with_fallbacks
@@ -301,13 +302,17 @@ def _explore(options: CheckOptions, setup: Setup, budget: Budget) -> CheckResult
 def _conclude(result: CheckResult, options: CheckOptions) -> int:
     """Write all outputs for an exploration that ends the check, and return the exit code."""
     _downgrade_if_untested(result, options.allow_untested)
-    annotate(answer := partial(check_answer, result))
-    name = core_name(result.setup.core, result.setup.mutant)
-    _write_page(answer, [(result, None)] if result.counterexample else [], name, options.html_path)
-    if write_json(report(result), options.json_path):
-        show_answer(answer, partial(_show, result, options.show))
+    code = give_answer(
+        check_answer(result),
+        partial(report, result),
+        json_path=options.json_path,
+        html_path=options.html_path,
+        to_stderr=options.show != "table",
+    )
+    if result.counterexample is not None:
+        export_run(result.setup, result.counterexample, options.show)
     _save(result, options.schedule_path)
-    return EXIT_CODES[result.exploration.verdict]
+    return code
 
 
 def _downgrade_if_untested(result: CheckResult, allowed: frozenset[str]) -> None:
@@ -321,16 +326,6 @@ def _downgrade_if_untested(result: CheckResult, allowed: frozenset[str]) -> None
     if found.verdict == "holds" and reason:
         found.verdict = "inconclusive"
         found.notes.append(reason)
-
-
-def _write_page(
-    answer: Callable[[], ShortAnswer], worst: WorstFindings, name: str, path: Path | None
-) -> None:
-    if path is not None:
-        from model_check.web.pages.check import write_check  # it takes long to import
-
-        with saving(path):
-            write_check(answer(), worst, name, path)
 
 
 def _save(result: CheckResult, path: Path | None) -> None:
@@ -373,8 +368,11 @@ def _check_by_plan(options: CheckOptions, subject: CoreSubject) -> int:
     options.plan.write_junit(as_junit(result, describe_core_finding))
     name = core_name(subject.core, subject.mutant)
     annotate(answer := partial(answer_of_core_plan, result, name))
-    worst = [(cause.worst.counterexample, cause.consequence) for cause in result.causes]
-    _write_page(answer, worst, name, options.html_path)
+    if options.html_path is not None:
+        from model_check.web.pages.check import write_check  # it takes long to import
+
+        with saving(options.html_path):
+            write_check(answer(), result, name, options.html_path)
     if write_json(core_plan_report(result), options.json_path):
         show_answer(answer, partial(_show_plan, result, options.show))
     if result.search_findings:
@@ -390,13 +388,9 @@ def _show_plan(result: PlanResult[CheckResult], show: Rendering) -> None:
         rows = as_rows([("bounds", describe_bounds(checked.setup))])
         click.echo("\n".join(["", words, *rows]), err=show != "table")
         if checked.counterexample and (show == "table" or number == 0):  # a file holds one run
-            show_run(checked.setup, checked.counterexample, show)
-
-
-def _show(result: CheckResult, rendering: Rendering) -> None:
-    click.echo(summary(result), err=rendering != "table")
-    if result.counterexample is not None:
-        show_run(result.setup, result.counterexample, rendering)
+            export_run(checked.setup, checked.counterexample, show)
+            if show == "table":
+                click.echo("\n".join(table_lines(steps_table(run_steps(checked.counterexample)))))
 
 
 def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:

@@ -2,28 +2,23 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import click
 
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.check.answer import replay_answer
+from model_check.check.report import ReplayVerdict, SavedReport, replay_report
+from model_check.cli.answers import give_answer
 from model_check.cli.options.common import refuse_to_share_stdout, report_option, show_option
 from model_check.cli.options.groups import pass_options
-from model_check.cli.output import readable, write_json
+from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
-from model_check.cli.short_answers import show_answer
 from model_check.cli.verbose import verbose_option
 from model_check.inputs.documents import read_json_or_text
 from model_check.inputs.sources import InputFile
+from model_check.explain.pytest_file import as_pytest
+from model_check.explain.runs import Rendering, as_mermaid
 from model_check.output.files.kinds import REPLAY_REPORT
-from model_check.present.json.check import ReplayVerdict, SavedReport, replay_report
-from model_check.present.pytest_file import as_pytest
-from model_check.present.text.check_answer import check_replay_answer
-from model_check.present.text.replay_answer import describe_unreproduced, other_violation_caveats
-from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.summary import describe_violation
-from model_check.present.text.tables import show_table
 from model_check.raft.check import RaftReplay, Setup, reference_reach
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 
@@ -47,18 +42,15 @@ def check_replay_command(
     """
     refuse_to_share_stdout(show, json_path)
     saved = read_report(path, replayed)
-    setup, run = saved.setup, replay_saved(saved)
+    run = replay_saved(saved)
     verdict = _verdict(saved, run)
-    if write_json(replay_report(run, verdict), json_path):
-        if run.violation is None:
-            click.echo(describe_unreproduced(saved, run, verdict), err=show != "table")
-        else:
-            caveats = other_violation_caveats(saved, run)
-            show_answer(
-                lambda: replace(check_replay_answer(setup, run), caveats=caveats),
-                lambda: _show_violation(setup, run, show),
-            )
-    return 0 if verdict == "not_reproduced" else EXIT_CODES[verdict]
+    answer = replay_answer(saved, run, verdict)
+    code = give_answer(
+        answer, replay_report(run, verdict), json_path=json_path, to_stderr=show != "table"
+    )
+    if run.violation is not None:
+        export_run(saved.setup, run, show)
+    return code
 
 
 def _verdict(saved: SavedReport, run: RaftReplay) -> ReplayVerdict:
@@ -91,20 +83,9 @@ def _is_schedule(text: str) -> bool:
     return True
 
 
-def _show_violation(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
-    assert run.violation is not None
-    words = f"violated: {describe_violation(run.violation, len(run.moments))}"
-    click.echo(words, err=rendering != "table")
-    show_run(setup, run, rendering)
-
-
-def show_run(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
-    """Print a run of a core."""
-    match rendering:
-        case "table":
-            click.echo()
-            show_table(as_table(run))
-        case "mermaid":
-            click.echo(as_mermaid(run), nl=False)
-        case "pytest":
-            click.echo(as_pytest(setup, run), nl=False)
+def export_run(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
+    """Print a run of a core as a diagram or a test. Its table is part of the answer."""
+    if rendering == "mermaid":
+        click.echo(as_mermaid(run), nl=False)
+    elif rendering == "pytest":
+        click.echo(as_pytest(setup, run), nl=False)

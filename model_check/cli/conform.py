@@ -35,11 +35,11 @@ from model_check.conform.check import check
 from model_check.conform.first_sight import FirstSightings
 from model_check.conform.options import CheckOptions
 from model_check.conform.output.junit import junit_of
+from model_check.explain.commands import replay_command
 from model_check.kernel.user_cache import user_cache
 from model_check.output.files.kinds import COVERAGE
 from model_check.plan.junit import error_as_junit
 from model_check.plan.search import PlayedSchedules
-from model_check.present.text.commands import replay_command
 from model_check.targets.target import Target
 from raft_ref.entry import FINDINGS_DIRECTORY
 

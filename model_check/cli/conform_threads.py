@@ -21,8 +21,8 @@ from model_check.conform.options import CheckOptions
 from model_check.conform.output.answer import answer_of
 from model_check.conform.output.text import text_of
 from model_check.conform.threads import ThreadedCheck
+from model_check.explain.advice import advice_after_stop
 from model_check.present.json.self_test import SelfTestReport
-from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.layout import command_lines, fitted_answer
 from model_check.recorded.threaded.examples.keeping import names_file
 from model_check.recorded.threaded.examples.saved import REMEDY, read_saved

@@ -7,9 +7,8 @@ import shlex
 import click
 
 from model_check.cli.short_answers import DETAILS, saved_in_cache
-from model_check.present.text.commands import adapter_arguments
-from model_check.present.text.rows import as_line
-from model_check.present.text.summary import as_rows
+from model_check.explain.commands import adapter_arguments
+from model_check.output.rows import as_line, as_rows
 from model_check.stepped.confirming.determinism import NotDeterministic
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import write_schedule

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 
 import click
 
+from model_check.output.rows import as_rows
 from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.rows import as_rows
 from raft_ref.entry.github import annotation
 
 

@@ -60,8 +60,8 @@ from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topo
 from model_check.liveness.variations import variation_cells
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE
+from model_check.output.rows import as_rows
 from model_check.present.json.conform import failure_report
-from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import describe_failure, text_of_failure
 from model_check.raft.bounds import Bounds

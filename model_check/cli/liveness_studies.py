@@ -25,6 +25,7 @@ from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.table_verdict import TableVerdict
+from model_check.explain.runs import run_steps
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
@@ -47,8 +48,9 @@ from model_check.liveness.report import (
 from model_check.liveness.servers import ELECTION_FEATURES
 from model_check.liveness.step_bugs import STEP_BUGS, StepBug, run_step_bug
 from model_check.liveness.table import LivenessCell
-from model_check.present.text.runs import as_table
-from model_check.present.text.summary import as_rows
+from model_check.output.rows import as_rows
+from model_check.output.tables import table_lines
+from model_check.output.text import steps_table
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -206,5 +208,5 @@ def dead_ends_command(
         click.echo(text.describe_dead_ends(found))
         if found.run is not None:
             click.echo(f"The nearest dead end is reached in {len(found.run.moments)} actions.")
-            show_table(as_table(found.run))
+            click.echo("\n".join(table_lines(steps_table(run_steps(found.run)))))
     return EXIT_CODES[found.verdict]

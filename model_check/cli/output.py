@@ -31,7 +31,7 @@ from raft_ref.files.text import shortened
 # Every command imports this module, so what takes long to import is imported where it is used.
 if TYPE_CHECKING:
     from model_check.kernel.explore import Budget, Figures
-    from model_check.present.json.report import Report
+    from model_check.output.report import Report
 
 Q = TypeVar("Q")
 A = TypeVar("A")
@@ -76,7 +76,7 @@ def write_json(report: Report, path: Path | None) -> bool:
 
     Returns whether standard output is free for a summary. A failure is reported as by `save`.
     """
-    from model_check.present.json.report import as_json
+    from model_check.output.report import as_json
 
     if str(path) == "-":
         click.echo(as_json(report), nl=False)

@@ -24,11 +24,11 @@ from model_check.cli.output_files import OutputDirectory, OutputFile, save
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.table_verdict import TableVerdict
+from model_check.explain.statements import without_guard
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE, PROFILE_LOCK
-from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table
 from model_check.rules.deviations import ExploredProfile, explore_deviations, lock_text, scopes_for
 from model_check.rules.necessity import SUFFICIENT, find_need, find_sufficiency

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import click
 
+from model_check.check.report import SavedReport, is_report, parse_report
 from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output import readable
@@ -19,7 +20,6 @@ from model_check.encoding.decoding import AdapterProtocolError
 from model_check.inputs.documents import read_json_or_text, require_json
 from model_check.inputs.sources import InputFile
 from model_check.kernel.counterexample import replay
-from model_check.present.json.check import SavedReport, is_report, parse_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.json_actions import ReportError

@@ -11,11 +11,11 @@ import click
 
 from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, usable
 from model_check.conform.stepped import SteppedOutcome
+from model_check.explain.commands import replay_command
 from model_check.findings.grouping import ViolationGroup
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import SAVED_RUN
 from model_check.output.files.writer import is_stream, write
-from model_check.present.text.commands import replay_command
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.protocol.schedule import write_schedule
 from model_check.stepped.schedules.writer import schedule_text

@@ -14,10 +14,12 @@ from pathlib import Path
 
 import click
 
+from model_check.check.answer import replay_answer
+from model_check.check.report import SavedReport
+from model_check.cli.answers import give_answer
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import JudgeOptions
-from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import project_use
@@ -29,8 +31,6 @@ from model_check.conform.locations import located
 from model_check.conform.options import CheckOptions
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
 from model_check.findings.signature import Baseline
-from model_check.present.json.check import SavedReport
-from model_check.present.text.replay_answer import describe_unreproduced
 from model_check.raft.bounds import Bounds
 from model_check.stepped.protocol import core as mutant_adapter
 from model_check.stepped.protocol.schedule import Schedule
@@ -76,8 +76,7 @@ def schedule_command(judged: _ScheduleOptions, /, *, path: Path) -> int:
     if isinstance(schedule, SavedReport):
         saved, run = schedule, replay_saved(schedule)
         if run.not_enabled is not None:
-            click.echo(describe_unreproduced(saved, run, "inconclusive"))
-            return EXIT_CODES["inconclusive"]
+            return give_answer(replay_answer(saved, run, "inconclusive"))
         schedule = parse_text_schedule(core_schedule_text(saved.setup, run))
         schedule.finding = f"{saved.violation.property}: {saved.violation.explanation}"
     if judged.adapter.has_adapter:

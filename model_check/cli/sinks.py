@@ -29,8 +29,8 @@ from model_check.conform.output.details import show_details
 from model_check.conform.output.report import report_of
 from model_check.conform.output.text import text_of
 from model_check.conform.stepped import SteppedOutcome
+from model_check.explain.runs import Rendering
 from model_check.output.files.failures import saving
-from model_check.present.text.runs import Rendering
 from model_check.present.text.verdict_text import VerdictText, describe_failure, text_of_failure
 from model_check.stepped.confirming.determinism import NotDeterministic
 

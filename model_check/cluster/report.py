@@ -11,7 +11,7 @@ from msgspec import Meta
 
 from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, overall
 from model_check.cluster.simulated import Series, Total
-from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.simulation import SimulationScale
 from raft_ref.cluster.simulation.outcome import Metrics

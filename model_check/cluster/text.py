@@ -8,7 +8,7 @@ from dataclasses import asdict
 from model_check.cluster.checks import ClusterJudgement, overall
 from model_check.cluster.report import never_happened, never_simulated, operations_part
 from model_check.cluster.simulated import CheckedRun, Series, Total
-from model_check.present.text.summary import as_rows
+from model_check.output.rows import as_rows
 from raft_ref.cluster.simulation import SETTLE_TIME
 from raft_ref.cluster.torture.fault_counts import FaultCounts
 from raft_ref.cluster.torture.power import can_record

@@ -7,15 +7,15 @@ import shlex
 from collections import Counter
 from collections.abc import Iterator
 
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.story import joined
 from model_check.liveness.lasso import Lasso
 from model_check.liveness.marks import FAILURES
 from model_check.liveness.search import LivenessFailure
 from model_check.liveness.table import LivenessCell, LivenessTable, missing_for_dead_links
 from model_check.liveness.text import ON_APPLY, describe_step, headline, summary_rows
-from model_check.present.text.advice import advice_after_stop
+from model_check.output.rows import count
 from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer, rows_without
-from model_check.present.text.story import joined
-from model_check.present.text.summary import count
 from model_check.raft.own_core import mutant_named
 from raft_ref import Follower, role_name
 

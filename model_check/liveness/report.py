@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 
+from model_check.explain.report import BoundsPart
 from model_check.kernel.explore import Verdict
 from model_check.liveness.assumptions import Assumptions, Fairness
 from model_check.liveness.dead_ends import DeadEnds
@@ -17,15 +18,7 @@ from model_check.liveness.step_bugs import StepBugRun
 from model_check.liveness.table import LivenessCell, LivenessTable
 from model_check.liveness.text import assumption_rows
 from model_check.liveness.timing import StimulusKind
-from model_check.present.json.report import (
-    BoundsPart,
-    Count,
-    Duration,
-    Positive,
-    Report,
-    ReportPart,
-    part_from,
-)
+from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.setup import NetworkName
 from model_check.stepped.describe import describe_action
 from raft_ref.types import RoleName, role_name

@@ -8,6 +8,7 @@ from typing import assert_never
 
 from rich.table import Table
 
+from model_check.explain.bounds import describe_bounds
 from model_check.kernel.actions import Lose
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.dead_ends import DeadEnds
@@ -18,7 +19,7 @@ from model_check.liveness.mutants import LivenessBugRun
 from model_check.liveness.search import LivenessFailure, LivenessResult
 from model_check.liveness.step_bugs import StepBugRun
 from model_check.liveness.table import LivenessCell, LivenessTable
-from model_check.present.text.summary import as_rows, count, describe_bounds
+from model_check.output.rows import as_rows, count
 from model_check.raft.check import Setup
 from model_check.stepped.describe import describe_action
 from raft_ref import NodeState, role_name

@@ -12,13 +12,13 @@ from typing import Any
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from model_check.findings.grouping import ViolationGroup
+from model_check.output.rows import as_rows
 from model_check.plan.notes import profile_notes
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
 from model_check.present.text.against import against_rows
 from model_check.present.text.baseline import baseline_rows
-from model_check.present.text.summary import as_rows
 
 _TOLERATED = "passed: no finding of this search is bad enough for --fail-on"
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")

@@ -9,15 +9,15 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterator
 
+from model_check.explain.causes import harmful_rules
+from model_check.explain.deviations import notes_on_deviations
+from model_check.explain.exploration import describe_vacuous, notes_on_limits
+from model_check.explain.notes import HarmfulDeviationNote, Note, UntestedNote, notes_on_unsent
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.results import CounterexampleT
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
-from model_check.present.text.causes import harmful_rules
-from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.left_out import notes_on_left_out
-from model_check.present.text.notes import HarmfulDeviationNote, Note, UntestedNote, notes_on_unsent
-from model_check.present.text.summary import describe_vacuous, notes_on_limits
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.setup import judged_vacuously

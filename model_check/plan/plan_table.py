@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from rich.table import Table
 
+from model_check.explain.bounds import describe_bounds
+from model_check.output.rows import count
 from model_check.plan.detection import HARMFUL_MUTANTS, detection
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
@@ -18,7 +20,6 @@ from model_check.plan.search import (
     SimulatedRuns,
     SubjectKind,
 )
-from model_check.present.text.summary import count, describe_bounds
 from model_check.raft.check import Setup
 
 

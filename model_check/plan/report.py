@@ -13,6 +13,8 @@ from typing import Literal, TypeVar
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from model_check.check.report import CheckReport, report
+from model_check.explain.report import BoundsPart
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.consequence import ConsequenceKind
 from model_check.findings.controls import ControlResult
@@ -20,6 +22,7 @@ from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
+from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.detection import Detection
 from model_check.plan.notes import plan_notes
@@ -28,7 +31,6 @@ from model_check.plan.search import Depth, ExhaustiveSearch
 from model_check.plan.text import CORE_VERDICTS, milestone_names
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
-from model_check.present.json.check import CheckReport, report
 from model_check.present.json.conform import (
     AcceptedPart,
     AdapterCommand,
@@ -40,15 +42,6 @@ from model_check.present.json.conform import (
     ProfileName,
     Unjudged,
     finding_part,
-)
-from model_check.present.json.report import (
-    BoundsPart,
-    Count,
-    Duration,
-    Positive,
-    Report,
-    ReportPart,
-    part_from,
 )
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup

@@ -19,12 +19,21 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
+from model_check.check.answer import with_core_causes
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.allowed import allowed_by_rule, allowed_caveat
+from model_check.explain.bounds import NETWORK_FAULTS
+from model_check.explain.causality import without_resumed
+from model_check.explain.deviations import describe_deviations
+from model_check.explain.notes import note_rows
+from model_check.explain.statements import describe_violation
 from model_check.findings.conditions import essential
 from model_check.findings.consequence import Consequence
 from model_check.findings.controls import describe_noticed
 from model_check.findings.grouping import ViolationGroup
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
+from model_check.output.rows import as_rows, count
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
@@ -40,14 +49,7 @@ from model_check.plan.search import (
 )
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult, duration_text
-from model_check.present.text.advice import advice_after_stop
-from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
-from model_check.present.text.causality import without_resumed
-from model_check.present.text.check_answer import with_core_causes
-from model_check.present.text.deviations import describe_deviations
-from model_check.present.text.notes import note_rows
-from model_check.present.text.summary import NETWORK_FAULTS, as_rows, count, describe_violation
 from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,
     VerdictText,

@@ -9,9 +9,9 @@ from inspect import getdoc
 from itertools import product
 from typing import Any, get_args
 
+from model_check.explain.statements import statement_of
 from model_check.findings.severity import severity_of
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
-from model_check.present.text.summary import statement_of
 from model_check.proof.failure import ProofFailure
 from model_check.proof.finite_models import CounterexampleToInduction, is_of_step
 from model_check.proof.solvers import missing

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType
 
-from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart
 from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.report import CorePart, core_part
 from model_check.proof.execution import SERVERS

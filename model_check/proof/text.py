@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from textwrap import wrap
 
-from model_check.present.text.advice import advice_after_stop
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.statements import without_guard
 from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.summary import without_guard
 from model_check.proof.execution import SERVERS
 from model_check.proof.explanation import failure_headline, failure_rows, run_cause
 from model_check.proof.extended_replay import TakenAction

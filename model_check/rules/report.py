@@ -10,7 +10,7 @@ from msgspec import Meta
 from model_check.kernel.explore import Verdict
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.liveness.report import LivenessBugPart, bug_part
-from model_check.present.json.report import Count, Duration, Positive, Report, ReportPart, part_from
+from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.rules.deviations import DeviationVerdict, ExploredProfile
 from model_check.rules.membership import VariantCase

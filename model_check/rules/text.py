@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from rich.table import Table
 
+from model_check.explain.statements import describe_exercised
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.liveness.text import compared_with_core
-from model_check.present.text.summary import describe_exercised
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.rules.membership import CASES, VARIANTS, VariantCase
 from model_check.rules.necessity import NECESSITY, Explored, RuleRun

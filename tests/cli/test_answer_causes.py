@@ -6,16 +6,16 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.explain.allowed import allowed_by_rule, allowed_caveat
+from model_check.explain.causality import deliveries_in, earlier_votes
+from model_check.explain.causes import ExplainedRun
+from model_check.explain.notes import HarmfulDeviationNote, note_rows
+from model_check.explain.story import story
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.liveness.answer import liveness_answer
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.table import LivenessTable, core_column
-from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
-from model_check.present.text.causality import deliveries_in, earlier_votes
-from model_check.present.text.causes import ExplainedRun
-from model_check.present.text.notes import HarmfulDeviationNote, note_rows
-from model_check.present.text.story import story
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
@@ -92,7 +92,7 @@ def test_a_stall_states_an_unusual_size_of_its_cluster(size, words):
     stall = Stall("Progress", "no leader", begins=0, timeouts=1)
     cause = ExplainedRun(
         replace(run, initial=run.initial[:1] * size, violation=stall), BlamedBreaches(None)
-    ).cause()
+    ).finding()
     assert dict(cause.rows)["seen with"] == words
     assert words in cause.summary
 

@@ -8,21 +8,20 @@ from dataclasses import replace
 import pytest
 from rich.cells import cell_len
 
+from model_check.explain.allowed import ALLOWED, BUILT_IN, allowed_caveat
+from model_check.explain.crashes import brief_crash_line
+from model_check.explain.notes import Note, note_rows
+from model_check.explain.wording import BROKEN_CONDITIONS, plain_mismatch
 from model_check.findings.consequence import Consequence
 from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
-from model_check.present.text.allowed import ALLOWED, BUILT_IN, allowed_caveat
 from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
 from model_check.present.text.baseline import baseline_rows
-from model_check.present.text.crashes import brief_crash_line
 from model_check.present.text.layout import fitted_answer
 from model_check.present.text.left_out import notes_on_left_out
-from model_check.present.text.notes import Note, UntestedNote, note_rows
-from model_check.present.text.wording import BROKEN_CONDITIONS, plain_mismatch, unjudged_rows
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
 from spec.monitor.profiles import PROFILES
 from spec.rule_forms import Mismatch
-from spec.rules import RULES_BY_ID
 from tests.support.answers import flat
 from tests.support.sizes import sized
 
@@ -110,20 +109,6 @@ def test_a_crowded_pass_drops_its_advice_to_name_every_omitted_fault():
     assert note.caveat[-1] in shown
     assert "reordered completions, damage" in shown
     assert "next" not in shown
-
-
-@pytest.mark.parametrize("profile", ["etcd", "tikv", "microraft"])
-def test_a_crowded_pass_says_long_lists_in_fewer_words(profile):
-    rules = [name for name, rule in RULES_BY_ID.items() if rule.group in ("read", "vote", "log")]
-    shown = fitted_pass(
-        ("limits", "no proof"),
-        allowed_caveat(PROFILES[profile]),
-        *unjudged_rows(dict.fromkeys(rules, "the log cannot be observed")),
-        *note_rows([UntestedNote("any words", names=rules)]),
-    )
-    assert shown.count(f"{len(rules)} rules on reads") == 2
-    assert "the log cannot be observed" in shown
-    assert "acking committed entries unchecked" in shown or "14 deviations in pre-votes" in shown
 
 
 def test_the_reason_for_inconclusive_is_whole():

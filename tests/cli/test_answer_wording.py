@@ -3,10 +3,10 @@
 from types import SimpleNamespace
 
 from model_check.encoding.messages import AdapterMessage
+from model_check.explain.clauses import StepClause, step_clauses
 from model_check.kernel.actions import Deliver, Occur
 from model_check.plan.notes import notes_on_uncombined
 from model_check.present.text.against import against_caveats, unmeasured_note
-from model_check.present.text.clauses import StepClause, step_clauses
 from model_check.stepped.describe import describe_outputs
 from model_check.stepped.protocol.observed import AdapterSend
 from raft_ref import AppendEntries, Entry, HeartbeatTimeout, NotLeader, Restart

@@ -13,13 +13,13 @@ import numba
 import pytest
 
 from model_check.cli.main import main, run
+from model_check.explain.exploration import warnings
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from model_check.kernel.engine import compiling, explorer, prepared
 from model_check.kernel.engine.compiled import FUNCTIONS, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import COMPILING, Budget
 from model_check.present.text.campaign import text_of_campaign
-from model_check.present.text.summary import warnings
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.stepped.play.campaign import Campaign, run_campaign

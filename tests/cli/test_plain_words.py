@@ -8,9 +8,9 @@ from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.table_verdict import TableVerdict
 from model_check.cluster.checks import ClusterJudgement
 from model_check.cluster.text import torture_headline
+from model_check.explain.allowed import allowed_by_rule
+from model_check.explain.causes import ExplainedRun
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.present.text.allowed import allowed_by_rule
-from model_check.present.text.causes import ExplainedRun
 from model_check.runs.consequences.dependence import BlamedBreaches
 from model_check.stepped.describe import describe_message
 from raft_ref import Members, Receive, Send
@@ -53,7 +53,7 @@ def test_a_reply_with_another_id_is_not_described_by_rounds(replied, is_other_id
 def test_the_first_line_of_a_crash(monkeypatch):
     monkeypatch.setattr(ExplainedRun, "_lesser_consequence", None)
     run = SimpleNamespace(violation=Violation(TOTALITY, "panic"), moments=range(3))
-    headline = ExplainedRun(run, BlamedBreaches(None)).headline("failed")
+    headline = ExplainedRun(run, BlamedBreaches(None)).headline
     assert headline == "failed: a run of 3 actions crashes a server"
 
 

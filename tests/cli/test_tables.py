@@ -12,21 +12,16 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-import model_check
 from model_check.bench.cluster import TIMES, ClusterMeasurement
 from model_check.bench.cluster_text import cluster_table
 from model_check.bench.engines import Comparison, Measurement
 from model_check.bench.text import engines_table, tlc_table
 from model_check.cli.main import run
 from model_check.cluster.status import COLUMNS, table_of
-from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Exploration
 from model_check.present.text.mutants import catalogue_table
-from model_check.present.text.runs import as_table
 from model_check.present.text.tables import fitted
-from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.runs.stored import recorded_runs
 from model_check.rules.necessity import SUFFICIENT, Explored, RuleRun
 from model_check.rules.text import necessity_table, profiles_table, rules_table, sufficiency_table
 from raft_ref.cluster.io.local_cluster import LocalCluster
@@ -78,12 +73,6 @@ def strange() -> Table:
     return table
 
 
-def counterexample() -> Table:
-    mutant = MUTANTS["vote-not-persisted"]
-    setup = Setup(bounds=mutant.bounds, mutant=mutant.id)
-    return as_table(replay(setup.system(), recorded_runs()[mutant.id]))
-
-
 EXPLORED = Explored(SUFFICIENT[0], Exploration(states=123_456_789, depth=30, seconds=1234.5), None)
 MEASURED = Measurement(
     configuration="1 term, 1 entry, 2 values, restarts",
@@ -118,7 +107,6 @@ CLUSTER = ClusterMeasurement(
 )
 TABLES: dict[str, Callable[[], Table]] = {
     "strange": strange,
-    "counterexample": counterexample,
     "mutants list": lambda: catalogue_table(MUTANTS.values()),
     "some mutants": lambda: catalogue_table([*MUTANTS.values()][::10]),
     "rules": lambda: rules_table(list(RULES)),
@@ -184,15 +172,9 @@ def test_a_command_shows_them_so(
     assert run(arguments) == (arguments[0] == "check")
     lines = capsys.readouterr().out.splitlines()
     if arguments[0] == "check":  # the summary is lines, of any length
-        lines = lines[lines.index("") + 1 :]
+        lines = [line for line in lines if line.startswith(("│", "┃"))]
         assert "voted_for:none→S1" in solid("".join(lines))
         assert not any("…" in line for line in lines)
     else:
         require_all(TABLES[" ".join(arguments)](), lines)
     assert max(map(len, lines)) <= width
-
-
-def test_no_command_shows_a_table_otherwise() -> None:
-    sources = Path(str(model_check.__file__)).parent.rglob("*.py")
-    prints = {each.name for each in sources if "console.print(" in each.read_text("utf-8")}
-    assert prints == {"tables.py"}

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from model_check.explain.severity import risk_of
+from model_check.explain.worst_cases import WORST_CASES
 from model_check.findings.consequence import risks_no_data
-from model_check.present.text.severity import risk_of
-from model_check.present.text.worst_cases import WORST_CASES
 from spec.rules import ALL_RULES
 
 

@@ -15,6 +15,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.conform.known_bugs import _one_for_each_bug
+from model_check.explain.statements import STATEMENTS
 from model_check.findings.consequence import CONSEQUENCES, DATA_DAMAGE, Consequence
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import KnownMatch
@@ -29,7 +30,6 @@ from model_check.plan.execution import Workers, run_plan
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import DEPTHS, GuidedRuns
 from model_check.plan.verdict import PlanResult
-from model_check.present.text.summary import STATEMENTS
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.consequences.causes import rules_to_blame

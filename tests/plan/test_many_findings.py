@@ -7,16 +7,11 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.plan import text
 from model_check.plan.search import DEPTHS
-from model_check.present.text.runs import as_table
-from model_check.raft.check import Setup
-from model_check.raft.mutants import MUTANTS
-from model_check.raft.runs.stored import recorded_runs
 from model_check.runs.consequences.causes import rules_to_blame
 from model_check.runs.consequences.search import ConsequenceSearch
 from model_check.runs.guided.search import GuidedSearch
@@ -118,13 +113,3 @@ def test_a_stall_or_failure_after_harm_has_all_culprits_of_the_harm(name):
 def test_a_range_of_searches_includes_none_that_is_missing():
     searches = [search_named("adapter", f"random-{number}") for number in (1, 2, 3, 5, 6, 7, 8, 10)]
     assert text._search_names(searches) == "random-1 to random-3, random-5 to random-8, random-10"
-
-
-def test_a_long_run_is_shown_at_both_ends():
-    mutant = MUTANTS["commit-old-term-by-counting"]
-    run = replay(Setup(bounds=mutant.bounds, mutant=mutant.id).system(), recorded_runs()[mutant.id])
-    last = len(run.moments)
-    numbers, happens, *_ = ([*map(str, each.cells)] for each in as_table(run, 4).columns)
-    assert numbers == ["1", "2", "", str(last - 1), str(last)]
-    assert happens[2].startswith(f"... actions 3 to {last - 2};")
-    assert as_table(run, last).row_count == last

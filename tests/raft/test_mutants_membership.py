@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from model_check.present.pytest_file import as_pytest
+from model_check.explain.pytest_file import as_pytest
 from model_check.raft.check import Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS

@@ -31,6 +31,7 @@ from model_check.bench.report import (
     TraceBenchReport,
     WireBenchReport,
 )
+from model_check.check.report import CheckReport, ReplayReport
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.conform.output.threaded_report import ThreadedReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
@@ -41,8 +42,8 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
+from model_check.output.report import ReportPart
 from model_check.plan.report import AdapterPlanReport, CorePlanReport
-from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
     CampaignReport,
     ExploredReport,
@@ -57,7 +58,6 @@ from model_check.present.json.linearizable import (
     UndecidedReport,
 )
 from model_check.present.json.mutants import MutantListReport, MutantsReport
-from model_check.present.json.report import ReportPart
 from model_check.present.json.schedule import PlayedScheduleReport
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.vectors import VectorsReport

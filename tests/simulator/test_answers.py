@@ -6,10 +6,10 @@ import msgspec
 import pytest
 
 from model_check.cli.main import run as command
+from model_check.explain.causes import ExplainedRun
+from model_check.explain.story import story
 from model_check.findings.consequence import client_harm
 from model_check.kernel.counterexample import replay
-from model_check.present.text.causes import ExplainedRun
-from model_check.present.text.story import story
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.consequences.dependence import BlamedBreaches
@@ -109,7 +109,7 @@ def test_a_wrong_answer_is_found_and_confirmed(name, steps, words):
 def test_the_headline_is_the_harm_to_the_client(name, steps, harm):
     run = on_core(name, steps)
     again = replay(run.servers.setup.system(), [each.action for each in run.moves])
-    assert ExplainedRun(again, BlamedBreaches(None)).headline("violates").endswith(f": {harm}")
+    assert ExplainedRun(again, BlamedBreaches(None)).headline.endswith(f": {harm}")
 
 
 @pytest.mark.parametrize(

@@ -129,8 +129,8 @@ def test_a_leader_without_heartbeats_is_named_and_not_the_votes_that_elect_it(sc
     assert {"VOTE-GRANT-TERM", "ELECT-QUORUM"} <= {it.rule.id for it in breaches_in(run, servers)}
     assert run.breach is None
     assert not run.blamed.candidates
-    assert run.headline("violates").endswith("; the leader sends no periodic heartbeats")
-    assert "more and" not in dict(run.cause().rows)["repeats"]
+    assert run.headline.endswith("; the leader sends no periodic heartbeats")
+    assert "more and" not in dict(run.finding().rows)["repeats"]
     stall = run.run.violation
     assert stall.symptom == "no-heartbeats"
     found = Signature("Progress", f"{stall.key}/{stall.symptom}", other_symptom=stall.other_symptom)

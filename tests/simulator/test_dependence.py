@@ -131,7 +131,7 @@ def test_a_lost_entry_is_blamed_on_the_vote_and_not_on_breaches_before_and_after
     run = explained(servers, EMPTY_LOG_WINS, violates="LeaderCompleteness")
     assert place(run.breach) == Place("VOTE-UP-TO-DATE", step=9)
     assert not run.blamed.candidates
-    cause = run.cause()
+    cause = run.finding()
     assert dict(cause.rows)["rule"].startswith("VOTE-UP-TO-DATE")
     needless = "VOTE-ONCE in step 3, which this consequence does not need"
     assert ("also breaks", needless) in cause.rows
@@ -234,7 +234,7 @@ def test_a_breach_that_only_sets_the_scene_is_named_as_a_second_candidate():
     script = [*s2_votes_twice, request(S1), timeout(S3), *round_trip(S3, S2)]
     run = explained(servers, script, violates="LeaderCompleteness")
     assert place(run.breach) == Place("COMMIT-QUORUM", step=7)
-    assert ("or", "VOTE-ONCE in step 4, which this run needs too") in run.cause().rows
+    assert ("or", "VOTE-ONCE in step 4, which this run needs too") in run.finding().rows
 
     other_runs_say = Consequence(rules=("VOTE-ONCE",), violated=("LeaderCompleteness",))
     run = explained(servers, script, violates="LeaderCompleteness", consequence=other_runs_say)
@@ -351,7 +351,7 @@ def test_a_stall_does_not_suspect_the_vote_that_another_server_has_cleared():
     run = explained(servers, [*s3_votes_for_s2, *s1_wins, deliver(S1, S2)])
     assert "VOTE-ONCE" in {each.rule.id for each in breaches_in(run, servers)}
     assert run.breach is None
-    assert "suspect" not in dict(run.cause().rows)
+    assert "suspect" not in dict(run.finding().rows)
 
 
 def test_a_stall_suspects_the_skipped_entry_and_not_an_earlier_malformed_message():
@@ -370,4 +370,4 @@ def test_a_stall_suspects_the_skipped_entry_and_not_an_earlier_malformed_message
     run = explained(servers, [*S1_COMMITS, *second_commit, *third_commit])
     assert place(run.breach) == Place("APPLY-ORDER", step=12)
     assert not run.blamed.candidates
-    assert dict(run.cause().rows)["suspect"].startswith("APPLY-ORDER")
+    assert dict(run.finding().rows)["suspect"].startswith("APPLY-ORDER")

@@ -14,7 +14,11 @@ from unittest.mock import patch
 import msgspec
 import pytest
 
+from model_check.check.report import report
 from model_check.cli.main import run as command
+from model_check.explain.pytest_file import as_pytest
+from model_check.explain.runs import run_steps
+from model_check.explain.stalls import _describe_last_loss
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.deadline import Deadline
@@ -23,10 +27,6 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import SEARCHES
 from model_check.plan.search import RandomRuns
-from model_check.present.json.check import report
-from model_check.present.pytest_file import as_pytest
-from model_check.present.text.runs import rows_of
-from model_check.present.text.stalls import _describe_last_loss
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.guided.search import GuidedSearch
@@ -449,10 +449,10 @@ def finding():
 
 @pytest.mark.expensive
 def test_the_run_shows_where_healing_and_its_cycle_begin(finding):
-    stall, rows = finding.counterexample.violation, [*rows_of(finding.counterexample)]
+    stall, rows = finding.counterexample.violation, run_steps(finding.counterexample)
     assert stall.begins <= 6
-    assert rows[stall.begins].happens.startswith("healing")
-    assert "cycle: " in rows[stall.cycle].happens
+    assert rows[stall.begins].text.startswith("healing")
+    assert "cycle: " in rows[stall.cycle].text
 
 
 @pytest.mark.expensive

@@ -5,6 +5,10 @@ from random import Random
 
 import pytest
 
+from model_check.explain.folding import shown_moves
+from model_check.explain.pytest_file import as_pytest
+from model_check.explain.runs import as_mermaid, run_steps
+from model_check.explain.story import story
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
@@ -12,10 +16,6 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
 from model_check.plan.search import LargeRuns, strata_of
-from model_check.present.folding import shown_moves
-from model_check.present.pytest_file import as_pytest
-from model_check.present.text.runs import as_mermaid, rows_of
-from model_check.present.text.story import story
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs import shorten
@@ -85,7 +85,7 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
     found, _ = searched(loads.ENTRIES, 70, 200)
     finding = CoreSubject().confirmed(shorten.shortened(found)).counterexample
     run = finding.counterexample
-    assert [each.move.place for each in rows_of(run)] == ["1", "2", "3", "4-28", "29"]
+    assert [each.place for each in run_steps(run)] == ["1", "2", "3", "4-28", "29"]
     assert any("gets 25 commands (v2 to v26)" in each.text for each in story(run, None, {}))
     assert as_mermaid(run).count("Note over") == 6
     assert [each.place for each in shown_moves(run, [15])][3:6] == ["4-14", "15", "16-28"]

@@ -8,11 +8,11 @@ from random import Random
 
 import pytest
 
+from model_check.check.report import parse_report, report
+from model_check.explain.pytest_file import as_pytest
 from model_check.kernel.counterexample import replay
+from model_check.output.report import as_json
 from model_check.plan.core import CoreSubject
-from model_check.present.json.check import parse_report, report
-from model_check.present.json.report import as_json
-from model_check.present.pytest_file import as_pytest
 from model_check.raft.age import ClusterAge, age_of, aged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -16,8 +16,8 @@ from jsonschema import Draft202012Validator
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.means import EngineName
+from model_check.output.report import Report, as_json
 from model_check.present.json.conform import conform_report
-from model_check.present.json.report import Report, as_json
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.setup import NetworkName

@@ -13,8 +13,8 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
+from model_check.explain.pytest_file import Redoing, as_adapter_pytest
 from model_check.kernel.monitor import Violation
-from model_check.present.pytest_file import Redoing, as_adapter_pytest
 from spec import formats
 from tests.stepped.test_conform import MISBEHAVING, TOY, valid
 from tests.support.paths import SUPPORT

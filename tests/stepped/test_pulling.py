@@ -7,7 +7,7 @@ import pytest
 
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import AdapterMessage, understood
-from model_check.present.text.clauses import send_clause
+from model_check.explain.clauses import send_clause
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.describe import describe_message

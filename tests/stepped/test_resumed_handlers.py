@@ -5,10 +5,10 @@ import json
 import pytest
 
 from model_check.encoding.messages import AdapterMessage
+from model_check.explain.causality import arrival_of_resumed, without_resumed
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
-from model_check.present.text.causality import arrival_of_resumed, without_resumed
 from model_check.stepped.protocol.observed import Arrival, Continued
 from raft_ref import ElectionTimeout, HeartbeatTimeout
 

@@ -3,10 +3,10 @@
 from dataclasses import replace
 from typing import NamedTuple
 
+from model_check.explain.causes import ExplainedRun
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Violation
 from model_check.kernel.node import Outcome
-from model_check.present.text.causes import ExplainedRun
 from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.dependence import blamed_breaches
 from model_check.runs.healing.phase import heal

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from model_check.adapters.skeletons.python.adapter import ExampleServer
-from model_check.present.text.crashes import crash_line, crash_rows
+from model_check.explain.crashes import crash_line, crash_rows
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.protocol.step_failure import StepFailed
 from raft_ref.adapter import _AdapterHost

@@ -18,7 +18,7 @@ import msgspec
 from model_check.bench.installations import THIS, BenchFailed, timed
 from model_check.bench.real_bugs.corpus import RealBug, files_with_bug
 from model_check.bench.real_bugs.project import OwnAdapter
-from model_check.present.json.report import Duration, ReportPart
+from model_check.output.report import Duration, ReportPart
 from model_check.targets.build import built
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror

@@ -12,7 +12,7 @@ import psutil
 
 from model_check.bench.installations import BenchFailed
 from model_check.bench.real_bugs.corpus import RealBug
-from model_check.present.json.report import ReportPart
+from model_check.output.report import ReportPart
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
 from model_check.stepped.protocol.cluster import Adapter

@@ -13,7 +13,7 @@ from statistics import median
 from typing import TypeAlias
 
 from model_check.bench.searches.trial import TrialResult
-from model_check.present.json.report import Duration, ReportPart
+from model_check.output.report import Duration, ReportPart
 
 SLOW_SECONDS = 20
 """The median time without simulation above which a bug is slow."""

@@ -8,7 +8,7 @@ from rich.table import Column, Table
 
 from model_check.bench.searches.comparison import SLOW_SECONDS, SearchComparison
 from model_check.bench.searches.trial import TrialResult
-from model_check.present.text.summary import count
+from model_check.output.rows import count
 
 
 def times_table(comparison: SearchComparison) -> Table:

@@ -18,7 +18,7 @@ from model_check.bench.searches.targets import BenchTarget, credited_bug, is_dra
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import OutOfTime
 from model_check.kernel.explore import without_garbage_collection
-from model_check.present.json.report import Duration, ReportPart
+from model_check.output.report import Duration, ReportPart
 from model_check.runs.against.comparison import BaseComparison, RunComparison
 from model_check.runs.against.replay import Occurrence
 from model_check.runs.guided.continuing import ContinuingChecker, ContinuingSearch

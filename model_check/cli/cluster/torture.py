@@ -21,7 +21,7 @@ from model_check.cluster.report import torture_report
 from model_check.cluster.status import table_of
 from model_check.cluster.text import fault_rows, torture_lines
 from model_check.cluster.tortured import judgements
-from model_check.present.text.summary import as_rows
+from model_check.output.rows import as_rows
 from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.cluster.torture.run import (

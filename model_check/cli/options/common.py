@@ -19,7 +19,7 @@ from raft_ref.files.errors import InputError
 from raft_ref.files.text import listed
 
 if TYPE_CHECKING:
-    from model_check.present.text.runs import Rendering
+    from model_check.explain.runs import Rendering
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 _T = TypeVar("_T")

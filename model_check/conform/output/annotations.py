@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.text import headline
 from model_check.conform.output.views import view_of
+from model_check.output.rows import as_rows
 from model_check.present.text.locations import location_annotations
-from model_check.present.text.rows import as_rows
 from model_check.present.text.verdict_text import VerdictText
 from raft_ref.entry.github import annotation
 

@@ -11,13 +11,13 @@ from model_check.conform.output.text import headline
 from model_check.conform.output.views import view_of
 from model_check.conform.output.views.stepped import details_of
 from model_check.conform.stepped import SteppedOutcome
-from model_check.present.pytest_file import Redoing, as_adapter_pytest
+from model_check.explain.pytest_file import Redoing, as_adapter_pytest
+from model_check.explain.runs import Rendering, as_mermaid, run_steps
+from model_check.output.rows import as_line, as_rows
+from model_check.output.tables import table_lines
+from model_check.output.text import steps_table
 from model_check.present.text.availability import availability_lines
 from model_check.present.text.locations import location_rows
-from model_check.present.text.rows import as_line
-from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.summary import as_rows
-from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import VerdictText
 from model_check.recorded.runner.process import printed_text
 from model_check.stepped.confirming.result import ReplayResult
@@ -26,9 +26,6 @@ from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
 from raft_ref.files.text import printable
 from spec.describe import describe_undecidable
-
-MOST_ACTIONS = 100
-"""Maximum number of rows in the table of a run. The first finding's run is always shown whole."""
 
 
 def show_details(
@@ -91,6 +88,6 @@ def _show_findings(outcome: SteppedOutcome, rendering: Rendering) -> None:
 
 def _show_run(run: AdapterReplay, rendering: Rendering, *, is_first: bool = True) -> None:
     if rendering == "table":
-        show_table(as_table(run, None if is_first else MOST_ACTIONS))
+        click.echo("\n".join(table_lines(steps_table(run_steps(run)))))
     elif rendering == "mermaid":  # a file holds one diagram, so the others go to stderr
         click.echo(as_mermaid(run), nl=False, err=not is_first)

@@ -9,6 +9,7 @@ from msgspec import structs
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.text import compared_base, text_of
 from model_check.conform.stepped import PlanRun, RepeatedRun, SteppedOutcome
+from model_check.output.report import Report
 from model_check.plan.report import adapter_plan_report
 from model_check.present.json.conform import (
     ScheduleReport,
@@ -18,7 +19,6 @@ from model_check.present.json.conform import (
     conform_report,
     failure_report,
 )
-from model_check.present.json.report import Report
 from model_check.present.json.schedule import played_schedule_report
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.exploration import Conformance

@@ -13,6 +13,9 @@ from dataclasses import replace
 from model_check.conform.check import AnyOutcome
 from model_check.conform.output.views import view_of
 from model_check.conform.stepped import SteppedOutcome
+from model_check.explain.deviations import describe_deviations
+from model_check.explain.notes import Note, note_rows
+from model_check.output.rows import as_line
 from model_check.present.json.against import AgainstPart, against_part
 from model_check.present.text.against import (
     against_caveats,
@@ -24,10 +27,7 @@ from model_check.present.text.against import (
 from model_check.present.text.answer import word_without_findings
 from model_check.present.text.availability import availability_caveat
 from model_check.present.text.baseline import baseline_rows, entries_caveat, nothing_unaccepted
-from model_check.present.text.deviations import describe_deviations
 from model_check.present.text.known import known_caveat
-from model_check.present.text.notes import Note, note_rows
-from model_check.present.text.rows import as_line
 from model_check.present.text.verdict_text import VerdictText
 from raft_ref.files.text import listed
 

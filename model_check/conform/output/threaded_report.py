@@ -16,9 +16,9 @@ from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings
+from model_check.output.report import Count, Report, ReportPart
 from model_check.present.json.against import AgainstPart
 from model_check.present.json.conform import AcceptedPart, CheckedLibrary, accepted_parts
-from model_check.present.json.report import Count, Report, ReportPart
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.recorded.threaded.tally import SimilarViolations, runs_of
 from model_check.recorded.threaded.world.notes import LeftOut

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from model_check.findings.base import OldEvidence, OldViolations
 from model_check.findings.consequence import rank
 from model_check.findings.signature import Signature
-from model_check.present.json.report import Count, ReportPart
+from model_check.output.report import Count, ReportPart
 
 
 class OldPart(ReportPart, frozen=True, kw_only=True):

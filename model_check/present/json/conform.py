@@ -9,26 +9,29 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import UNSET, Meta, UnsetType, structs
 
+from model_check.explain.report import (
+    AdapterBoundsPart,
+    BreachPart,
+    ExplorationReport,
+    StallPart,
+    breach_part,
+    exploration_report,
+    reached_report,
+    stall_part,
+)
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
-from model_check.present.json.healing import StallPart, stall_part
-from model_check.present.json.report import (
-    AdapterBoundsPart,
-    BreachPart,
+from model_check.output.report import (
     Count,
     Duration,
-    ExplorationReport,
     Names,
     Positive,
     Report,
     ReportPart,
-    breach_part,
-    exploration_report,
     part_from,
-    reached_report,
 )
 from model_check.raft.bounds import OF_THE_CORE
 from model_check.raft.setup import NetworkName

@@ -26,7 +26,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
-from model_check.present.json.report import Count, Report, ReportPart
+from model_check.output.report import Count, Report, ReportPart
 
 
 class RefusalPart(ReportPart, frozen=True, kw_only=True):

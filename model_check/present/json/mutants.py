@@ -11,16 +11,8 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from model_check.present.json.report import (
-    BoundsPart,
-    BreachPart,
-    Count,
-    Duration,
-    Report,
-    ReportPart,
-    breach_part,
-    part_from,
-)
+from model_check.explain.report import BoundsPart, BreachPart, breach_part
+from model_check.output.report import Count, Duration, Report, ReportPart, part_from
 from model_check.raft.mutant_run import MutantRun, MutantVerdict
 from model_check.raft.mutants import Mutant
 from model_check.raft.mutants.mutant import MutantKind

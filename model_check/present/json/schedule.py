@@ -7,13 +7,13 @@ from typing import Literal
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.location import CauseLocation
+from model_check.output.report import Count, Names, Positive, Report, part_from
 from model_check.present.json.conform import (
     AcceptedPart,
     CheckedLibrary,
     FindingPart,
     conform_replay_report,
 )
-from model_check.present.json.report import Count, Names, Positive, Report, part_from
 from model_check.stepped.schedules.interpreter import PlayedSchedule, ScheduleVerdict
 
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Literal
 
-from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart
 from model_check.stepped.vectors.format import BoundsPart, VectorFile
 from model_check.stepped.vectors.reading import Problem
 

@@ -12,11 +12,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
+from model_check.explain.notes import Note
+from model_check.output.rows import count
 from model_check.present.json.against import AgainstPart
 from model_check.present.text.answer import AnswerRow, Caveat
 from model_check.present.text.layout import NOT_RUN
-from model_check.present.text.notes import Note
-from model_check.present.text.summary import count
 from model_check.stepped.describe_violation import plain_name
 from raft_ref.files.text import listed
 

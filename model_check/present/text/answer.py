@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
-from model_check.output.answer import RunStep
+from model_check.output.answer import Finding, RunStep
 
 if TYPE_CHECKING:
     from model_check.findings.settings import SettingValue
@@ -86,6 +86,18 @@ class ShortAnswer:
     """The files to save, by name: the run of each cause."""
     limit_runs: Mapping[str, str] = field(default_factory=dict)
     """Further files to save, by name: the run of each limit of availability."""
+
+
+def short_cause(finding: Finding) -> AnswerCause:
+    """Return ``finding`` for a `ShortAnswer`."""
+    return AnswerCause(
+        severity=finding.severity,
+        title=finding.title,
+        summary=finding.summary,
+        rows=finding.rows,
+        steps=[RunStep(*step[:4]) for step in finding.steps if step.mark or not step.is_routine],
+        run_length=int(finding.steps[-1].place) if finding.steps else 0,
+    )
 
 
 def rows_without(rows: Iterable[AnswerRow], labels: Collection[str]) -> list[AnswerRow]:

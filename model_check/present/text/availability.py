@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from model_check.findings.availability import AvailabilityLimit
+from model_check.output.rows import as_rows, count
 from model_check.present.text.answer import Caveat
-from model_check.present.text.summary import as_rows, count
 
 
 def availability_caveat(limits: Sequence[AvailabilityLimit]) -> Caveat:

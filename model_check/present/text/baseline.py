@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 
 from model_check.findings.signature import Baseline, Signature
+from model_check.output.rows import count
 from model_check.present.text.answer import Caveat
-from model_check.present.text.summary import count
 from model_check.stepped.describe_violation import plain_name
 
 

@@ -8,16 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from model_check.present.text.advice import advice_after_stop
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.bounds import NETWORK_FAULTS, describe_servers
+from model_check.explain.exploration import describe_vacuous, reached_rows
+from model_check.explain.notes import Note, notes_on_unsent
+from model_check.output.rows import count
 from model_check.present.text.answer import FIRST_ONLY
-from model_check.present.text.notes import Note, notes_on_unsent
-from model_check.present.text.summary import (
-    NETWORK_FAULTS,
-    count,
-    describe_servers,
-    describe_vacuous,
-    reached_rows,
-)
 from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,
     VerdictText,

@@ -8,19 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from model_check.kernel.stop_reason import limit_of
-from model_check.present.text.advice import advice_after_stop
-from model_check.present.text.notes import Note, notes_on_unsent
-from model_check.present.text.summary import (
-    bounds_caveat,
-    count,
-    describe_bounds,
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.bounds import bounds_caveat, describe_bounds
+from model_check.explain.exploration import (
     describe_figures,
     describe_reductions,
     describe_stop,
     reached_rows,
     warnings,
 )
+from model_check.explain.notes import Note, notes_on_unsent
+from model_check.kernel.stop_reason import limit_of
+from model_check.output.rows import count
 from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,
     VerdictText,

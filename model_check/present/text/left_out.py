@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator
 
+from model_check.explain.notes import Note
 from model_check.present.text.layout import LEFT_OUT
-from model_check.present.text.notes import Note
 from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
 from model_check.stepped.protocol.declarations import (
     ELECTION_TIMEOUTS,

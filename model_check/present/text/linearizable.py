@@ -25,7 +25,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
-from model_check.present.text.rows import as_rows
+from model_check.output.rows import as_rows
 from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
 

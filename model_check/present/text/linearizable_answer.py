@@ -13,6 +13,7 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from model_check.explain.advice import advice_after_stop
 from model_check.linearizability.explanation import SHOWN, headline
 from model_check.linearizability.failed_writes import failed_writes
 from model_check.linearizability.format import GetLine
@@ -26,7 +27,6 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import RefutedLines
-from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
     AnswerRow,

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Sequence
 from itertools import accumulate
 from unicodedata import east_asian_width
 
-from model_check.present.text.rows import as_line
+from model_check.output.rows import as_line
 
 WIDTH = 100
 INDENT = 14

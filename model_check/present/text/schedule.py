@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from model_check.explain.notes import Note
+from model_check.explain.statements import STATEMENTS
 from model_check.findings.promises import is_promise
-from model_check.present.text.notes import Note
-from model_check.present.text.summary import STATEMENTS, count
+from model_check.output.rows import count
 from model_check.present.text.verdict_text import MAY_BE_FIXED, VerdictText, text_of_replay
 from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol.core import COMMAND

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 import msgspec
 
+from model_check.output.rows import as_rows
 from model_check.present.json.vectors import FilePart, VectorsReport
-from model_check.present.text.summary import as_rows
 
 SHOWN = 20
 """Maximum number of problems that are printed."""

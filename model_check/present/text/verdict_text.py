@@ -14,25 +14,20 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from model_check.explain.bounds import describe_servers
+from model_check.explain.crashes import PYTHON_TRACEBACK, crash_line
+from model_check.explain.deviations import notes_on_deviations
+from model_check.explain.notes import Note
+from model_check.explain.severity import risk_of
+from model_check.explain.stalls import stall_rows
+from model_check.explain.statements import describe_violation, why_unreproduced
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.known import known_text
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import Stall
+from model_check.output.rows import as_line, as_rows, count
 from model_check.present.text.answer import Caveat
-from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line
-from model_check.present.text.deviations import notes_on_deviations
-from model_check.present.text.notes import Note
-from model_check.present.text.rows import as_line
-from model_check.present.text.severity import risk_of
-from model_check.present.text.stalls import stall_rows
-from model_check.present.text.summary import (
-    as_rows,
-    count,
-    describe_servers,
-    describe_violation,
-    why_unreproduced,
-)
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.describe import server_name

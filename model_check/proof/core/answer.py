@@ -6,10 +6,10 @@ import sys
 from collections.abc import Iterator
 from dataclasses import replace
 
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.severity import risk_of, rule_row
 from model_check.findings.severity import severity_of
-from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
-from model_check.present.text.severity import risk_of, rule_row
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python
 from model_check.proof.core.scope import brief_assumptions_for

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart
 from model_check.proof.core.case_proofs import CaseResult
 from model_check.proof.core.goals import GoalKind
 from model_check.proof.core.path_questions import PathCover, PathPart

@@ -11,7 +11,8 @@ from pathlib import Path
 from shlex import quote
 
 import raft_ref
-from model_check.present.text.summary import count, statement_of
+from model_check.explain.statements import statement_of
+from model_check.output.rows import count
 from model_check.proof.core.case_proofs import OpenGoal
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import RuleBreach, as_python

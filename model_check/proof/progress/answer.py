@@ -6,10 +6,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import groupby
 
-from model_check.present.text.advice import advice_after_stop
+from model_check.explain.advice import advice_after_stop
+from model_check.output.rows import as_rows, count
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
-from model_check.present.text.rows import as_rows
-from model_check.present.text.summary import count
 from model_check.proof.core.text import core_lines
 from model_check.proof.progress.prove import LEMMAS, OpenLemma, ProgressProof
 from model_check.proof.progress.runs import MOST_ELECTIONS, StuckRun

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.output.report import Count, Duration, Report, ReportPart
 from model_check.proof.core.prove import CoreVerdict
 from model_check.proof.core.replay import as_python
 from model_check.proof.core.report import CorePart

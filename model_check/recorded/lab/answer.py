@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from model_check.explain.advice import advice_after_stop
 from model_check.findings.severity import Severity
-from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer, rows_without
 from model_check.recorded.lab.reasons import ReasonKind, typed_reason
 from model_check.recorded.lab.report import LabFailure, LabReport

@@ -11,7 +11,7 @@ from typing import Literal, TypeAlias
 from msgspec import field
 
 from model_check.findings.controls import ControlResult
-from model_check.present.json.report import Count, Report, ReportPart
+from model_check.output.report import Count, Report, ReportPart
 from model_check.recorded.wire.report import WireVerdict
 
 LabVerdictName: TypeAlias = Literal["violates", "failed", "malformed", "inconclusive", "conforms"]

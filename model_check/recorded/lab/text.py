@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Iterator, Mapping
 
 from model_check.findings.controls import describe_noticed
-from model_check.present.text.rows import as_line, as_rows
+from model_check.output.rows import as_line, as_rows
 from model_check.recorded.lab.report import LabFailure, LabReport, LabRun
 from model_check.recorded.wire.text import (
     EXPECTED_EVENTS,

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections import Counter
 
-from model_check.present.text.advice import advice_after_stop
+from model_check.explain.advice import advice_after_stop
+from model_check.output.rows import count
 from model_check.present.text.answer import ShortAnswer, rows_without
 from model_check.present.text.linearizable_answer import history_causes, history_replay
-from model_check.present.text.summary import count
 from model_check.recorded.maelstrom.runs import InconclusiveKind, MaelstromResult
 from model_check.recorded.maelstrom.text import run_rows
 from model_check.recorded.wire.answer import (

@@ -12,7 +12,7 @@ from msgspec import field
 
 from model_check.findings.controls import ControlResult
 from model_check.linearizability.judging import VerdictOnHistory
-from model_check.present.json.report import Count, Report, ReportPart
+from model_check.output.report import Count, Report, ReportPart
 from model_check.recorded.wire.report import WireVerdict
 
 MaelstromVerdictName: TypeAlias = Literal[

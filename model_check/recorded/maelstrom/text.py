@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
 from model_check.findings.controls import describe_noticed
-from model_check.present.text.rows import as_line, as_rows
+from model_check.output.rows import as_line, as_rows
 from model_check.recorded.maelstrom.report import MaelstromReport
 from model_check.recorded.wire.text import (
     LATER_FINDINGS,

@@ -12,7 +12,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, field
 
-from model_check.present.json.report import Count, Positive, Report, ReportPart
+from model_check.output.report import Count, Positive, Report, ReportPart
 from model_check.recorded.traces.describe import (
     describe_observed_fields,
     describe_sent,

@@ -10,9 +10,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from model_check.explain.allowed import allowed_caveat
+from model_check.explain.deviations import describe_deviations, notes_on_deviations
+from model_check.explain.notes import Note, note_rows
+from model_check.explain.severity import risk_of, rule_row
+from model_check.explain.wording import plain, plain_mismatch, unjudged_rows
 from model_check.findings.consequence import SAFETY_VIOLATIONS
 from model_check.findings.severity import severity_of
-from model_check.present.text.allowed import allowed_caveat
+from model_check.output.rows import as_line, as_rows
 from model_check.present.text.answer import (
     FIRST_ONLY,
     AnswerCause,
@@ -20,11 +25,6 @@ from model_check.present.text.answer import (
     ShortAnswer,
     rows_without,
 )
-from model_check.present.text.deviations import describe_deviations, notes_on_deviations
-from model_check.present.text.notes import Note, note_rows
-from model_check.present.text.rows import as_line, as_rows
-from model_check.present.text.severity import risk_of, rule_row
-from model_check.present.text.wording import plain, plain_mismatch, unjudged_rows
 from model_check.recorded.traces.claims import EVENT_NAMES, Claims
 from model_check.recorded.traces.describe import (
     NO_CHANGE,

@@ -19,9 +19,10 @@ from pathlib import Path
 
 from msgspec import structs
 
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.severity import risk_of
 from model_check.findings.consequence import SAFETY_VIOLATIONS, rank
 from model_check.findings.severity import severity_of
-from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
     AnswerRow,
@@ -30,7 +31,6 @@ from model_check.present.text.answer import (
     ShortAnswer,
     rows_without,
 )
-from model_check.present.text.severity import risk_of
 from model_check.recorded.wire.report import QuotedRecord, WireFinding, WireReport, WireVerdict
 from model_check.recorded.wire.text import (
     HINT_LINES_PREFIX,

@@ -14,7 +14,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from model_check.adequacy import OF_RECORDING, Adequacy, adequacy
-from model_check.present.json.report import Count, Report, ReportPart
+from model_check.output.report import Count, Report, ReportPart
 
 WireVerdictName: TypeAlias = Literal["violates", "malformed", "inconclusive", "conforms"]
 """The possible verdicts, from the worst to the best."""

@@ -10,7 +10,7 @@ import textwrap
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
-from model_check.present.text.rows import as_line, as_rows
+from model_check.output.rows import as_line, as_rows
 from model_check.recorded.wire.report import (
     QuotedRecord,
     WireFinding,

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
+from model_check.explain.pytest_file import Redoing, as_adapter_pytest, as_pytest
+from model_check.explain.runs import as_mermaid
 from model_check.kernel.actions import Lose
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import Violation
-from model_check.present.pytest_file import Redoing, as_adapter_pytest, as_pytest
-from model_check.present.text.runs import as_mermaid
 from model_check.stepped.schedules.writer import core_schedule_text, schedule_text
 from model_check.web.explorer.address import RunAddress
 from model_check.web.explorer.run import LivePosition, RunPosition

@@ -13,12 +13,12 @@ from dataclasses import replace
 from itertools import filterfalse
 from typing import Any, NamedTuple
 
+from model_check.check.report import SavedReport
 from model_check.encoding.messages import understood
 from model_check.findings.promises import promise_label_in
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
-from model_check.present.json.check import SavedReport
 from model_check.raft.custom_events import as_custom
 from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol import core as mutant_adapter

@@ -5,9 +5,9 @@ from __future__ import annotations
 import shlex
 from pathlib import Path
 
+from model_check.explain.causes import ExplainedRun
 from model_check.output.answer import Answer, Finding
 from model_check.output.rows import by_label, joined
-from model_check.present.text.causes import ExplainedRun
 from model_check.web.pages.environment import write_page
 
 

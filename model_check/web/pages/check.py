@@ -2,41 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
+from model_check.check.answer import core_finding, explain_run
+from model_check.explain.causes import harmful_rules
+from model_check.output.answer import Answer, Cause
+from model_check.plan.verdict import PlanResult
 from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.check_answer import WorstFindings, explained_runs
-from model_check.web.pages.environment import write_page
-from model_check.web.pages.runs import PageRun, page_steps
+from model_check.raft.check import CheckResult
+from model_check.web.pages.answer import write_answer
 
 
-def write_check(answer: ShortAnswer, worst: WorstFindings, name: str, path: Path) -> None:
-    """Write the ``answer`` on the core called ``name``, with the runs of its ``worst`` findings, to
-    ``path``; see `write_page`."""
-    word, _, reason = answer.headline.partition(": ")
-    rows = [("checked", answer.checked), *((label, whole) for label, whole, *_ in answer.caveats)]
-    write_page(
-        path,
-        "verdict",
-        command="check",
-        name=name,
-        word=word,
-        reason=reason,
-        is_pass=answer.is_pass,
-        causes=len(answer.causes),
-        runs=[*_runs(answer, worst)],
-        hidden=(),
-        rows=[*answer.explanation, *rows, ("next", answer.advice)],
+def write_check(short: ShortAnswer, result: PlanResult[CheckResult], name: str, path: Path) -> None:
+    """Write the answer on the plan for the core called ``name`` to ``path``."""
+    harmful, causes = harmful_rules(result.consequences), []
+    for cause in result.causes:
+        worst = cause.worst.counterexample
+        assert worst.counterexample is not None
+        explained = explain_run(worst.setup, worst.counterexample, cause.consequence, harmful)
+        causes.append(Cause(findings=[core_finding(worst, explained, f"{cause.number}.json")]))
+    verdict, _, headline = short.headline.partition(": ")
+    answer = Answer(
+        verdict=verdict,
+        status="passed" if short.is_pass else "failed",
+        headline=headline,
+        subject=name,
+        causes=causes,
+        checked=short.checked,
+        caveats=[(label, text) for label, text, *_ in short.caveats],
+        advice=short.advice,
     )
-
-
-def _runs(answer: ShortAnswer, worst: WorstFindings) -> Iterator[PageRun]:
-    causes = zip(answer.causes, explained_runs(worst), answer.runs.values(), strict=True)
-    for number, (shown, explained, report) in enumerate(causes, start=1):
-        file = f"run-{number}.json"
-        commands = f"raft-ref check replay {file}", f"raft-ref explore --replay {file}"
-        steps, blamed = page_steps(explained.run, shown), explained.blamed
-        breaches = filter(None, (blamed.breach, *blamed.candidates, *blamed.needless))
-        first = min(breaches, key=lambda breach: breach.action, default=None)
-        yield PageRun(number, shown, steps, commands, file, report, explained, first)
+    write_answer(answer, "check", path)

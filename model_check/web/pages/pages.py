@@ -11,10 +11,11 @@ from pathlib import Path
 
 from jinja2 import Environment
 
+from model_check.explain.bounds import describe_bounds
+from model_check.explain.statements import STATEMENTS, describe_exercised
 from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.output.files.kinds import PAGE
 from model_check.output.files.writer import write
-from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutant_run import MutantRun, MutantVerdict

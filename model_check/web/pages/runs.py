@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, NamedTuple
 from model_check.conform.output.views import view_of
 from model_check.conform.output.views.stepped import explained
 from model_check.conform.stepped import SteppedOutcome
-from model_check.present.text.answer import AnswerCause, KeyStep
-from model_check.present.text.causes import ExplainedRun
-from model_check.present.text.commands import explore_command, replay_command
+from model_check.explain.causes import ExplainedRun
+from model_check.explain.commands import explore_command, replay_command
+from model_check.explain.runs import exact_steps
+from model_check.present.text.answer import AnswerCause, KeyStep, short_cause
 from model_check.present.text.known import shown_cause
-from model_check.present.text.runs import rows_of
 from model_check.stepped.describe import AnyReplay
 from model_check.stepped.schedules.writer import schedule_text
 from spec.monitor.run import RuleViolation
@@ -50,7 +50,11 @@ def stepped_runs(outcome: SteppedOutcome) -> Iterator[PageRun]:
     others = [finding for cause in outcome.causes for finding in cause.findings[1:]]
     for number, finding in enumerate([*(it.worst for it in outcome.causes), *others], start=1):
         cause, run = outcome.cause_of(finding), explained(outcome, finding)
-        shown = shown_cause(view.described(cause), cause) if finding is cause.worst else run.cause()
+        shown = (
+            shown_cause(view.described(cause), cause)
+            if finding is cause.worst
+            else short_cause(run.finding())
+        )
         file = f"schedule-{number}.txt"
         commands = [shlex.join(it(setup, file)) for it in (replay_command, explore_command)]
         steps, content = page_steps(finding.run, shown), schedule_text(setup, finding.run)
@@ -60,11 +64,11 @@ def stepped_runs(outcome: SteppedOutcome) -> Iterator[PageRun]:
 def page_steps(run: AnyReplay, shown: AnswerCause) -> list[PageStep]:
     """Return each step of ``run``, in the words of ``shown`` if that tells it."""
     told, steps = {step.place: step for step in shown.steps}, []
-    for row in rows_of(run, [int(step.place) for step in shown.steps if step.mark]):
+    for move, row in exact_steps(run, [int(step.place) for step in shown.steps if step.mark]):
         # The servers of a folded burst share its place.
-        step = None if row.move.summary else told.get(row.move.place)
-        details = [row.happens] * bool(step) + row.changes + row.outputs
-        steps.append(PageStep(step or KeyStep(row.move.place, row.happens), details, row.printed))
+        step = None if move.summary else told.get(row.place)
+        details = [*[row.text] * bool(step), *row.changes, *row.outputs]
+        steps.append(PageStep(step or row, details, row.printed))
     return steps
 
 

@@ -9,8 +9,8 @@ from model_check.conform.check import AnyOutcome
 from model_check.conform.output.text import headline
 from model_check.conform.output.views import view_of
 from model_check.conform.stepped import SteppedOutcome
+from model_check.explain.commands import replay_command
 from model_check.present.text.availability import limit_rows
-from model_check.present.text.commands import replay_command
 from model_check.present.text.verdict_text import VerdictText
 from model_check.web.pages.environment import write_page
 from model_check.web.pages.runs import stepped_runs, threaded_runs

@@ -12,8 +12,8 @@ import click
 import pytest
 
 from model_check.cli.main import cli
+from model_check.explain.statements import STATEMENTS
 from model_check.findings.consequence import CONSEQUENCE_KINDS, CONSEQUENCES
-from model_check.present.text.summary import STATEMENTS
 from model_check.recorded.traces import verdict as trace_verdict
 from model_check.recorded.wire.checks import REASONS
 from model_check.targets.catalogue import libraries

@@ -14,11 +14,11 @@ from model_check.cli.main import run
 from model_check.kernel import checkpoints
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.resuming import Checkpointer
+from model_check.output.report import as_json
 from model_check.plan.core import CoreSubject
 from model_check.plan.execution import run_plan
 from model_check.plan.report import core_plan_report
 from model_check.plan.search import ExhaustiveSearch
-from model_check.present.json.report import as_json
 from model_check.raft.bounds import Bounds
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.protocol.cluster import Adapter

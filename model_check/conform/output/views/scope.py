@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from model_check.conform.threads import ThreadedOutcome
+from model_check.explain.allowed import ALLOWED
 from model_check.findings.conditions import BARE_POSIX
 from model_check.findings.controls import describe_noticed
-from model_check.present.text.allowed import ALLOWED
+from model_check.output.rows import count
 from model_check.present.text.answer import Caveat
 from model_check.present.text.left_out import disk_phrases
-from model_check.present.text.summary import count
 from model_check.raft.disk_faults import DISK_FAULTS
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.scope import FIGURE_3, CheckScope

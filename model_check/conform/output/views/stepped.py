@@ -7,18 +7,19 @@ from dataclasses import replace
 
 from model_check.conform.stepped import PlanRun, RepeatedRun, SteppedOutcome
 from model_check.encoding.messages import AdapterMessage, understood
+from model_check.explain.allowed import allowed_by_rule, allowed_caveat
+from model_check.explain.causes import ExplainedRun, harmful_rules
+from model_check.explain.commands import chosen_properties, replay_command
+from model_check.explain.notes import Note, note_rows
+from model_check.explain.wording import unjudged_rows
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.plan.text import text_of_adapter_plan
-from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
-from model_check.present.text.answer import AnswerCause, Caveat
+from model_check.present.text.answer import AnswerCause, Caveat, short_cause
 from model_check.present.text.campaign import text_of_campaign
-from model_check.present.text.causes import ExplainedRun, harmful_rules
-from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.conformance import text_of_conformance
-from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.schedule import text_of_schedule
 from model_check.present.text.verdict_text import (
     VerdictText,
@@ -28,7 +29,6 @@ from model_check.present.text.verdict_text import (
     text_of_replay,
     verdict_on_finding,
 )
-from model_check.present.text.wording import unjudged_rows
 from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.exploration import Conformance
@@ -84,12 +84,13 @@ class SteppedView:
         """Return the verdict of the first finding, with the worst cause or with that finding."""
         outcome, first = self._outcome, self._outcome.findings[0]
         if is_brief:
-            return explained(outcome, outcome.causes[0].worst).headline(verdict_on_finding(first))
+            reason = explained(outcome, outcome.causes[0].worst).headline
+            return f"{verdict_on_finding(first)}: {reason}"
         return details_of(outcome, first)
 
     def described(self, cause: ViolationGroup[ReplayedViolation]) -> AnswerCause:
         """Return ``cause`` with the story of its worst run."""
-        shown = explained(self._outcome, cause.worst).cause()
+        shown = short_cause(explained(self._outcome, cause.worst).finding())
         if not (simplest := self._outcome.simplest_settings):
             return shown
         words = f"{settings_phrase(simplest)} (reduced from the schedule's)"
@@ -179,12 +180,12 @@ def _caveats(outcome: SteppedOutcome) -> Iterator[Caveat]:
     if not outcome.setup.space.rules:
         yield "not judged", "the rules (--no-rules)"
     else:
-        label, whole, *briefer = allowed_caveat(outcome.setup.profile)
+        label, whole = allowed_caveat(outcome.setup.profile)
         if whole and any(isinstance(finding.violation, Stall) for finding in outcome.findings):
             whole += ". These risk no data, but a stall that follows from one is still a bug"
         elif whole and outcome.findings:
             whole += ". The findings go beyond these"
-        yield label, whole, *briefer
+        yield label, whole
     reasons = {
         name: describe_undecidable(lacking, outcome.hidden)
         for name, lacking in outcome.unjudged.items()

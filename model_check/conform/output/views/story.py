@@ -13,6 +13,8 @@ from model_check.conform.output.views.printed import (
     printed_lines,
     warnings_after,
 )
+from model_check.explain.severity import risk_of, rule_row
+from model_check.explain.statements import STATEMENTS
 from model_check.findings.consequence import CONSEQUENCES, client_harm
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.promises import is_promise
@@ -21,10 +23,9 @@ from model_check.findings.stall import PROGRESS
 from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from model_check.linearizability.stores.check import RefutedLines
+from model_check.output.rows import count
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
 from model_check.present.text.linearizable_answer import wrong_answer_cause
-from model_check.present.text.severity import risk_of, rule_row
-from model_check.present.text.summary import STATEMENTS, count
 from model_check.recorded.threaded.examples.shorten import FEW_FAULTS
 from model_check.recorded.threaded.sources import MOST_FRAMES, Crash, NotedFinding, RunFinding
 from model_check.recorded.threaded.steps import BrokenStep

@@ -9,17 +9,16 @@ from dataclasses import replace
 from model_check.conform.output.views.scope import judges_of, replay_caveats, scope_caveats
 from model_check.conform.output.views.story import harm_words, told_cause
 from model_check.conform.threads import ThreadedOutcome
+from model_check.explain.advice import advice_after_stop
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.settings import settings_phrase
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.stop_reason import limit_of
-from model_check.present.text.advice import advice_after_stop
+from model_check.output.rows import as_line, as_rows, count
 from model_check.present.text.answer import FIRST_ONLY, AnswerCause, Caveat
 from model_check.present.text.known import shown_cause
 from model_check.present.text.layout import MOST_FURTHER
 from model_check.present.text.left_out import FAULTS, notes_on_left_out
-from model_check.present.text.rows import as_line, as_rows
-from model_check.present.text.summary import count
 from model_check.present.text.verdict_text import VerdictText
 from model_check.recorded.threaded.search import RUNS, WORLD_RUNS
 from model_check.recorded.threaded.tally import SimilarViolations

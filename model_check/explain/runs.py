@@ -1,19 +1,16 @@
-"""Renders a whole run as a table or as a Mermaid diagram, move by move (see `folding`)."""
+"""A whole run as exact steps or as a Mermaid diagram, move by move (see `folding`)."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, TypeAlias
 
-from rich.table import Table
-from rich.text import Text
-
+from model_check.explain.folding import ShownMove, describe_move, shown_moves
 from model_check.findings.crashes import without_traceback
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.present.folding import ShownMove, describe_move, shown_moves
-from model_check.raft.age import age_of
+from model_check.output.answer import RunStep
 from model_check.stepped.describe import (
     AnyMessage,
     AnyReplay,
@@ -31,47 +28,22 @@ Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]
 MOST_LINES = 20
 """Number of lines that are kept at each end of a crashed server's long stack trace."""
 
-# --- a table ---------------------------------------------------------------------------------
+# --- exact steps -----------------------------------------------------------------------------
 
 
-class RunRow(NamedTuple):
-    """One row of the table: what happens, the changes of the server's state, and its outputs."""
-
-    happens: str
-    changes: list[str]
-    outputs: list[str]
-    printed: list[str]
-    """The notes of the server."""
-    move: ShownMove
+def run_steps(run: AnyReplay) -> list[RunStep]:
+    """Return the steps of a run that no `model_check.explain.story` retells."""
+    return [step for _, step in exact_steps(run)]
 
 
-def as_table(run: AnyReplay, most: int | None = None) -> Table:
-    """Return a table with a row for each move. Beyond ``most`` rows, the middle is left out."""
-    columns = ("", "what happens", "what changes", "what the server puts out")
-    table = Table(*columns, show_lines=True)
-    if age := age_of(run.initial):
-        table.add_row("", Text(f"all servers begin in {age}"))
-    rows = [*rows_of(run)]
-    count = len(rows)
-    omitted = range(0) if most is None else range(most // 2 + 1, count - most // 2 + 1)
-    for number, row in enumerate(rows, start=1):
-        if len(omitted) > 1 and number in omitted:
-            if number == omitted[0]:
-                first, last = row.move.numbers[0], rows[omitted[-1] - 1].move.numbers[-1]
-                words = f"... actions {first} to {last}; --html and --json have all"
-                table.add_row("", Text(words))
-            continue
-        changed = *row.changes, *(f"note: {note}" for note in row.printed)
-        cells = row.happens, "\n".join(changed), "\n".join(row.outputs)
-        table.add_row(row.move.place, *map(Text, cells))
-    return table
+def exact_steps(
+    run: AnyReplay, marked: Collection[int] = ()
+) -> Iterator[tuple[ShownMove, RunStep]]:
+    """Yield each move with its step: the event, the changes of the server's state, and its outputs.
+    Actions whose numbers are ``marked`` are never folded.
 
-
-def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
-    """Yield a row for each move. Actions whose numbers are ``marked`` are never folded.
-
-    If the run stops making progress, "healing" labels the row from which no more faults occur, and
-    "cycle" the row from which the actions repeat.
+    If the run stops making progress, "healing" labels the step from which no more faults occur, and
+    "cycle" the step from which the actions repeat.
     """
     stall = run.violation if isinstance(run.violation, Stall) else None
     notes = {stall.cycle: "cycle: ", stall.begins: "healing: "} if stall else {}
@@ -80,7 +52,8 @@ def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
     if stall and stall.fault:
         notes[stall.begins] = "lasting fault: "
     for move in shown_moves(run, marked):
-        moment, changed, outputs, printed = move.moment, [], [], []
+        moment = move.moment
+        changed, outputs, printed = [], [], []
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
             printed = [*map(abridged, moment.outcome.notes)]
@@ -89,7 +62,8 @@ def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
         if move.summary and outputs:
             outputs.insert(0, "in the last of these steps:")
         note = notes.get(move.numbers[0] - 1, "")
-        yield RunRow(note + describe_move(move), changed, outputs, printed, move)
+        text = note + describe_move(move)
+        yield move, RunStep(move.place, text, changes=changed, outputs=outputs, printed=printed)
 
 
 def _describe_failure(failure: str | None) -> list[str]:

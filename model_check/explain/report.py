@@ -1,9 +1,7 @@
-"""The base classes and shared parts of the reports that commands write with ``--json``.
+"""The parts that the JSON reports of several checks share: on explorations, breaches and stalls.
 
-A report is a struct that one function builds from a result, and that `as_json` serializes. Its JSON
-schema is generated from the struct, docstrings included: see ``tests/regenerate/schemas.py``. An
-*exploration* visits all states of a cluster within some bounds. *Milestones* are events, such as an
-election or a commit, that show how far it got.
+An *exploration* visits all states of a cluster within some bounds. *Milestones* are events, such as
+an election or a commit, that show how far it got. `model_check.output.report` has the base classes.
 """
 
 from __future__ import annotations
@@ -14,18 +12,14 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias, get_type_hints
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from model_check.findings.lasting_fault import LastingFault
+from model_check.findings.stall import HealingWorkload, Stall
 from model_check.kernel.explore import Beam, Exploration
 from model_check.kernel.means import EngineName
+from model_check.kernel.monitor import Violation
 from model_check.kernel.node import M
 from model_check.kernel.option import options_of
-from model_check.output.report import Count as Count
-from model_check.output.report import Duration as Duration
-from model_check.output.report import Names as Names
-from model_check.output.report import Positive as Positive
-from model_check.output.report import Report as Report
-from model_check.output.report import ReportPart as ReportPart
-from model_check.output.report import as_json as as_json
-from model_check.output.report import part_from as part_from
+from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.bounds import OF_THE_CORE, Bounds
 from spec.milestones import MILESTONES, RaftMilestone
 from spec.monitor.run import RuleViolation
@@ -145,6 +139,9 @@ def reached_report(
     return {milestone.name: reached.get(milestone.name) for milestone in milestones}
 
 
+# --- violations ----------------------------------------------------------------------------------
+
+
 class BreachPart(ReportPart, frozen=True, kw_only=True):
     """The first rule that a run breaks: the diagnosis."""
 
@@ -174,4 +171,40 @@ def breach_part(breach: RuleViolation | None) -> BreachPart | None:
         conjunct=breach.mismatch.conjunct,
         expected=breach.mismatch.expected,
         seen=breach.mismatch.observed,
+    )
+
+
+class StallPart(ReportPart, frozen=True, kw_only=True):
+    """A fault-free phase in which the cluster made no progress. A replay takes the actions before
+    the phase, and then runs the phase anew."""
+
+    begins: Count
+    """The number of actions before the phase."""
+    down: Sequence[Positive]
+    """The servers that stay cut off during the phase."""
+    timeouts: Count
+    """The length of the phase in election timeouts; the reported run has only its beginning."""
+    cycle: Count | None
+    """The number of actions before the servers begin to repeat themselves; null if they do not. The
+    run ends after the first repetition."""
+    is_exact: bool
+    """Whether the servers return to the same states in the cycle."""
+    key: str | None = None
+    """The stable name of the missed goal."""
+    symptom: str = ""
+    """The stable name of the way in which the cluster is stuck; empty if only the goal is known."""
+    obstacle: str = ""
+    """The symptom in words."""
+    workload: HealingWorkload = "all"
+    """The requests that the cluster got during the phase."""
+    fault: LastingFault | UnsetType = UNSET
+    """The fault that lasts during the phase, if one does."""
+
+
+def stall_part(violation: Violation) -> StallPart | None:
+    """Return the description of a stall; None for any other violation."""
+    if not isinstance(violation, Stall):
+        return None
+    return part_from(
+        StallPart, violation, down=sorted(violation.down), fault=violation.fault or UNSET
     )

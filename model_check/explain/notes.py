@@ -1,8 +1,7 @@
 """Notes and warnings: remarks that a user should read before relying on a verdict.
 
-``--verbose`` prints each note as a line of its own. The default output must fit on one screen, so
-`note_rows` turns the notes into caveats (labelled rows with shorter alternative wordings), and
-merges notes of the same kind into a single row.
+`note_rows` turns notes into the caveats of an answer, and merges those of one kind into a single
+row. `notes_section` has the whole text of each note that its caveat only sums up.
 """
 
 from __future__ import annotations
@@ -11,8 +10,9 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Literal
 
-from model_check.present.text.answer import Caveat
-from model_check.present.text.wording import name_list_wordings
+from model_check.explain.wording import name_list
+from model_check.output.answer import Row, Section
+from model_check.output.rows import as_line
 
 
 @dataclass(frozen=True)
@@ -22,7 +22,7 @@ class Note:
     text: str
     level: Literal["note", "warning"] = "note"
     _: KW_ONLY
-    caveat: Caveat | None = None
+    caveat: tuple[str, ...] | None = None
     """The row that stands for the note in the default output; None for its level and text."""
     is_verbose_only: bool = False
     """Whether the default output omits the note, because another row already covers it."""
@@ -55,7 +55,7 @@ def notes_on_unsent(rules: Iterable[str], *named: Container[str]) -> Iterator[No
         yield UntestedNote(text, "warning", names=names)
 
 
-def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -> Iterator[Caveat]:
+def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -> Iterator[Row]:
     """Yield the caveats that stand for ``notes`` in the default output.
 
     ``allowed`` maps the id of a rule to a description of the allowed deviations from that rule.
@@ -69,28 +69,28 @@ def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -
             behaviour = (allowed or {}).get(note.rule, f"breaking {note.rule}")
             causes_by_behaviour.setdefault(behaviour, []).append(note.cause)
         elif not note.is_verbose_only:
-            yield note.caveat or (note.level, note.text)
+            yield (note.caveat[0], note.caveat[1]) if note.caveat else (note.level, note.text)
     if causes_by_behaviour:
         yield _harmful_deviations_caveat(causes_by_behaviour)
     if untested:
-        wordings = name_list_wordings(untested)
-        yield "not tested", f"no run got far enough to test {wordings[0]}", *wordings
+        yield "not tested", f"no run got far enough to test {name_list(untested)}"
+
+
+def notes_section(notes: Iterable[Note]) -> Section:
+    """Return the lines of those ``notes`` whose whole text is in no row of `note_rows`."""
+    merged = UntestedNote | HarmfulDeviationNote
+    summed_up = (it for it in notes if it.caveat or it.is_verbose_only or isinstance(it, merged))
+    return Section(lines=[as_line(str(note)) for note in summed_up])
 
 
 def _numbers(causes: Iterable[int]) -> str:
     return ", ".join(f"[{cause}]" for cause in causes)
 
 
-def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[int]]) -> Caveat:
+def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[int]]) -> Row:
     """Return one warning for all allowed deviations that occur in harmful runs."""
     uses = "; ".join(
         f"{behaviour} in {_numbers(causes)}" for behaviour, causes in causes_by_behaviour.items()
     )
-    all_causes = sorted({cause for causes in causes_by_behaviour.values() for cause in causes})
-    warning = "an allowed deviation may add to the consequence"
-    return (
-        "warning",
-        f"these are faults, but {warning}: {uses}",
-        f"{warning}: {uses}",
-        f"{warning} of {_numbers(all_causes)}",
-    )
+    text = "these are faults, but an allowed deviation may add to the consequence"
+    return "warning", f"{text}: {uses}"

@@ -10,11 +10,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from model_check.encoding.messages import AdapterMessage, understood
+from model_check.explain.causality import deliveries_in
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
-from model_check.present.text.answer import AnswerRow
-from model_check.present.text.causality import deliveries_in
-from model_check.present.text.summary import count
+from model_check.output.answer import Row
+from model_check.output.rows import count
 from model_check.runs.healing.limits import PERIODS
 from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
 from raft_ref import (
@@ -54,7 +54,7 @@ def narrower_statement(stall: Stall) -> str:
     return "A candidate follows the leader of its term (§5.2)." if is_ignored else ""
 
 
-def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
+def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[Row]:
     """Yield the labelled rows that explain the stall of ``run``. Some may be empty."""
     yield "stuck", stall.obstacle
     yield "lost", "" if stall.fault else _describe_last_loss(run.moments, stall.begins)

@@ -1,9 +1,8 @@
-"""Wordings for the default output, whose reader knows Raft but not this tool.
+"""Wordings for a reader who knows Raft but not this tool.
 
-`plain` and `plain_mismatch` reword how a step breaks a rule, for example with a phrase in place of
-a formula. The other functions shorten long lists of rules by counting them per topic, as in "3
-rules on votes (2), acks (1)". They give several wordings, of which the layout prints the longest
-that fits.
+`plain` and `plain_mismatch` say how a step breaks a rule, for example with a phrase in place of a
+formula. `name_list` keeps a long list of rules short by counting them per topic, as in "9 rules on
+votes (6), acks (3)".
 """
 
 from __future__ import annotations
@@ -11,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from model_check.present.text.answer import Caveat
+from model_check.output.answer import Row
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 
@@ -34,6 +33,8 @@ BROKEN_CONDITIONS: Mapping[str, str] = {
 A check may allow a deviation from a rule that is safe only as long as a side condition holds.
 """
 
+MOST_RULES = 8
+"""The number of rules that a list names by their ids."""
 
 _TOPICS = {
     "acknowledgement": "acks",
@@ -64,17 +65,17 @@ def plain_mismatch(mismatch: Mismatch) -> str:
     )
 
 
-def unjudged_rows(reasons: Mapping[str, str]) -> Iterator[Caveat]:
+def unjudged_rows(reasons: Mapping[str, str]) -> Iterator[Row]:
     """Yield a row for each reason why rules and properties could not be checked. ``reasons`` maps
-    each name to its reason, which even the briefest wording has."""
+    each name to its reason."""
     names_by_reason: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         names_by_reason.setdefault(reason, []).append(name)
     for reason, names in names_by_reason.items():
-        yield "not judged", *(f"{it}, since {reason}" for it in name_list_wordings(names))
+        yield "not judged", f"{name_list(names)}, since {reason}"
 
 
-def by_topic(rules: Iterable[str], *, counted: bool = True) -> str:
+def by_topic(rules: Iterable[str]) -> str:
     """Return the topics of the rules with these ids, the most frequent first.
 
     >>> by_topic(["ACK-TERM", "VOTE-ONCE", "VOTE-SELF"])
@@ -82,23 +83,18 @@ def by_topic(rules: Iterable[str], *, counted: bool = True) -> str:
     """
     groups = (RULES_BY_ID[rule].group for rule in rules)
     topics = Counter(_TOPICS.get(group, f"{group}s") for group in groups).most_common()
-    return ", ".join(f"{topic} ({number})" if counted else topic for topic, number in topics)
+    return ", ".join(f"{topic} ({number})" for topic, number in topics)
 
 
-def name_list_wordings(names: Sequence[str]) -> tuple[str, str, str]:
-    """Return three wordings for a list of properties and rules, the fullest first.
+def name_list(names: Sequence[str]) -> str:
+    """Return a list of properties and rules. More than `MOST_RULES` rules are counted by topic, so
+    the caller must name them in a section of its answer.
 
-    >>> for wording in name_list_wordings(["LogMatching", "ACK-TERM", "VOTE-ONCE", "VOTE-SELF"]):
-    ...     print(wording)
-    LogMatching, ACK-TERM, VOTE-ONCE, VOTE-SELF
-    LogMatching, 3 rules on votes (2), acks (1)
-    LogMatching, 3 rules on votes, acks
+    >>> name_list(["LogMatching", "VOTE-ONCE"])
+    'LogMatching, VOTE-ONCE'
     """
     rules = [name for name in names if name in RULES_BY_ID]
+    if len(rules) <= MOST_RULES:
+        return ", ".join(names)
     properties = [name for name in names if name not in RULES_BY_ID]
-    topics = [f"{len(rules)} rules on {by_topic(rules)}"] if len(rules) > 2 else rules
-    counts = [f"{len(properties)} properties"] if len(properties) > 1 else [*properties]
-    counts += (
-        [f"{len(rules)} rules on {by_topic(rules, counted=False)}"] if len(rules) > 1 else rules
-    )
-    return ", ".join(names), ", ".join([*properties, *topics]), ", ".join(counts)
+    return ", ".join([*properties, f"{len(rules)} rules on {by_topic(rules)}"])

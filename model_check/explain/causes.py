@@ -1,10 +1,10 @@
 """Explains a violating run: its consequence, the rule to blame, and the decisive steps.
 
-`ExplainedRun.cause` builds one entry of the default output, in one of two forms. If the run shows a
-consequence, such as a lost commit, the entry leads with that, and names the broken rules after it.
-If the run only breaks a rule, the entry leads with the rule, says what that risks, and what the
-search for a consequence has found. Both have labelled rows of evidence (``_rows``), and the run's
-steps as `story` retells them, with a remark under each decisive one (``_marks``).
+`ExplainedRun.finding` builds a `Finding` in one of two forms. If the run shows a consequence, such
+as a lost commit, the finding leads with that, and names the broken rules after it. If the run only
+breaks a rule, it leads with the rule, says what that risks, and what the search for a consequence
+has found. Both have labelled rows of evidence (``_rows``), and the run's steps as `story` retells
+them, with a remark under each decisive one (``_marks``).
 """
 
 from __future__ import annotations
@@ -14,6 +14,14 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
+from model_check.explain.causality import without_resumed
+from model_check.explain.clauses import event_note
+from model_check.explain.crashes import brief_crash_line, crash_line, crash_rows
+from model_check.explain.severity import risk_of, rule_row
+from model_check.explain.stalls import narrower_statement, stall_rows
+from model_check.explain.statements import statement_of
+from model_check.explain.story import joined, story, with_names_of_reads
+from model_check.explain.wording import plain, plain_mismatch
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.consequence import (
     CLIENT_ANSWERS,
@@ -31,20 +39,13 @@ from model_check.findings.lesser_consequences import (
     lesser_consequence,
 )
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
+from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.present.text.answer import AnswerCause, AnswerRow
-from model_check.present.text.causality import without_resumed
-from model_check.present.text.clauses import event_note
-from model_check.present.text.crashes import brief_crash_line, crash_line, crash_rows
-from model_check.present.text.severity import risk_of, rule_row
-from model_check.present.text.stalls import narrower_statement, stall_rows
-from model_check.present.text.story import joined, story, with_names_of_reads
-from model_check.present.text.summary import count, statement_of
-from model_check.present.text.wording import plain, plain_mismatch
-from model_check.present.text.worst_cases import at_worst
+from model_check.output.answer import Finding, Row, Severity
+from model_check.output.rows import count
 from model_check.raft.age import age_of
 from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.dependence import BlamedBreaches
@@ -55,6 +56,9 @@ from model_check.stepped.protocol.observed import ObservedState, settings_of
 from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
+
+MOST_SETTINGS = 3
+"""The settings that a summary names."""
 
 _READ_GOALS: tuple[GoalKey, ...] = (
     "read-pending",
@@ -139,9 +143,10 @@ class ExplainedRun:
             consequence_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
         )
 
-    def headline(self, verdict: str) -> str:
-        """Return the first line of the output, for the case that this is the worst cause."""
-        start = f"{verdict}: {violation_title(self._violation, len(self.run.moments))}"
+    @property
+    def headline(self) -> str:
+        """The reason for the verdict, for the case that this is the worst finding."""
+        start = violation_title(self._violation, len(self.run.moments))
         if self._violation.property == TOTALITY:
             return start
         if self.breach and not self.consequence_text:
@@ -151,46 +156,67 @@ class ExplainedRun:
             return f"{start}: {'; '.join(filter(None, (words, stall.obstacle)))}"
         return f"{start}: {self.consequence_text or self._explanation()}"
 
-    def cause(self) -> AnswerCause:
-        """Return the cause in words: in full for the worst cause, and as a summary for others. The
-        ``briefer`` summaries are used when the screen is full."""
-        names = [self._violation.property] if self.consequence_text else self._rules
+    def finding(self) -> Finding:
+        """Return the run in words. The caller adds the command that replays it."""
+        violation, settings = self._violation, settings_of(self.run.initial)
+        conditions = "" if self._severity == "minor" else self._describe_conditions()
+        summary = self._summary(conditions)
+        if settings:  # they tell whom the bug affects
+            summary = f"{settings_phrase(settings, MOST_SETTINGS)}: {summary}"
+        breaks_only_rule = self.breach is not None and self.breach.rule.id == violation.property
+        return Finding(
+            violates=violation.property,
+            key=self.breach.mismatch.key if self.breach and breaks_only_rule else "",
+            severity="EXCEPTION" if self.consequence_text == THROWS else self._severity,
+            title=self._title(),
+            summary=summary,
+            rows=[
+                ("run", settings_phrase(settings)),
+                *self._rows(),
+                ("seen with", conditions),
+                ("consequence", self._describe_search()),
+            ],
+            details=[*self._details()],
+            steps=story(self.run, self.breach, self._marks()),
+            drawing=self,
+        )
+
+    @property
+    def _names(self) -> list[str]:
+        """What the finding is named after: the violated property, or else the broken rules."""
+        return [self._violation.property] if self.consequence_text else self._rules
+
+    @property
+    def _severity(self) -> Severity:
         # A correct server can win alone and crash before it stores its term. That may violate a
         # property of leaders, but is minor if nobody saw this leader and no rule is broken.
         is_unseen = (
             self._violation.property in OF_LEADERS and self._lesser_consequence and not self._rules
         )
-        is_harmless = is_unseen and (self.consequence is None or self.consequence.kind != "safety")
+        if is_unseen and (self.consequence is None or self.consequence.kind != "safety"):
+            return "minor"
         unseen = MAY_GO_UNSEEN if self._lesser_consequence else ()
-        severity = "minor" if is_harmless else severity_of(names, self.harmful, unseen=unseen)
-        is_minor, search = severity == "minor", self._describe_search()
-        conditions = "" if is_minor else self._describe_conditions()
+        return severity_of(self._names, self.harmful, unseen=unseen)
+
+    def _title(self) -> str:
+        """Return how the consequence shows, or else what the broken rules risk."""
         if self.consequence_text:
-            title, lead = self._explanation(), self.consequence_text
-            details = self._consequence_details()
-            briefer = [details if self._violation.property == TOTALITY else f"{lead}: {details}"]
-        else:
-            title = risk_of(names, self.harmful)
-            if len(names) == 1 and self.breach and self.breach.mismatch.conjunct == REPLIED_REQUEST:
-                title = "a read may be lost: a reply has an id or a receiver that fits no request"
-            lead = f"breaks {', '.join(names)}" if is_minor else ", ".join(names)
-            details = f"{title}; {search}" if search else title
-            brief_risk = f"no data is at risk; {at_worst(names)}" if is_minor else title
-            if self.consequence and self.consequence.recorded_harm and not is_minor:
-                brief_risk = search
-            briefer = [f"{lead}: {details}", f"{lead}: {brief_risk}"]
+            return self._explanation()
+        breaks_reply = self.breach and self.breach.mismatch.conjunct == REPLIED_REQUEST
+        if breaks_reply and len(self._names) == 1:
+            return "a read may be lost: a reply has an id or a receiver that fits no request"
+        return risk_of(self._names, self.harmful)
+
+    def _summary(self, conditions: str) -> str:
+        """Return the finding in one line, with the ``conditions`` that all its runs share."""
         # The wording is cautious, since the bug may also show under other conditions.
         seen_with = f" (seen with {conditions})" if conditions else ""
-        return AnswerCause(
-            severity="EXCEPTION" if self.consequence_text == THROWS else severity,
-            title=title,
-            summary=f"{lead}{seen_with}: {details}",
-            briefer=briefer,
-            rows=[*self._rows(), ("seen with", conditions), ("consequence", search)],
-            settings=settings_of(self.run.initial),
-            steps=story(self.run, self.breach, self._marks()),
-            run_length=len(self.run.moments),
-        )
+        if self.consequence_text:
+            return f"{self.consequence_text}{seen_with}: {self._consequence_details()}"
+        rules = ", ".join(self._names)
+        lead = f"breaks {rules}" if self._severity == "minor" else rules
+        details = "; ".join(filter(None, (self._title(), self._describe_search())))
+        return f"{lead}{seen_with}: {details}"
 
     def _consequence_details(self) -> str:
         """Return what follows the consequence in a summary: how it shows, and the broken rules."""
@@ -231,7 +257,7 @@ class ExplainedRun:
             goal = f"S{read.server} never answers or refuses {name}"
         return with_names_of_reads(goal, self.run, read.server)
 
-    def _rows(self) -> Iterator[AnswerRow]:
+    def _rows(self) -> Iterator[Row]:
         """Yield the labelled rows above the steps: the rule or property, and further evidence."""
         violation, rules = self._violation, self._rules
         if promise := promise_of(violation):
@@ -242,7 +268,7 @@ class ExplainedRun:
         elif isinstance(violation, Stall) and (statement := narrower_statement(violation)):
             yield "property", statement
         elif violation.property != TOTALITY and not promise:
-            yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
+            yield "property", self._statement()
         if rules and is_stall:  # The rules do not say when a cluster stalls.
             yield "suspect", rule_row(rules[0])[1]
         if age := age_of(self.run.initial):
@@ -257,7 +283,18 @@ class ExplainedRun:
         elif self._lesser_consequence:
             yield "in this run", self._lesser_consequence.reason
 
-    def _rows_on_other_rules(self) -> Iterator[AnswerRow]:
+    def _statement(self) -> str:
+        """Return the first paragraph of the violated property's statement."""
+        return " ".join(statement_of(self._violation.property).split("\n\n")[0].split())
+
+    def _details(self) -> Iterator[Row]:
+        """Yield the violated property, if `_rows` states a broken rule in its place."""
+        violation = self._violation
+        is_stated = violation.property in (TOTALITY, *RULES_BY_ID) or promise_of(violation)
+        if self._rules and not is_stated and not isinstance(violation, Stall):
+            yield "property", self._statement()
+
+    def _rows_on_other_rules(self) -> Iterator[Row]:
         """Yield the rows on the broken rules beside the blamed one."""
         candidates, needless = self.blamed.candidates, self.blamed.needless
         if candidates:
@@ -269,7 +306,7 @@ class ExplainedRun:
         if needless:
             yield "also breaks", f"{_places_text(needless)}, which this consequence does not need"
 
-    def _notes(self) -> list[AnswerRow]:
+    def _notes(self) -> list[Row]:
         """Return the adapter's last notes on the blamed server, up to the blamed step."""
         moments: Sequence[AnyMoment] = self.run.moments
         moments = moments[: self.breach.action if self.breach else None]

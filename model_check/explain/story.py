@@ -6,7 +6,7 @@ breach to the consequence.
 
 For example, if S3 votes twice in a term, its first vote is promoted because it comes before the
 breach and concerns the same server and topic. The arrival of the second vote is promoted because it
-leads to the consequence. Heartbeats that change nothing weigh 0, and are dropped.
+leads to the consequence. Heartbeats that change nothing weigh 0, and count as routine.
 """
 
 from __future__ import annotations
@@ -17,12 +17,7 @@ from collections.abc import Mapping, Sequence
 from string import ascii_lowercase
 from typing import NamedTuple
 
-from model_check.findings.consequence import CLIENT_ANSWERS, DATA_DAMAGE
-from model_check.findings.stall import Stall
-from model_check.kernel.actions import Deliver, Occur
-from model_check.present.folding import ShownMove, describe_move, shown_moves
-from model_check.present.text.answer import KeyStep
-from model_check.present.text.causality import (
+from model_check.explain.causality import (
     MessageOrigin,
     arrival_of_resumed,
     deliveries_in,
@@ -32,7 +27,7 @@ from model_check.present.text.causality import (
     path_from,
     stays_in_memory,
 )
-from model_check.present.text.clauses import (
+from model_check.explain.clauses import (
     MAJOR,
     StepClause,
     effect_clauses,
@@ -40,12 +35,18 @@ from model_check.present.text.clauses import (
     step_clauses,
     write_answer_clauses,
 )
+from model_check.explain.folding import ShownMove, describe_move
+from model_check.explain.runs import exact_steps
+from model_check.findings.consequence import CLIENT_ANSWERS, DATA_DAMAGE
+from model_check.findings.stall import Stall
+from model_check.kernel.actions import Deliver, Occur
+from model_check.output.answer import RunStep
 from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, server_name
 from raft_ref import ClientRequest, Leader, ReadRequest
 from spec.monitor.run import RuleViolation
 
 FEW_STEPS = 5
-"""Number of steps below which even steps of weight 0 are kept."""
+"""Number of steps below which no step counts as routine."""
 
 _SAME_TOPIC_BONUS, _SAME_SERVER_BONUS = 3, 1
 """Extra weight for a step before the breach that shares its group of rules, or its server."""
@@ -55,17 +56,22 @@ _COMMIT_BONUS = 2 * MAJOR
 """Extra weight for the commit of the entry that is lost or missed in the end."""
 
 
-def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]) -> list[KeyStep]:
-    """Return the steps of ``run`` as weighted sentences, without most steps of weight 0.
+def story(run: AnyReplay, breach: RuleViolation | None, marks: Mapping[int, str]) -> list[RunStep]:
+    """Return all steps of ``run`` as weighted sentences, each with its exact event and effects.
 
     ``marks`` maps the number of an action (from 1) to a remark that is printed under that step.
     """
     narrator = _Narrator(run, breach, marks)
     unfolded = [*marks, breach.action] if breach else [*marks]
-    steps = [narrator.step(move) for move in shown_moves(run, unfolded)]
-    noise = [step for step in steps if not step.weight and not step.mark]
-    dropped = {*noise[: max(0, len(steps) - FEW_STEPS)]}
-    return [step for step in steps if step not in dropped]
+    steps = []
+    for move, exact in exact_steps(run, unfolded):
+        text, mark, weight = narrator.tell(move)
+        event = "" if exact.text == text else exact.text
+        steps.append(exact._replace(text=text, mark=mark, weight=weight, event=event))
+    weightless = [index for index, step in enumerate(steps) if not step.weight and not step.mark]
+    for index in weightless[: max(0, len(steps) - FEW_STEPS)]:
+        steps[index] = steps[index]._replace(is_routine=True)
+    return steps
 
 
 class _Narrator:
@@ -97,11 +103,11 @@ class _Narrator:
         self._stalled_read = self._reads[-1].begins if self._reads and is_stalled else 0
         """In a run that stops making progress: the action that begins the last renamed read."""
 
-    def step(self, move: ShownMove) -> KeyStep:
-        """Return one action, or one server's share of repeated actions, as a weighted sentence."""
+    def tell(self, move: ShownMove) -> tuple[str, str, int]:
+        """Return the sentence, the mark and the weight of a move."""
         node, number = move.moment.node, move.numbers[-1]
         if move.moment.outcome is None:  # the network loses a message
-            return KeyStep(move.place, describe_move(move))
+            return describe_move(move), "", 0
         clauses = [*self._clauses(move), *map(send_clause, self._decisive_messages(move))]
         text = f"{server_name(node)} {joined([clause.text for clause in clauses])}"
         names = {
@@ -110,7 +116,7 @@ class _Narrator:
             if read.node == node and read.begins <= number
         }
         mark = _with_names(self._marks.get(number, ""), names)
-        return KeyStep(move.place, _with_names(text, names), mark, self._weight(move, clauses))
+        return _with_names(text, names), mark, self._weight(move, clauses)
 
     def _clauses(self, move: ShownMove) -> list[StepClause]:
         moment, number = move.moment, move.numbers[-1]

@@ -10,8 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import PurePath
 
-from model_check.present.text.answer import Caveat
-from model_check.present.text.wording import by_topic
+from model_check.output.answer import Row
 from spec.monitor.deviations import Deviation
 from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import PAPER, PROFILES, Profile
@@ -100,18 +99,10 @@ ALLOWED: Mapping[str, str] = {
 """The behaviour that each built-in deviation allows, by its id. Related ids share a phrase."""
 
 
-def allowed_caveat(profile: Profile) -> Caveat:
-    """Return the row "allowed": its label, the list of allowed behaviours, and two briefer wordings
-    that name only their topics. The list is empty if ``profile`` allows nothing."""
-    rules = [deviation.rule.id for deviation in profile.deviations]
+def allowed_caveat(profile: Profile) -> Row:
+    """Return the row "allowed", whose text is empty if ``profile`` allows nothing."""
     behaviours = "; ".join(dict.fromkeys(map(_behaviour, profile.deviations)))
-    total = f"{len(rules)} {'deviations' if len(rules) > 1 else 'deviation'}"
-    return (
-        "allowed",
-        f"by {_source(profile)}: {behaviours}" if behaviours else "",
-        f"{total} in {by_topic(rules, counted=len(rules) > 1)}",
-        f"{total} in {by_topic(rules, counted=False)}",
-    )
+    return "allowed", behaviours and f"by {_source(profile)}: {behaviours}"
 
 
 def allowed_by_rule(profile: Profile) -> dict[str, str]:

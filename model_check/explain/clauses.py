@@ -15,8 +15,8 @@ from contextlib import suppress
 from typing import NamedTuple, assert_never, cast
 
 from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
+from model_check.explain.causality import resumed_message
 from model_check.kernel.actions import Deliver, Occur
-from model_check.present.text.causality import resumed_message
 from model_check.raft.custom_events import TICK, as_custom
 from model_check.stepped.describe import (
     AnyEvent,

@@ -13,11 +13,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from model_check.explain.worst_cases import at_worst
 from model_check.findings.consequence import CONSEQUENCES, SAFETY_VIOLATIONS, risks_no_data
 from model_check.findings.promises import is_promise
 from model_check.findings.severity import severity_of
-from model_check.present.text.answer import AnswerRow
-from model_check.present.text.worst_cases import at_worst
+from model_check.output.answer import Row
 from spec.rules import RULES_BY_ID
 
 _LOST = "lost commits"
@@ -52,7 +52,7 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
     return f"safety may be at risk: rules of this kind prevent {_PREVENTED.get(group, _LOST)}"
 
 
-def rule_row(name: str) -> AnswerRow:
+def rule_row(name: str) -> Row:
     """Return a row that states a rule and cites the paper; an empty row if ``name`` is no rule."""
     if (rule := RULES_BY_ID.get(name)) is None:
         return "rule", ""

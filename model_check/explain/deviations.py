@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from model_check.present.text.notes import Note
+from model_check.explain.notes import Note
 from raft_ref.files.text import abridged
 from spec.monitor.profiles import REPLACING, Profile
 

@@ -12,20 +12,16 @@ from typing import Annotated, Literal, NamedTuple, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from model_check.kernel.explore import Verdict
-from model_check.present.json.check_migration import upgraded_report
-from model_check.present.json.healing import StallPart, stall_part
-from model_check.present.json.report import (
+from model_check.check.migration import upgraded_report
+from model_check.explain.report import (
     BoundsPart,
-    Count,
     ExplorationReport,
-    Names,
-    Positive,
-    Report,
-    ReportPart,
+    StallPart,
     exploration_report,
-    part_from,
+    stall_part,
 )
+from model_check.kernel.explore import Verdict
+from model_check.output.report import Count, Names, Positive, Report, ReportPart, part_from
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import bounds_in_file
 from model_check.raft.check import CheckResult, RaftReplay, Setup

@@ -1,0 +1,252 @@
+"""The `Answer` of ``raft-ref check`` on one exploration, and that of ``raft-ref check replay``.
+
+The plan of ``check`` tells its findings in the same way, with `explain_run` and `core_finding`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from model_check.check.report import ReplayVerdict, SavedReport, report
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.allowed import allowed_caveat
+from model_check.explain.bounds import bounds_caveat
+from model_check.explain.causes import ExplainedRun, harmful_rules
+from model_check.explain.deviations import notes_on_deviations
+from model_check.explain.exploration import (
+    describe_figures,
+    describe_reductions,
+    describe_stop,
+    notes_on_limits,
+    reached_rows,
+    warnings,
+)
+from model_check.explain.notes import Note, note_rows, notes_section
+from model_check.explain.statements import why_unreproduced
+from model_check.findings.consequence import Consequence
+from model_check.output.answer import Answer, Cause, Finding, Replay, Row, Section
+from model_check.output.report import as_json
+from model_check.output.rows import count
+from model_check.output.verdicts import STATUSES
+from model_check.present.text.answer import ShortAnswer, short_cause
+from model_check.raft.check import CheckResult, RaftReplay, Setup
+from model_check.raft.monitored import core_steps
+from model_check.raft.own_core import mutant_named
+from model_check.raft.vacuity import unreached
+from model_check.runs.consequences.dependence import blamed_breaches
+from raft_ref.files.text import listed
+from spec.milestones import DESCRIPTIONS
+from spec.monitor.profiles import profile_named
+
+_PAPER_NAMES = {
+    "ElectionSafety": "Election Safety",
+    "LeaderAppendOnly": "Leader Append-Only",
+    "LogMatching": "Log Matching",
+    "LeaderCompleteness": "Leader Completeness",
+    "StateMachineSafety": "State Machine Safety",
+}
+MOST_MILESTONES = 2
+"""The milestones that a caveat names for each option with which a run would reach them."""
+
+
+def check_answer(result: CheckResult) -> Answer:
+    """Return the answer on one exploration: the verdict, the bounds, and any counterexample."""
+    setup, found = result.setup, result.exploration
+    name = core_name(setup.core, setup.mutant)
+    notes = [*_notes(result)]
+    answer = Answer(
+        verdict=found.verdict,
+        status=STATUSES[found.verdict],
+        headline=_reason_without_violation(result),
+        subject=name,
+        checked=f"{name} in {found.states:,} states",
+        caveats=[
+            ("properties", _describe_checks(setup)),
+            bounds_caveat(setup),
+            allowed_caveat(profile_named(setup.profile)),
+            *note_rows(notes),
+        ],
+        advice=_advice(result),
+        sections=[Section(rows=[*_rows_on_work(result)]), notes_section(notes)],
+    )
+    if result.counterexample is None:
+        return answer
+    explained = explain_run(setup, result.counterexample)
+    cause = Cause(findings=[core_finding(result, explained, "1.json")])
+    return replace(answer, headline=explained.headline, causes=[cause])
+
+
+def replay_answer(saved: SavedReport, run: RaftReplay, verdict: ReplayVerdict) -> Answer:
+    """Return the answer on ``run``, which has replayed the counterexample of a ``saved`` report."""
+    setup, violated = saved.setup, saved.violation.property
+    if run.violation is not None:
+        explained = explain_run(setup, run)
+        is_other = run.violation.property != violated
+        note = f"the run was saved for another violation, {violated}" if is_other else ""
+        return Answer(
+            verdict="violated",
+            status="failed",
+            headline=explained.headline,
+            causes=[Cause(findings=[explained.finding()])],
+            checked=f"{core_name(setup.core, setup.mutant)}: one run",
+            caveats=[("note", note)],
+        )
+    reason = f"all {len(run.moments)} actions, but no violation of {violated}"
+    answer = Answer(
+        verdict="not reproduced",
+        status="passed",
+        headline=reason if run.not_enabled is None else why_unreproduced(run),
+        checked=f"{setup.named_core}: the run that was saved for {violated}",
+        advice="the bug may be fixed; raft-ref check searches other runs",
+    )
+    if verdict == "inconclusive":
+        advice = "the saved run no longer fits; search again with raft-ref check"
+        return replace(answer, verdict=verdict, status=verdict, advice=advice)
+    return answer
+
+
+def core_name(core: str | None, mutant: str | None) -> str:
+    """Return the name of the code that was checked, given ``--core`` and ``--mutant``."""
+    return core or (f"the core with {mutant}" if mutant else "the reference core")
+
+
+def explain_run(
+    setup: Setup,
+    run: RaftReplay,
+    consequence: Consequence | None = None,
+    harmful: frozenset[str] = frozenset(),
+) -> ExplainedRun:
+    """Check each step of ``run`` against the rules, and return the run with the step to blame.
+
+    The ``harmful`` rules have led to a consequence in some run of this check, so the answer never
+    calls them minor.
+    """
+    checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
+    rules = consequence.rules if consequence else None
+    blamed = blamed_breaches(run, [*core_steps(run.moments)], checker, rules)
+    return ExplainedRun(run, blamed, consequence, harmful)
+
+
+def core_finding(result: CheckResult, explained: ExplainedRun, file: str) -> Finding:
+    """Return the ``explained`` counterexample of ``result``, with a report to save as ``file``."""
+    replay = Replay(
+        command=("raft-ref", "check", "replay", file),
+        file=file,
+        content=as_json(report(result)),
+        explore=("raft-ref", "explore", "--replay", file),
+    )
+    return replace(explained.finding(), replay=replay)
+
+
+def _reason_without_violation(result: CheckResult) -> str:
+    found = result.exploration
+    if found.stopped_by is not None:
+        return describe_stop(found)
+    if found.verdict == "inconclusive":
+        return "no property is violated within the bounds, but see the note"
+    return "everything within the bounds was explored, and no property is violated"
+
+
+def _advice(result: CheckResult) -> str:
+    found = result.exploration
+    if found.verdict == "holds":
+        # Without bounds, the check of the reference also turns on extensions, such as snapshots.
+        features = "" if result.setup.core else ", with all features"
+        return f"raft-ref check without bounds tries longer runs{features}"
+    if found.verdict == "inconclusive" and found.stopped_by:
+        finish = advice_after_stop(found.stopped_by, "let it explore every state")
+        return f"{finish}, or choose smaller bounds"
+    return ""
+
+
+def _describe_checks(setup: Setup) -> str:
+    """Return what each state was checked for: the properties of Figure 3 by their names there, and
+    the number of the others."""
+    names = setup.applicable_properties
+    named = [name for name in names if name in _PAPER_NAMES or len(names) <= 2]
+    parts = [_PAPER_NAMES.get(name, name) for name in named]
+    others = len(names) - len(named)
+    if others:
+        parts.append(f"{others} more" if named else count(others, "property", "properties"))
+    if setup.rules:
+        parts.append(f"{len(setup.bounds.checker.rules)} rules")
+    return ", ".join(parts)
+
+
+def _rows_on_work(result: CheckResult) -> Iterator[Row]:
+    setup, found = result.setup, result.exploration
+    if setup.mutant is not None:
+        yield "mutant", f"{setup.mutant}: {mutant_named(setup.mutant).title}"
+    yield "explored", describe_figures(found)
+    yield "by", _describe_means(result)
+    yield "checked for", ", ".join(setup.applicable_properties)
+    reached, not_reached = reached_rows(found.reached, setup.bounds.milestones)
+    yield reached
+    if found.verdict != "holds":  # a pass has a caveat on them
+        yield not_reached
+
+
+def _describe_means(result: CheckResult) -> str:
+    """Return how the states were explored: the engine, its workers, reductions and memory use."""
+    found = result.exploration
+    parts = [f"{result.engine} engine", count(found.workers, "worker")]
+    if found.renamings > 1:
+        parts.append(f"{found.orbits:,} states stored, up to {found.renamings} renamings each")
+    parts += describe_reductions(found)
+    parts.append(f"{found.core_calls:,} calls of the core")
+    if found.state_bytes is not None and found.orbits:
+        parts.append(f"{found.state_bytes / found.orbits:.0f} bytes a stored state")
+    return ", ".join(parts)
+
+
+def _notes(result: CheckResult) -> Iterator[Note]:
+    """Yield the notes and warnings on an exploration of a core."""
+    found, bounds = result.exploration, result.setup.bounds
+    profile = profile_named(result.setup.profile)
+    yield from warnings(found, result.vacuous)
+    yield from notes_on_deviations(profile)
+    if profile.membership and bounds.membership == "none":
+        yield Note(f"{profile.name} allows changes of the members; --membership explores them")
+    if found.verdict != "holds":
+        return
+    if bounds.membership != "none" and "configuration_committed" not in found.reached:
+        yield Note("these bounds never committed a change of the members; see --max-log", "warning")
+    yield from notes_on_limits(bounds.features)
+    missed = unreached(bounds, found.reached)
+    if missed:
+        yield _note_on_unreached(missed)
+
+
+def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
+    """Return a note on the milestones that no run within the bounds reaches.
+
+    ``missed`` has them by the options with which a run does.
+    """
+    described, named = [], []
+    for options, names in missed.items():
+        needs = f" (needs {options})" if options else ""
+        described.append(", ".join(DESCRIPTIONS[name] for name in names) + needs)
+        named.append(listed(names, MOST_MILESTONES).replace("_", " ").capitalize() + needs)
+    return Note(f"in no run {'; '.join(described)}", caveat=("not reached", ". ".join(named)))
+
+
+def with_core_causes(
+    answer: ShortAnswer, worst: Sequence[tuple[CheckResult, Consequence | None]]
+) -> ShortAnswer:
+    """Return ``answer`` with a violation as its headline, its causes, and their reports."""
+    harmful = harmful_rules(consequence for _, consequence in worst)
+    explained = [
+        explain_run(it.setup, it.counterexample, consequence, harmful)
+        for it, consequence in worst
+        if it.counterexample
+    ]
+    if not explained:
+        return answer
+    return replace(
+        answer,
+        headline=f"violated: {explained[0].headline}",
+        causes=[short_cause(run.finding()) for run in explained],
+        replay=("raft-ref", "check", "replay", "1.json"),
+        runs={f"{at}.json": as_json(report(it)) for at, (it, _) in enumerate(worst, start=1)},
+    )

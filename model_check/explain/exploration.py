@@ -1,0 +1,92 @@
+"""Words on the work of an exploration, which visits all states of a cluster within some bounds.
+
+A *milestone* is an event, such as a commit, that shows how far the runs got. A property is
+*vacuous* if no run has reached a milestone without which it cannot fail; `warnings` names those.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from model_check.explain.notes import Note, UntestedNote
+from model_check.kernel.explore import Exploration
+from model_check.kernel.node import M
+from spec.milestones import MILESTONES, RaftMilestone
+from spec.property_forms import E
+
+
+def describe_figures(found: Exploration[E, M]) -> str:
+    """Return the states, transitions, depth and speed of an exploration, in one line."""
+    return (
+        f"{found.states:,} states, {found.transitions:,} transitions, depth {found.depth}, "
+        f"in {found.seconds:.1f} s ({found.states / max(found.seconds, 1e-9):,.0f} states/s)"
+    )
+
+
+def describe_reductions(found: Exploration[E, M]) -> Iterator[str]:
+    """Yield a phrase for each technique by which the exploration merged or skipped states."""
+    if found.is_reduced:
+        yield "reduced (so are the figures)"
+    if found.control_states is not None:
+        vertices = found.orbits - found.control_states
+        yield f"{found.control_states:,} control states and {vertices:,} diagram vertices stored"
+        yield "depths in changes of control state"
+    if found.beam is not None:
+        yield f"a beam of width {found.beam.width}, seed {found.beam.seed}"
+
+
+def reached_rows(
+    reached: Mapping[str, int], milestones: Iterable[RaftMilestone] = MILESTONES
+) -> Iterator[tuple[str, str]]:
+    """Yield a row of the milestones that were reached, each with the fewest actions that led to it,
+    and a row of the other milestones."""
+    names = [milestone.name for milestone in milestones]
+    by_depth = sorted(reached.items(), key=lambda item: (item[1], names.index(item[0])))
+    yield "reached", ", ".join(f"{name} ({least})" for name, least in by_depth)
+    yield "not reached", ", ".join(name for name in names if name not in reached)
+
+
+def describe_stop(found: Exploration[E, M]) -> str:
+    """Return why an exploration ended early, and how many states it left unexpanded."""
+    if not found.states:
+        return f"stopped by {found.stopped_by}; nothing was explored"
+    return (
+        f"stopped by {found.stopped_by}, with {found.frontier:,} states still to expand; "
+        "no violation in what was explored"
+    )
+
+
+def warnings(found: Exploration[E, M], vacuous: Mapping[str, Iterable[str]]) -> Iterator[Note]:
+    """Yield the engine's notes on an exploration, and warnings on the ``vacuous`` properties."""
+    yield from map(Note, found.notes)
+    if found.states:  # before the first state, a warning for each property would say nothing
+        where = "these bounds" if found.stopped_by is None else "what was explored so far"
+        yield from describe_vacuous(vacuous, where)
+
+
+def describe_vacuous(vacuous: Mapping[str, Iterable[str]], where: str) -> Iterator[Note]:
+    """Yield warnings on the properties that could not have failed, grouped by the reason.
+
+    ``vacuous`` maps each property to the milestones that it lacked. ``where`` names what was
+    searched, such as "these runs".
+    """
+    by_lacking: dict[str, list[str]] = {}
+    for name, lacking in vacuous.items():
+        by_lacking.setdefault(" or ".join(lacking), []).append(name)
+    for milestones, names in by_lacking.items():
+        text = f"nothing could have broken {', '.join(names)}: {where} never reached {milestones}"
+        yield UntestedNote(text, "warning", names=names)
+
+
+def notes_on_limits(features: Collection[str]) -> Iterator[Note]:
+    """Yield the known weaknesses of servers with these features, which a pass does not rule out."""
+    if "members_on_apply" in features:
+        yield Note(
+            "with members_on_apply, leaders that remove themselves can leave a cluster "
+            "unable to elect another; this known limit of the variant is not reported as a finding",
+            caveat=(
+                "not judged",
+                "elections after a leader removes itself, which can stall if changes take effect "
+                "on apply",
+            ),
+        )

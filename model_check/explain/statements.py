@@ -1,0 +1,69 @@
+"""The statements of rules and properties, and the words on a violation of one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from model_check.findings import stall
+from model_check.findings.promises import PROMISE_STATEMENTS, promise_of, violation_details
+from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.output.rows import as_line, count
+from model_check.raft.check import RaftReplay
+from model_check.stepped.describe import describe_action
+from model_check.stepped.describe_violation import violation_title
+from model_check.stepped.protocol.observed import AdapterReplay
+from spec.milestones import DESCRIPTIONS
+from spec.proof.guards import WITHOUT_GUARD
+from spec.properties import ALL_PROPERTIES
+from spec.rule_forms import Rule
+from spec.rules import RULES_BY_ID
+
+STATEMENTS = {checked.name: checked.statement for checked in ALL_PROPERTIES} | {
+    TOTALITY: "A step is defined for everything that can happen.",
+    stall.PROGRESS: stall.STATEMENT,
+}
+"""The statement of each property, by its name."""
+
+
+def statement_of(name: str) -> str:
+    """Return the sentence that states the property or rule with this name."""
+    rule = RULES_BY_ID.get(name)
+    if name in PROMISE_STATEMENTS:
+        return PROMISE_STATEMENTS[name]
+    return STATEMENTS[name] if rule is None else f"{rule.statement} ({rule.citation})"
+
+
+def describe_violation(violation: Violation, depth: int) -> str:
+    """Return a line on what was violated after ``depth`` actions and how. Except for a crash, a
+    second line has its statement."""
+    first = f"{violation_title(violation, depth)}: {as_line(violation_details(violation))}"
+    if violation.property == TOTALITY:
+        return first
+    label = "rule" if violation.property in RULES_BY_ID else "property"
+    statement = statement_of(violation.property).split("\n\n")[0]
+    if promise := promise_of(violation):
+        label, statement = "promise", str(promise)
+    return f"{first}\n  {label:<12} {' '.join(statement.split())}"
+
+
+def why_unreproduced(run: RaftReplay | AdapterReplay) -> str:
+    """Return how a replay without a violation ended: at its end, or at an impossible action."""
+    if run.not_enabled is None:
+        return f"all {len(run.moments)} actions, and nothing is violated"
+    return (
+        f"after {count(len(run.moments), 'action')} the next one cannot happen any more: "
+        f"{describe_action(run.not_enabled)}"
+    )
+
+
+def describe_exercised(rule: Rule) -> str:
+    """Return when a rule can be broken: the descriptions of the milestones that it needs."""
+    words = sorted(DESCRIPTIONS[name] for name in rule.exercised_by)
+    return " or ".join(words) or "at any time"
+
+
+def without_guard(ids: Iterable[str]) -> Iterator[str]:
+    """Yield a line, with the reason, for each rule that ``raft-ref prove`` does not assume."""
+    for rule in ids:
+        if rule in WITHOUT_GUARD:
+            yield f"not assumed by raft-ref prove: {rule}, since {WITHOUT_GUARD[rule]}"
