@@ -80,7 +80,8 @@ def notes_section(notes: Iterable[Note]) -> Section:
     """Return the lines of those ``notes`` whose whole text is in no row of `note_rows`."""
     merged = UntestedNote | HarmfulDeviationNote
     summed_up = (it for it in notes if it.caveat or it.is_verbose_only or isinstance(it, merged))
-    return Section(lines=[as_line(str(note)) for note in summed_up])
+    lines = [as_line(str(note)) for note in summed_up]
+    return Section(title="Notes" if lines else "", lines=lines)
 
 
 def _numbers(causes: Iterable[int]) -> str:
