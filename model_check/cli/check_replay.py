@@ -14,10 +14,10 @@ from model_check.cli.options.groups import pass_options
 from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
 from model_check.cli.verbose import verbose_option
-from model_check.inputs.documents import read_json_or_text
-from model_check.inputs.sources import InputFile
 from model_check.explain.pytest_file import as_pytest
 from model_check.explain.runs import Rendering, as_mermaid
+from model_check.inputs.documents import read_json_or_text
+from model_check.inputs.sources import InputFile
 from model_check.output.files.kinds import REPLAY_REPORT
 from model_check.raft.check import RaftReplay, Setup, reference_reach
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
