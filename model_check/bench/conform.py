@@ -18,7 +18,6 @@ from tempfile import TemporaryDirectory
 
 import msgspec
 
-from model_check.bench.adapter import COMMON_COMMAND
 from model_check.bench.installations import BenchFailed, TimedProcess, timed
 from model_check.raft.own_core import CORE_FUNCTIONS
 from model_check.stepped.protocol.core import COMMAND
@@ -123,7 +122,7 @@ def measure_oracles(
     Raises:
         BenchFailed: if one of them gives no report, or takes no step.
     """
-    adapter = ["--", *(COMMON_COMMAND if commands[1:] else COMMAND)]
+    adapter = ["--", *COMMAND]
     on_progress("the unchanged core")
     of_all = [_steps_per_second(each, budget, adapter) for each in commands]
     of_one = [_steps_per_second(each, budget, ["--workers=1", *adapter]) for each in commands]
@@ -199,5 +198,5 @@ def _searched(
     except msgspec.DecodeError:
         raise BenchFailed(
             f"{' '.join(command)} gave no report of a plan (exit code {done.exit_code}: "
-            f"{done.complaint}); give the raft-ref program of a release from 2b9d725 on"
+            f"{done.complaint}); give the raft-ref program of release 0.8.0 or later"
         ) from None

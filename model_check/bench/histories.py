@@ -149,7 +149,7 @@ def _run(
     if verdict is None or not (verdict == "undecided" or done.output.startswith(expected.encode())):
         raise BenchFailed(
             f"{' '.join(command)} did not find the history {shape.name!r} {expected} (exit code "
-            f"{done.exit_code}: {done.complaint}); give the raft-ref program of a release from "
-            "2b9d725 on"
+            f"{done.exit_code}: {done.complaint}); give the raft-ref program of release "
+            "0.8.0 or later"
         )
     return done.processor_seconds, verdict

@@ -37,7 +37,7 @@ class TimedProcess:
     @property
     def has_checked_all(self) -> bool:
         """Whether a check has read its whole input and found nothing, though perhaps in a run that
-        is too calm to pass. Earlier releases lack the option that would accept that."""
+        is too calm to pass."""
         return self.exit_code == 0 or OPTION.encode() in self.output
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from rich.box import SIMPLE
 from rich.table import Table
 
-from raft_ref.cluster.io.admin import EARLIER_RELEASE, leader_in, leader_status
+from raft_ref.cluster.io.admin import leader_in, leader_status
 from raft_ref.cluster.io.admin_protocol import ServerStatus
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.types import NodeId
@@ -65,8 +65,7 @@ def members_table(found: dict[NodeId, ServerStatus | str]) -> Table:
     for member in leader_status(found).members:
         own = found.get(member.server)
         kind = "voter" if member.is_voter else "learner"
-        role = "running" if own == EARLIER_RELEASE else "no answer"
-        about = ["-", kind, "leader" if member.server == leader_in(found) else role, *"----"]
+        about = ["-", kind, "no answer", *"----"]
         if isinstance(own, ServerStatus):
             numbers = (own.term, own.last_index, own.commit_index, own.snapshot_index)
             about = [own.client, kind, own.role, *map(str, numbers)]
@@ -80,9 +79,7 @@ def remarks_on(found: dict[NodeId, ServerStatus | str]) -> Iterator[str]:
     for member in leader.members:
         own = found.get(member.server, "its address is not known")
         is_silent = member.match_index is not None and (member.silent_for or 0) > SILENT
-        if own == EARLIER_RELEASE and member.server in (leader.outdated or ()):
-            yield f"S{member.server} runs an earlier release, which gives no status"
-        elif isinstance(own, str):
+        if isinstance(own, str):
             yield f"S{member.server}: {own}"
         elif own.receiving is not None:
             yield f"S{member.server} is receiving a snapshot: {own.receiving:.0%}"
@@ -90,17 +87,3 @@ def remarks_on(found: dict[NodeId, ServerStatus | str]) -> Iterator[str]:
             yield f"S{member.server} runs, but does not answer the leader: see its log"
     if leader_in(found) is None:
         yield "there is no leader: a majority of the voters must run, and reach each other"
-    if awaited := _awaited(found):
-        waiting = ", ".join(f"S{each}" for each in awaited)
-        yield f"the cluster is not upgraded: it waits for {waiting} to run this release"
-
-
-def _awaited(found: dict[NodeId, ServerStatus | str]) -> list[NodeId]:
-    """The members that keep the cluster from using the latest protocol that any of them has."""
-    leader = leader_status(found)
-    statuses = [each for each in found.values() if isinstance(each, ServerStatus)]
-    latest = max(each.protocol for each in statuses)
-    if leader.outdated or any(each.cluster_protocol == latest for each in statuses):
-        return list(leader.outdated or ())
-    ready = {each.server for each in statuses if each.protocol == latest}
-    return [each.server for each in leader.members if each.server not in ready]

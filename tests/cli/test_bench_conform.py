@@ -14,13 +14,11 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.bench import conform
-from model_check.bench.adapter import for_any_release
 from model_check.bench.conform import SLIPS, OracleSpeed
 from model_check.bench.installations import timed
 from model_check.cli.main import run
 from model_check.cli.options import bench
 from model_check.raft.own_core import mutant_named
-from model_check.stepped.protocol.core import CoreHost
 from spec import formats
 
 RELEASE = """
@@ -100,9 +98,3 @@ def test_an_installation_without_figures_is_an_error(other, complaint, capsys):
 def test_a_subject_that_cannot_be_used_is_an_error(subjects, capsys):
     assert run(["bench", "conform", *(f"--subject={each}" for each in subjects)]) == 2
     assert "--subject" in capsys.readouterr().err
-
-
-def test_the_adapter_for_a_comparison_reports_only_what_releases_know():
-    init = {"type": "init", "msg_id": 1, "nodes": [1], "options": {}}
-    reports = json.loads(for_any_release(CoreHost().reply(json.dumps(init))))["reports"]
-    assert reports == ["applied", "in_contact", "redirect", "transferee"]

@@ -1,31 +1,33 @@
-"""Servers notice a member that has lost its data, and agree on when to use the new features."""
+"""Servers notice a member that has lost its data."""
 
 from dataclasses import replace
 
 import pytest
 
-from raft_ref import Entry
 from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.admin_protocol import decode_request
-from raft_ref.cluster.io.handshake import Accepting, Connecting, Introduction, Refused, refusal
+from raft_ref.cluster.io.handshake import (
+    Accepting,
+    Connecting,
+    Introduction,
+    Refused,
+    Stage,
+    refusal,
+)
 from raft_ref.cluster.io.rows import ServerRun
 from raft_ref.cluster.io.settings import Address
-from raft_ref.cluster.server.batch import QueryRequested
-from raft_ref.cluster.server.frames import Malformed, RaftFrame, is_basic
-from raft_ref.cluster.server.replication import is_upgraded
-from raft_ref.cluster.server.server import FrameArrived
-from raft_ref.cluster.server.storage import Identity, Marks
+from raft_ref.cluster.server.frames import Malformed
+from raft_ref.cluster.server.storage import Identity
 from tests.cluster.test_handshake import SECRET, certified, meet
-from tests.cluster.test_server import acknowledge, heartbeat, new_follower, new_leader
 
 OWN = Identity(1, "c", (1, 2, 3))
 RUN = ServerRun(directory=7, epoch=5, token=9)
 
 
-def others(stage="upgraded"):
+def others():
     announced = {1: None, 2: None, 3: None, 4: "192.0.2.4:4"}
     return Acquaintances(
-        OWN, {1: Address("::1", 1)}, stage=stage, recorded={2: RUN}, announced=announced
+        OWN, {1: Address("::1", 1)}, stage=Stage.ESTABLISHED, recorded={2: RUN}, announced=announced
     )
 
 
@@ -33,27 +35,20 @@ def connect(
     known,
     peer=2,
     run=RUN,
-    stage="upgraded",
     *,
     founders=OWN.members,
     is_connected=False,
     past=(RUN,),
-    version=10,
 ):
-    """A whole handshake; without a ``stage``, that of the earlier release."""
-    said = Introduction(run, stage or "basic", "0.0.0.0:9")
+    """A whole handshake."""
+    said = Introduction(run, Stage.ESTABLISHED, "0.0.0.0:9")
     identity = Identity(peer, "c", founders)
 
-    def admit(source, version, said):
-        known.admit(source, version, said, "192.0.2.9", is_connected)
+    def admit(source, said):
+        known.admit(source, said, "192.0.2.9", is_connected)
 
     accepting = Accepting(OWN, SECRET, certified, known.stage, admit, known.last_run)
-    return meet(
-        Connecting(
-            identity, 1, SECRET, said, version=version if stage else 8, has_had=past.__contains__
-        ),
-        accepting,
-    )
+    return meet(Connecting(identity, 1, SECRET, said, has_had=past.__contains__), accepting)
 
 
 @pytest.mark.parametrize(
@@ -80,16 +75,6 @@ def test_a_server_knows_its_runs_and_trusts_those_of_earlier_releases():
     pasts = ({5: 9, 6: 1}, {6: 1}, {5: 8, 6: 1}, {4: 9, 6: 1})
     found = [replace(others(), own_runs=each).has_had(RUN) for each in pasts]
     assert found == [True, True, False, False]
-
-
-def test_the_previous_protocol_is_admitted_until_the_cluster_has_left_it():
-    known = others()
-    assert connect(known, run=ServerRun(7, 6, 1), past=(), version=9) == 2
-    assert known.left_behind == []
-    known.refuses_earlier = True
-    assert known.left_behind == [2]
-    with pytest.raises(Refused, match="server 3 runs an earlier release"):
-        connect(known, 3, version=9)
 
 
 def test_later_runs_are_recorded_but_only_of_members():
@@ -130,49 +115,6 @@ def test_an_address_is_that_of_the_settings_or_the_log_or_the_introduction():
     assert [str(known.address_of(peer)) for peer in (1, 4, 3, 2)] == [
         *("[::1]:1", "192.0.2.4:4", "192.0.2.9:9", "None")
     ]
-
-
-def test_the_upgrade_waits_for_all_members():
-    known = others("basic")
-    connect(known, 2, stage="basic")
-    connect(known, 3, stage=None)
-    assert (known.may_upgrade, known.outdated) == (False, [3])
-    connect(known, 3, stage="basic")
-    assert known.may_upgrade
-
-
-def test_one_upgraded_member_is_enough_and_an_old_one_is_then_refused():
-    known = others("basic")
-    connect(known, 2)
-    assert known.may_upgrade
-    with pytest.raises(Refused, match="server 3 runs an earlier release"):
-        connect(others(), 3, stage=None)
-
-
-@pytest.mark.parametrize("stage", [None, "basic"])
-def test_a_new_server_falls_back_before_it_exchanges_a_frame(stage):
-    known = others("new")
-    with pytest.raises(Refused, match="try again"):
-        connect(known, stage=stage)
-    assert known.must_fall_back
-
-
-def test_before_the_upgrade_a_server_sends_only_what_the_earlier_release_knows():
-    leader = new_leader()
-    batches = [
-        leader.handle(2, [QueryRequested(1, (b"GET", b"k"))]),
-        acknowledge(leader, 2),
-        leader.handle(9, []),
-    ]
-    assert all(is_basic(frame) for each in batches for _, frame in each.sends)
-    assert [request for each in batches for request, _ in each.replies] == [1]
-
-
-def test_a_frame_of_an_upgraded_server_upgrades_durably():
-    follower = new_follower()
-    batch = follower.handle(0.2, [FrameArrived(2, RaftFrame(heartbeat(Entry(1, None))))])
-    assert is_upgraded(follower.config)
-    assert batch.change.marks == Marks(is_upgraded=True, epoch=0)
 
 
 def test_an_operator_needs_the_secret():

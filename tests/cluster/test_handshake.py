@@ -152,9 +152,10 @@ def test_only_a_hello_comes_first(content: bytes) -> None:
 
 
 @pytest.mark.parametrize("secret", [SECRET, None])
-@pytest.mark.parametrize("version", [2, VERSION + 1])
+@pytest.mark.parametrize("version", [VERSION - 1, VERSION + 1])
 def test_another_version_is_refused(version: int, secret: bytes | None) -> None:
-    connecting = Connecting(ONE, 2, secret, version=version)
+    connecting = Connecting(ONE, 2, secret)
+    connecting.hello = hello(version=version)
     accepting = Accepting(TWO, secret, certified)
     expected = f"server 1 uses version {version} .* version {VERSION}: run the same release"
     with pytest.raises(Refused, match=expected) as caught:

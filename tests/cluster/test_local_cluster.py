@@ -27,7 +27,7 @@ class Script:
 
     def connect(self, member, timeout):
         role = "leader" if member.number == 1 else "follower"
-        info = {"role": role, "term": "1", "leader": "1", "voters": self.voters}
+        info = {"role": role, "term": "1", "leader": "1", "voters": self.voters, "learners": ""}
         if member.number == 3:
             if self.now < self.listens_at or timeout < self.latency:
                 raise ClientError("UNREACHABLE")

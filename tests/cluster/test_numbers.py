@@ -3,12 +3,13 @@
 import pytest
 
 from raft_ref.cluster.server import jobs
+from raft_ref.cluster.server.batch import CommandRequested
 from raft_ref.cluster.server.numbers import NO_INTEGER
 from raft_ref.cluster.server.replies import Count
 from raft_ref.cluster.server.roster import PROTOCOL_ENTRY
 from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.simulation.files import SimulatedFiles
-from tests.cluster.test_server import new_leader
+from tests.cluster.test_server import SET, elected, new_server
 
 
 def through_snapshot(machine):
@@ -27,11 +28,9 @@ def test_entries_of_earlier_releases_keep_their_effect(word):
     assert through_snapshot(machine).apply(entry)[1::2] == (NO_INTEGER, NO_INTEGER)
 
 
-def test_a_leader_raises_the_protocol_once_all_members_have_it():
-    leader, counts = new_leader(), []
-    leader.upgrade()
-    for last in ({}, {3: 9}, {3: 10}, {3: 10}):
-        leader.protocols = {1: 10, 2: 10} | last
-        leader.handle(2, [])
-        counts.append([each.payload for each in leader.state.log.entries].count(PROTOCOL_ENTRY))
-    assert counts == [0, 0, 1, 1]
+def test_a_leader_appends_the_protocol_entry_once_and_before_any_command():
+    leader = elected(new_server(protocol=9))
+    for request in (1, 2):
+        leader.handle(2, [CommandRequested(request, SET)])
+    payloads = [each.payload for each in leader.state.log.entries]
+    assert payloads == [None, PROTOCOL_ENTRY, f"[{SET}]", f"[{SET}]"]

@@ -8,14 +8,11 @@ import pytest
 
 from raft_ref.cluster.io.resp import RespConnection
 from raft_ref.cluster.server import snapshot_format
-from raft_ref.cluster.server.batch import CommandRequested, QueryRequested
-from raft_ref.cluster.server.commands import as_text
 from raft_ref.cluster.server.operations import OPERATIONS, execute
 from raft_ref.cluster.server.replies import MAX_ITEMS, Count, Items, Value
 from raft_ref.cluster.server.snapshot_format import blocks_of, image_in
 from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.server.storage import SnapshotFile
-from tests.cluster.test_server import new_leader
 from tests.cluster.test_state_machine import apply
 from tests.support.cluster_commands import random_command
 from tests.support.cluster_stage import Stage
@@ -85,16 +82,3 @@ def test_a_follower_forwards_changes_and_answers_queries_by_index():
     assert stage.ask("LRANGE", "l", "0", "-1", at=follower) == Items((b"a", b"b"))
     assert stage.leader.server.state.log.last_index == last
     assert stage.ask("LPOP", "l", at=follower) == Value(b"a")
-
-
-def test_before_the_upgrade_only_the_commands_of_the_earlier_release_are_taken():
-    batch = new_leader().handle(
-        2,
-        [
-            CommandRequested(1, as_text((b"lpush", b"k", b"v"))),
-            CommandRequested(2, as_text((b"RAFT.CALL", b"1", b"1", b"MSET", b"k", b"v"))),
-            QueryRequested(3, (b"LLEN", b"k")),
-        ],
-    )
-    assert batch.change is None
-    assert ["needs all servers" in reply.reason for _, reply in batch.replies] == [True] * 3

@@ -41,12 +41,13 @@ from raft_ref.cluster.server.coalescing import Coalescer, ServerStep
 from raft_ref.cluster.server.commands import as_text
 from raft_ref.cluster.server.frames import RaftFrame
 from raft_ref.cluster.server.outbox import MAX_QUEUED, Outbox
-from raft_ref.cluster.server.replication import MAX_ENTRIES, MAX_SIZE, WINDOW, replicating
+from raft_ref.cluster.server.replication import MAX_ENTRIES, MAX_SIZE, WINDOW, server_config
 from raft_ref.cluster.server.server import CommandRequested, FrameArrived, Server
 from raft_ref.cluster.server.timers import Timing
 from raft_ref.extensions.pipelining import of_size
 
-CONFIG = replicating(1, frozenset({1, 2, 3}))
+WITHOUT_CONTACT = {"pre_vote": False, "sticky": False, "check_quorum": False}
+CONFIG = server_config(1, frozenset({1, 2, 3}))
 LARGEST_CHARACTER = "\U0010ffff"
 
 
@@ -291,7 +292,7 @@ def test_waiting_entries_are_dropped_when_the_term_changes(sender: LeaderOutput)
 
 
 def test_the_queue_for_an_unreachable_server_holds_one_window() -> None:
-    config = replace(CONFIG, pipelining=Window(max_entries=10))
+    config = replace(CONFIG, pipelining=Window(max_entries=10), **WITHOUT_CONTACT)
     timing = Timing(election_timeout=1, heartbeat_interval=0.25, request_timeout=10)
     server = Server(config, PersistentState(), timing, Random(1), now=0)  # noqa: S311
     vote = RequestVoteReply(source=2, destination=1, term=1, vote_granted=True)

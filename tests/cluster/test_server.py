@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from random import Random
 
 import pytest
@@ -19,8 +20,9 @@ from raft_ref import (
 )
 from raft_ref.cluster.server.commands import as_entry, as_text
 from raft_ref.cluster.server.frames import Forward, ForwardedReply, ForwardId, Frame, RaftFrame
-from raft_ref.cluster.server.replication import replicating
+from raft_ref.cluster.server.replication import server_config
 from raft_ref.cluster.server.replies import NOT_DONE, UNKNOWN, Count, Done, Failed, Reply
+from raft_ref.cluster.server.roster import Roster
 from raft_ref.cluster.server.server import Batch, CommandRequested, FrameArrived, Server
 from raft_ref.cluster.server.storage import change_between, changed
 from raft_ref.cluster.server.timers import Timing
@@ -30,12 +32,20 @@ TIMING = Timing(election_timeout=1, heartbeat_interval=0.25, request_timeout=10)
 SET = as_text((b"SET", b"k", b"v"))
 
 
-def new_server(persistent: PersistentState = PersistentState()) -> Server:  # noqa: B008
-    return Server(replicating(1, SERVERS), persistent, TIMING, Random(1), now=0)  # noqa: S311
+def new_server(persistent: PersistentState = PersistentState(), protocol: int = 10) -> Server:  # noqa: B008
+    """A server that starts an election without a pre-vote, and by default needs no entry to raise
+    its protocol."""
+    config = replace(server_config(1, SERVERS), pre_vote=False, sticky=False, check_quorum=False)
+    server = Server(config, persistent, TIMING, Random(1), now=0)  # noqa: S311
+    server.state_machine.roster = Roster(protocol=protocol)
+    return server
 
 
 def new_leader() -> Server:
-    server = new_server()
+    return elected(new_server())
+
+
+def elected(server: Server) -> Server:
     server.handle(2, [])
     vote = RequestVoteReply(source=2, destination=1, term=1, vote_granted=True)
     server.handle(2, [FrameArrived(2, RaftFrame(vote))])

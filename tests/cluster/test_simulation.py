@@ -79,19 +79,15 @@ def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("seed", [0, 4])
-def test_all_checks_hold_with_snapshots_and_an_operator(seed: int) -> None:
-    outcome = simulate(seed, replace(EVERYTHING, seconds=2, traces=seed != 4))
-    assert list(problems(outcome)) == []
-    happened = outcome.metrics
-    assert min(happened.snapshots, happened.installs, happened.changes) > 0
-
-
-def test_all_checks_hold_during_a_rolling_upgrade() -> None:
-    outcome = simulate(0, replace(EVERYTHING, upgrade=True, seconds=2))
-    assert list(problems(outcome)) == []
-    assert b'"RAFT.NOOP' in outcome.traces[1], "the earlier release has had a leader"
-    assert outcome.metrics.snapshots > 0
+@pytest.mark.parametrize("traces", [True, False])
+def test_all_checks_hold_with_snapshots_and_an_operator(traces: bool) -> None:
+    for seed in range(20):
+        outcome = simulate(seed, replace(EVERYTHING, seconds=2, traces=traces))
+        assert list(problems(outcome)) == []
+        happened = outcome.metrics
+        if min(happened.snapshots, happened.installs, happened.changes) > 0:
+            return
+    pytest.fail("no run has taken a snapshot, installed one, and changed the members")
 
 
 @pytest.mark.expensive

@@ -50,7 +50,6 @@ def test_the_number_of_jobs_changes_nothing(capsys: pytest.CaptureFixture[str]) 
         EVERYTHING,
         replace(EVERYTHING, traces=False, fault_interval=0.2),
         replace(EVERYTHING, servers=1),
-        replace(EVERYTHING, upgrade=True, session_clients=2),
     ],
 )
 def test_many_runs_hold(scale: SimulationScale) -> None:

@@ -20,7 +20,6 @@ from raft_ref.cluster.io.watermark import Watermark, reset_watermark
 from raft_ref.cluster.server.storage import (
     Change,
     Identity,
-    Marks,
     SnapshotFile,
     StorageError,
     StoredBase,
@@ -145,7 +144,7 @@ def based(index: int, term: int) -> StoredBase:
 COMPACTIONS = [
     Change(1, 1, 1, (Entry(1, None), *[Entry(1, "a")] * 600, Entry(1, None, based(1, 1).members))),
     Change(1, 1, 603, (), based(590, 1)),
-    Change(2, None, 595, (Entry(2, "b"),), marks=Marks(is_upgraded=True, epoch=3)),
+    Change(2, None, 595, (Entry(2, "b"),), epoch=3),
     Change(2, None, 596, (), based(595, 2)),
     Change(2, None, 596, (Entry(2, "c"),) * 3),
     Change(3, None, 598, (Entry(3, "d"),), based(597, 3)),

@@ -17,7 +17,7 @@ from model_check.recorded.traces.files import read_trace
 from raft_ref import Config, PersistentState
 from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.server.coalescing import ServerStep
-from raft_ref.cluster.server.replication import replicating
+from raft_ref.cluster.server.replication import MAX_SIZE, WINDOW
 from raft_ref.cluster.server.storage import StorageError, change_between
 from raft_ref.cluster.simulation import SimulationScale, simulate
 from spec import formats
@@ -148,11 +148,13 @@ def test_an_unusable_path_is_a_one_line_error(tmp_path: Path) -> None:
 def test_a_trace_from_before_the_upgrade_is_judged_with_those_of_servers_that_join(
     tmp_path: Path,
 ) -> None:
+    sending = {"max_size_per_append": MAX_SIZE, "conflict_hints": True, "pipelining": WINDOW}
     outcome = simulate(0, SimulationScale(operator=True, seconds=1))
     paths = [tmp_path / f"{each.config.id}.ndjson" for each in outcome.recordings]
     for path, recording in zip(paths, outcome.recordings, strict=True):
         own = recording.config.id
-        config = replicating(own, CONFIG.servers) if own in CONFIG.servers else recording.config
+        early = Config(id=own, servers=CONFIG.servers | {own}, **sending)
+        config = early if own in CONFIG.servers else recording.config
         trace = TraceFile(path, config, NOTHING, b"", (1, 2, 3))
         for each in recording.steps:
             if isinstance(each, PersistentState):

@@ -39,7 +39,6 @@ from raft_ref.cluster.io.wire import (
 from raft_ref.cluster.server.commands import MAX_TEXT
 from raft_ref.cluster.server.compaction import MAX_CHUNK
 from raft_ref.cluster.server.frames import (
-    BASIC_VERSION,
     VERSION,
     Chunk,
     ChunkRequest,
@@ -52,7 +51,6 @@ from raft_ref.cluster.server.frames import (
     Reminder,
     SnapshotOffer,
     SnapshotRejected,
-    is_basic,
 )
 from raft_ref.cluster.server.replies import Count, Done, Failed, Value
 from tests.support.cluster_frames import send_frames
@@ -96,7 +94,7 @@ MEMBERS, CHECKSUM = Members(frozenset({1, 2, 77}), learners=frozenset({9})), byt
 SNAPSHOT = InstallSnapshot(
     source=2, destination=1, term=2, last_included_index=5, last_included_term=1, members=MEMBERS
 )
-UPGRADED: list[Frame] = [
+OF_EXTENSIONS: list[Frame] = [
     RaftFrame(replace(APPEND_ENTRIES, entries=(Entry(1, None), Entry(2, None, MEMBERS)))),
     RaftFrame(replace(APPEND_ENTRIES, round=3)),
     RaftFrame(PreVote(source=2, destination=1, term=1, last_log_index=0, last_log_term=0)),
@@ -117,7 +115,7 @@ def decoded(frame: bytes, current_term: int = 0) -> Frame:
     return decode_frame(frame, CONFIG, 2, current_term)
 
 
-@pytest.mark.parametrize("frame", FRAMES + UPGRADED)
+@pytest.mark.parametrize("frame", FRAMES + OF_EXTENSIONS)
 def test_a_frame_can_be_decoded(frame: Frame) -> None:
     encoded = encode_frame(frame)
     assert decode_length(encoded[:LENGTH_SIZE]) == len(encoded) - LENGTH_SIZE
@@ -126,14 +124,9 @@ def test_a_frame_can_be_decoded(frame: Frame) -> None:
 
 def test_a_change_of_the_format_requires_a_new_version() -> None:
     digest = sha256(b"".join(map(encode_frame, FRAMES))).hexdigest()
-    assert (BASIC_VERSION, digest[:16]) == (8, "2209ec7f8bef28cc")
-    digest = sha256(b"".join(map(encode_frame, UPGRADED))).hexdigest()
+    assert (VERSION, digest[:16]) == (10, "2209ec7f8bef28cc")
+    digest = sha256(b"".join(map(encode_frame, OF_EXTENSIONS))).hexdigest()
     assert (VERSION, digest[:16]) == (10, "724746e1fc2ef658")
-
-
-def test_only_the_frames_of_the_earlier_version_are_basic() -> None:
-    assert all(map(is_basic, FRAMES))
-    assert not any(map(is_basic, UPGRADED))
 
 
 def test_entries_are_encoded_without_overhead() -> None:
@@ -281,7 +274,7 @@ def test_random_fields_are_malformed_or_decoded(
     data: some.DataObject,
 ) -> None:
     values: list[object] = msgspec.msgpack.decode(
-        content(data.draw(some.sampled_from(FRAMES + UPGRADED)))
+        content(data.draw(some.sampled_from(FRAMES + OF_EXTENSIONS)))
     )
     for _ in range(data.draw(some.integers(1, 3))):
         values[data.draw(some.integers(0, len(values) - 1))] = data.draw(ANYTHING)
@@ -295,7 +288,7 @@ def test_random_fields_are_malformed_or_decoded(
 @given(some.data())
 @settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_modified_bytes_are_malformed_or_decoded(data: some.DataObject) -> None:
-    changing = bytearray(content(data.draw(some.sampled_from(FRAMES + UPGRADED))))
+    changing = bytearray(content(data.draw(some.sampled_from(FRAMES + OF_EXTENSIONS))))
     for _ in range(data.draw(some.integers(1, 3))):
         changing[data.draw(some.integers(0, len(changing) - 1))] = data.draw(some.integers(0, 255))
     try:

@@ -13,7 +13,7 @@ from raft_ref import AppendEntries, Entry
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.io.wire import LENGTH_SIZE, decode_frame, encode_frame
 from raft_ref.cluster.server.frames import RaftFrame
-from raft_ref.cluster.server.replication import replicating
+from raft_ref.cluster.server.replication import server_config
 from raft_ref.cluster.server.storage import Change, Identity, StorageError
 from tests.migrations.stored_clusters import (
     COMMITS,
@@ -99,7 +99,7 @@ def test_the_longest_entry_can_be_replicated_among_servers_of_any_number(old):
     frame = RaftFrame(
         AppendEntries(source=one, destination=other, term=3, entries=entries, **at_start)
     )
-    config = replicating(other, frozenset({one, other}))
+    config = server_config(other, frozenset({one, other}))
     assert decode_frame(encode_frame(frame)[LENGTH_SIZE:], config, one, 3) == frame
 
 

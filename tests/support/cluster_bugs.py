@@ -195,15 +195,6 @@ class TrustsNewServer(Server):
         super()._dispatch_requests()
 
 
-class UpgradesAlone(Driver):
-    """A server turns on the new features as soon as it has this release itself."""
-
-    async def carry_out(self, batch: Batch) -> None:
-        await super().carry_out(batch)
-        if not self._sender.has_earlier_release:
-            self._sender.server.upgrade()
-
-
 class Bug(NamedTuple):
     """A bug, and how it is found."""
 
@@ -233,7 +224,6 @@ REPETITIVE = SimulationScale(
 
 CROWDED = SimulationScale(clients=12, keys=1, seconds=1.5, fault_interval=9)
 EVERYTHING = SimulationScale(snapshots=True, operator=True)
-UPGRADE = replace(EVERYTHING, upgrade=True, traces=False, seconds=2)
 
 BUGS: dict[str, Bug] = {
     "sends before fsync": Bug("was never sent", new_driver=SendsBeforeDurable, since=3),
@@ -256,7 +246,6 @@ BUGS: dict[str, Bug] = {
     "read joins an earlier round": Bug(
         "explains the answer .* to GET", ReadJoinsEarlierRound, scale=CROWDED
     ),
-    "upgrades alone": Bug("does not understand", new_driver=UpgradesAlone, scale=UPGRADE),
     "skips the pre-vote": Bug("PREVOTE-QUORUM", SkipsPreVote),
     "trusts a new server": Bug("that it promised|differ", TrustsNewServer, scale=EVERYTHING),
 }

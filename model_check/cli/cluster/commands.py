@@ -290,11 +290,6 @@ def torture_command(
 )
 @_trace_option
 @click.option("--fixed", is_flag=True, help="Keep the first members, and take no snapshots.")
-@click.option(
-    "--upgrade",
-    is_flag=True,
-    help="Begin with the protocol of release 2b9d725, and upgrade the servers one by one.",
-)
 @untested_option(OF_SERVICE)
 @json_option
 def simulate_command(
@@ -302,7 +297,6 @@ def simulate_command(
     allow_untested: frozenset[str],
     traces: bool,
     fixed: bool,
-    upgrade: bool,
     runs: int,
     seed: int,
     servers: int,
@@ -339,7 +333,6 @@ def simulate_command(
             seconds=seconds,
             snapshots=not fixed,
             operator=not fixed,
-            upgrade=upgrade,
             traces=traces,
         )
         series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)

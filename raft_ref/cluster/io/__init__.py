@@ -31,7 +31,7 @@ the others from making progress.
 `node`            the loop of a live server; `startup`: its start; `reporting`: what it logs
 `slow_disk`       keeps a leader in office while a write is slow
 `open_requests`   the requests of clients that wait, with their limits
-`acquaintances`   notices members that have lost data, and decides on the upgrade
+`acquaintances`   notices members that have lost data
 `admin`           an operator's client; `admin_protocol`; `operator_desk`: the server's side
 `snapshot_files`  the files of snapshots, and the threads that work on them
 `client_port`     accepts clients; `client_connection`: serves one

@@ -23,7 +23,7 @@ from raft_ref.cluster.io.admin_protocol import (
     StatusRequest,
     decode_response,
 )
-from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Connecting, Invitation, Refused
+from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, Connecting, Invitation, Refused, Stage
 from raft_ref.cluster.io.secret import read_secret
 from raft_ref.cluster.io.settings import Address, Settings, parse_address
 from raft_ref.cluster.io.tls import contexts, is_refusal, name_of, problem_of
@@ -43,9 +43,6 @@ from raft_ref.types import NodeId
 
 CONNECT_TIMEOUT: Seconds = 2.0
 """For each step of reaching a server, and for its status."""
-
-EARLIER_RELEASE = "it has closed the connection; it may run an earlier release"
-"""The problem of a server of release 2b9d725, which talks to no operator."""
 
 _PAUSE: Seconds = 0.1
 
@@ -118,14 +115,14 @@ class Admin:
         }
 
     def founders(self) -> tuple[NodeId, ...]:
-        """For a server that joins: the first members, from any other that is upgraded."""
+        """For a server that joins: the first members, from any other that is established."""
         problems: dict[NodeId, _NoAnswer] = {}
         for server in self._settings.config.peers:
             try:
                 with self._connected(server) as (_, _, invitation):
-                    if invitation.stage == "upgraded":
+                    if invitation.stage is Stage.ESTABLISHED:
                         return invitation.founders
-                problems[server] = _NoAnswer("it has never had a leader, or is not upgraded")
+                problems[server] = _NoAnswer("it has never had a leader")
             except _NoAnswer as problem:
                 problems[server] = problem
         raise AdminError(self._nobody_answers(problems))
@@ -136,9 +133,7 @@ class Admin:
             problems: dict[NodeId, _NoAnswer] = {}
             for server in list(self.addresses):
                 try:
-                    status = self._status_of(server)
-                    # A leader of an earlier release takes no orders. This server says so.
-                    leader = server if status.leader in (status.outdated or ()) else status.leader
+                    leader = self._status_of(server).leader
                     if leader is None or leader not in self.addresses:
                         continue
                     was_sent, before = True, was_sent
@@ -200,8 +195,7 @@ class Admin:
         except (Malformed, Refused) as error:
             raise _NoAnswer(str(error), is_denied=True) from None
         except EOFError:
-            text = "it has closed the connection" if connecting.invitation else EARLIER_RELEASE
-            raise _NoAnswer(text) from None
+            raise _NoAnswer("it has closed the connection") from None
         except OSError as error:
             text = problem_of(error) if is_refusal(error) else error.strerror or "no answer in time"
             raise _NoAnswer(text, is_denied=is_refusal(error)) from None
@@ -227,16 +221,9 @@ def leader_status(found: dict[NodeId, ServerStatus | str]) -> ServerStatus:
 
 
 def leader_in(found: dict[NodeId, ServerStatus | str]) -> NodeId | None:
-    """The leader in the result of `Admin.status`, if there is one.
-
-    A leader of an earlier release gives no status. It counts if it runs, and a follower names it.
-    """
+    """The leader in the result of `Admin.status`, if there is one."""
     latest = leader_status(found)
-    if latest.role == "leader":
-        return latest.server
-    statuses = (each for each in found.values() if isinstance(each, ServerStatus))
-    named = {each.leader for each in statuses if each.term == latest.term}
-    return next((each for each in found if each in named and found[each] == EARLIER_RELEASE), None)
+    return latest.server if latest.role == "leader" else None
 
 
 def _read_frame(reader: BinaryIO, most: int) -> bytes:

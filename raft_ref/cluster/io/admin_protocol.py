@@ -7,7 +7,7 @@ from typing import TypeAlias
 import msgspec
 from msgspec import Struct
 
-from raft_ref.cluster.server.frames import PREVIOUS_VERSION, Malformed
+from raft_ref.cluster.server.frames import Malformed
 from raft_ref.cluster.server.orders import AdminAnswer, AdminOrder
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import Index, NodeId, Term
@@ -45,14 +45,8 @@ class ServerStatus(Struct, frozen=True, tag="server"):
     snapshot_index: Index
     client: str
     members: tuple[MemberStatus, ...]
-    outdated: tuple[NodeId, ...] | None
-    """The members for which the upgrade waits; None once it is done."""
     receiving: float | None
     """The share that has arrived of a snapshot on its way here."""
-    protocol: int = PREVIOUS_VERSION
-    """The latest version of the protocol that it has."""
-    cluster_protocol: int = PREVIOUS_VERSION
-    """The version that its cluster has agreed on, if that is upgraded."""
 
 
 AdminRequest: TypeAlias = AdminOrder | StatusRequest

@@ -13,10 +13,9 @@
                   the run that it follows ->
                                           <- Welcome, or Refusal with the reason
 
-A server of an earlier release refuses a hello of this version. The connecting server then tries the
-next of `VERSIONS`. Version 9 does not ask for the last run, and 8 has neither Invitation nor
-Introduction. `acquaintances` decides on what these say. An operator begins with its own kind of
-hello, and answers the Invitation with its request (see `admin_protocol`).
+A hello of another version is refused. `acquaintances` decides on what the introduction says. An
+operator begins with its own kind of hello, and answers the Invitation with its request (see
+`admin_protocol`).
 
 Challenge and Proof are omitted if the servers share no secret. Then they are authenticated by their
 certificates (see `tls`), or not at all, which `settings` allows only on loopback. A proof is an
@@ -41,6 +40,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Callable
 from contextlib import suppress
+from enum import Enum
 from hashlib import sha256
 from hmac import compare_digest, digest
 from typing import Annotated, Literal, TypeAlias
@@ -50,12 +50,10 @@ from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from raft_ref.cluster.io.rows import ServerRun
-from raft_ref.cluster.server.frames import BASIC_VERSION, PREVIOUS_VERSION, VERSION, Malformed
+from raft_ref.cluster.server.frames import VERSION, Malformed
 from raft_ref.cluster.server.orders import AddressText, ServerNumber
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.types import NodeId
-
-VERSIONS = VERSION, PREVIOUS_VERSION, BASIC_VERSION
 
 NONCE_SIZE = 32
 
@@ -65,14 +63,21 @@ MAX_HANDSHAKE = 4096
 SAME_RELEASE = "run the same release of raft-ref on all servers: stop all, upgrade, and start them"
 """The remedy for servers that use different versions of the protocol."""
 
-UpgradeStage: TypeAlias = Literal["basic", "new", "upgraded"]
-
 FinalVerdict: TypeAlias = Literal["removed", "lost", "unjoined"]
 """Why a server must stop: it was removed, has lost data, or has founded a cluster of its own."""
 
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_SIZE, max_length=NONCE_SIZE)]
 _Version = Annotated[int, Meta(ge=0, lt=2**31)]
 _Digest = Annotated[bytes, Meta(min_length=32, max_length=32)]
+
+
+class Stage(Enum):
+    """Whether a server has taken part in its cluster. The values are those on the wire."""
+
+    NEW = "new"
+    """It is a founder, and has never left term 0. So it cannot know that its cluster exists."""
+    ESTABLISHED = "upgraded"
+    """It has had a term, or has joined a cluster that existed."""
 
 
 class Hello(Struct, frozen=True, tag="hello", forbid_unknown_fields=True):
@@ -118,7 +123,7 @@ class Invitation(
     """The accepting server has authenticated the other, and tells it about the cluster."""
 
     founders: tuple[ServerNumber, ...]
-    stage: UpgradeStage
+    stage: Stage
     last_run: ServerRun | None = None
     """The last run of the connecting server that it knows."""
 
@@ -129,14 +134,14 @@ class Introduction(
     """The connecting server tells about itself."""
 
     run: ServerRun
-    stage: UpgradeStage
+    stage: Stage
     address: AddressText
     """The address on which it listens."""
     follows: ServerRun | None = None
     """The run in the invitation, or else the present one; None if its directory has not had it."""
 
 
-_ANONYMOUS = Introduction(ServerRun(0, 0, 0), "basic", "")
+_ANONYMOUS = Introduction(ServerRun(0, 0, 0), Stage.NEW, "")
 
 
 class Welcome(Struct, frozen=True, tag="welcome", forbid_unknown_fields=True):
@@ -174,11 +179,6 @@ class Refused(Exception):
         self.verdict = verdict
         """Why the connecting server must stop; None if it may try again."""
 
-    @property
-    def is_for_version(self) -> bool:
-        """Whether the peer does not know the version of the hello. Its words have not changed."""
-        return "of the protocol between servers" in str(self)
-
 
 class Connecting:
     """The state of the handshake in the connecting server, or in an operator's client."""
@@ -190,7 +190,6 @@ class Connecting:
         secret: bytes | None,
         introduction: Introduction = _ANONYMOUS,
         *,
-        version: int = VERSION,
         has_had: Callable[[ServerRun], bool] = lambda _: False,
         is_operator: bool = False,
     ) -> None:
@@ -199,13 +198,12 @@ class Connecting:
         self._is_authenticated = secret is None
         """Whether the peer is."""
         self.invitation: Invitation | None = None
-        """None until it arrives, and with a server of an earlier release."""
-        self.version = PREVIOUS_VERSION if is_operator else version  # its exchange is unchanged
+        """None until it arrives."""
         self._has_had = has_had
         kind = OperatorHello if is_operator else Hello
         nonce = secrets.token_bytes(NONCE_SIZE)
         self.hello = _encoder.encode(
-            kind(self.version, identity.cluster, identity.members, identity.server, peer, nonce)
+            kind(VERSION, identity.cluster, identity.members, identity.server, peer, nonce)
         )
         """The first frame to send."""
 
@@ -233,7 +231,7 @@ class Connecting:
 
     def _introduce(self, last: ServerRun | None) -> bytes | None:
         said = self._introduction
-        if said and self.version == VERSION and (last is None or self._has_had(last)):
+        if said and (last is None or self._has_had(last)):
             said = replace(said, follows=last or said.run)
         return _encoder.encode(said) if said else None
 
@@ -252,7 +250,7 @@ class Accepting:
     """The state of the handshake in the accepting server.
 
     ``is_certified`` returns whether the peer has the certificate of a given server, and always true
-    without TLS. ``admit`` has the last word on a server and its version, and may raise `Refused`.
+    without TLS. ``admit`` has the last word on a server, and may raise `Refused`.
     """
 
     def __init__(
@@ -260,8 +258,8 @@ class Accepting:
         identity: Identity,
         secret: bytes | None,
         is_certified: Callable[[NodeId], bool],
-        stage: UpgradeStage = "basic",
-        admit: Callable[[NodeId, int, Introduction | None], None] = lambda *_: None,
+        stage: Stage = Stage.NEW,
+        admit: Callable[[NodeId, Introduction], None] = lambda *_: None,
         last_run: Callable[[NodeId], ServerRun | None] = lambda _: None,
     ) -> None:
         self._stage = stage
@@ -308,7 +306,7 @@ class Accepting:
         this = self._identity
         if not self._is_certified(hello.source):
             raise Malformed(f"the certificate is not that of server {hello.source}")
-        if hello.version not in VERSIONS:
+        if hello.version != VERSION:
             raise Refused(_other_version(hello, f"server {this.server}"))
         if hello.cluster != this.cluster:
             raise Refused(
@@ -326,22 +324,19 @@ class Accepting:
             self.source, self.is_operator = hello.source, True
         else:
             self._require_founders(hello)
-            if hello.version == BASIC_VERSION:
-                return self._welcome(hello, None)
             self._invited = hello
-        last = self._last_run(hello.source) if hello.version == VERSION else None
-        return _encoder.encode(Invitation(this.members, self._stage, last))
+        return _encoder.encode(Invitation(this.members, self._stage, self._last_run(hello.source)))
 
     def _require_founders(self, hello: Hello) -> None:
         this = self._identity
         if hello.members == this.members:
             return
-        if self._stage == "upgraded" and hello.source not in this.members:
+        if self._stage is Stage.ESTABLISHED and hello.source not in this.members:
             raise Refused(
                 f"server {hello.source} was started to found a cluster of the servers "
                 f"{list(hello.members)}, but the cluster exists: empty its directory, and start it "
                 "with the line join = true",
-                "unjoined" if hello.version != BASIC_VERSION else None,
+                "unjoined",
             )
         raise Refused(
             f"server {hello.source} is configured with the servers {list(hello.members)}, and "
@@ -349,12 +344,12 @@ class Accepting:
             "first start"
         )
 
-    def _welcome(self, hello: Hello, said: Introduction | None) -> bytes:
+    def _welcome(self, hello: Hello, said: Introduction) -> bytes:
         this = self._identity
-        has_joined = said is not None and said.stage == "upgraded"
+        has_joined = said.stage is Stage.ESTABLISHED
         if hello.source == this.server or not (has_joined or hello.source in this.members):
             raise Refused(f"no other member is server {hello.source}: correct its id")
-        self._admit(hello.source, hello.version, said)
+        self._admit(hello.source, said)
         self.source = hello.source
         return _encoder.encode(Welcome())
 
@@ -381,6 +376,6 @@ def _decode(content: bytes) -> _Step:
     except _UNREADABLE as error:
         with suppress(*_UNREADABLE):
             hello = msgspec.json.decode(content, type=_AnyHello)
-            if hello.version not in VERSIONS:  # the peer is not authenticated
+            if hello.version != VERSION:  # the peer is not authenticated
                 raise Malformed(_other_version(hello, "this server")) from None
         raise Malformed(f"not a handshake: {error}") from None

@@ -352,12 +352,11 @@ class LocalCluster:
         """Whether all active servers in the configuration of ``leader`` report it as the leader."""
         if (info := leader.info(POLL_TIMEOUT)) is None:
             return False
-        # Servers of releases without membership changes report no configuration.
-        listed = f"{info.get('voters', '')} {info.get('learners', '')}".split()
+        listed = f"{info['voters']} {info['learners']}".split()
         return all(
             (member.info(POLL_TIMEOUT) or {}).get("leader") == str(leader.number)
             for number, member in self.members.items()
-            if member.is_active and (str(number) in listed or not listed)
+            if member.is_active and str(number) in listed
         )
 
     def require_any(self) -> None:

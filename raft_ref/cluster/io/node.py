@@ -33,11 +33,10 @@ from raft_ref.cluster.io.trace_file import TraceFile
 from raft_ref.cluster.io.transport import Transport
 from raft_ref.cluster.server.batch import FrameArrived, Input, OrderGiven, StopRequested
 from raft_ref.cluster.server.driver import Driver, NoTrace
-from raft_ref.cluster.server.frames import VERSION, Frame
+from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.inbox import Inbox
 from raft_ref.cluster.server.jobs import FileJob, JobDone
 from raft_ref.cluster.server.orders import AdminAnswer
-from raft_ref.cluster.server.replication import is_upgraded
 from raft_ref.cluster.server.replies import Reply, not_done
 from raft_ref.cluster.server.requests import RequestId
 from raft_ref.cluster.server.storage import StorageError
@@ -89,7 +88,6 @@ class LiveNode:
             trace = stack.enter_context(closing(self._open_trace())) if settings.trace else None
             self._files = stack.pop_all()
         self._others.on_news = self._note_news
-        self.server.protocols = self._others.protocols
         self._requests = OpenRequests(self._inbox, self._has_inputs.set, self._metrics)
         self._clients = ClientPort(
             self._requests.execute, self._info, settings.limits, password, self._requests.read
@@ -106,8 +104,8 @@ class LiveNode:
         self._has_news = True
         self._members_seen: tuple[object, object] = None, None
 
-    async def run(self, stop: asyncio.Event) -> bool:
-        """Serve until ``stop`` is set, or the server is removed. True if it must be started again.
+    async def run(self, stop: asyncio.Event) -> None:
+        """Serve until ``stop`` is set, or the server is removed.
 
         Raises:
             OSError: if an address is not available.
@@ -122,7 +120,7 @@ class LiveNode:
             await self._clients.start(self._settings.client)
             await self._transport.start()  # last, since the others then record this directory
             _log.info("started", client=str(self._settings.client), **self._state())
-            return await self._serve(stop)
+            await self._serve(stop)
         finally:
             for task in tasks:
                 task.cancel()
@@ -196,15 +194,9 @@ class LiveNode:
         self._has_inputs.set()
 
     async def _administer(self, request: AdminRequest) -> AdminResponse:
-        server, others = self.server, self._others
         if isinstance(request, StatusRequest):
-            return operator_desk.status_of(server, self._settings, others)
-        has_secret = self._settings.secret is not None or self._settings.certificates is not None
-        is_basic = others.stage == "basic"
-        if is_basic and has_secret and operator_desk.completes_upgrade(request, server, others):
-            server.upgrade()
-            self._follow_stage()
-        answer = operator_desk.refusal_of(request, self._settings, others)
+            return operator_desk.status_of(self.server, self._settings, self._others)
+        answer = operator_desk.refusal_of(request, self._settings)
         if answer is None:
             number = next(self._order_numbers)
             waiting = self._orders[number] = self._loop.create_future()
@@ -215,13 +207,12 @@ class LiveNode:
 
     # --- the loop --------------------------------------------------------------------------------
 
-    async def _serve(self, stop: asyncio.Event) -> bool:
+    async def _serve(self, stop: asyncio.Event) -> None:
         server, is_stopping = self.server, False
         while not server.may_stop:
             await self._wait()
             while self._has_news:  # a peer's run is recorded before any of its frames counts
-                if await self._act_on_news():
-                    return not stop.is_set()
+                await self._act_on_news()
             if not is_stopping and (stop.is_set() or self._others.verdict is not None):
                 is_stopping = True
                 self._requests.refusal = not_done("the server is stopping")
@@ -232,12 +223,11 @@ class LiveNode:
             if server.has_lost_entries:
                 await self._end(Refused(outdated_copy(server.config.id), "lost"))
             report_batch(batch, server, self._metrics)
-            self._follow_stage()
+            self._others.stage = startup.stage_of(self.server, self._storage)
             self._follow_members()
             await self._driver.carry_out(batch)
             if self._inbox:
                 await asyncio.sleep(0)  # let connections send, and queue what has arrived
-        return False
 
     async def _wait(self) -> None:
         """Wait for inputs, for the server's deadline, or for `MAX_WAIT`."""
@@ -255,22 +245,16 @@ class LiveNode:
         self._timer = None
         self._has_inputs.set()
 
-    async def _act_on_news(self) -> bool:
-        """Act on what handshakes have shown. True if the server must be started again."""
-        self._has_news, others, storage = False, self._others, self._storage
+    async def _act_on_news(self) -> None:
+        """Act on what handshakes have shown."""
+        self._has_news = False
+        others, storage = self._others, self._storage
         if others.verdict is not None and storage.record.ended is None:
             await self._end(others.verdict)
-        if others.must_fall_back:
-            _log.info("falling back, since the cluster is not upgraded")
-            await asyncio.to_thread(storage.update_record, is_upgraded=False)
-            self._settings.trace_path.unlink(missing_ok=True)  # it claims features, and has no term
-            return True
-        if others.stage == "basic" and others.may_upgrade:
-            self.server.upgrade()
-        if (runs := others.to_record()) != others.recorded:
+        runs = others.to_record()
+        if runs != others.recorded:
             await asyncio.to_thread(storage.update_record, peers=runs)
             others.recorded = runs
-        return False
 
     async def _end(self, verdict: Refused) -> None:
         """Record that the server must never run again. One that was removed may finish its work."""
@@ -278,14 +262,6 @@ class LiveNode:
         if verdict.verdict != "removed":
             raise StorageError(str(verdict))
         _log.info("removed from the cluster")
-
-    def _follow_stage(self) -> None:
-        others = self._others
-        if others.stage == "new":
-            others.stage = startup.stage_of(self.server, self._storage)
-        elif others.stage == "basic" and is_upgraded(self.server.config):
-            others.stage = "upgraded"
-            _log.info("upgraded: all servers have this release, and its features are on")
 
     def _follow_members(self) -> None:
         """Connect to new members, and let go of removed ones."""
@@ -295,7 +271,6 @@ class LiveNode:
         self._members_seen, others = (roster, log.configurations), self._others
         others.announced = roster.contacts(log, self.server.state.last_applied)
         others.removed = frozenset(roster.removed)
-        others.refuses_earlier |= roster.protocol == VERSION
         if self.server.config.id in others.removed:
             others.refused(removal(self.server.config.id))
         self._has_news = True
@@ -324,7 +299,6 @@ class LiveNode:
             "snapshot_size": 0 if base is None else base.size,
             "voters": " ".join(map(str, sorted(members.voters))),
             "learners": " ".join(map(str, sorted(members.learners))),
-            "upgraded": int(self._others.stage != "basic"),
         }
 
     def _open_trace(self) -> TraceFile:

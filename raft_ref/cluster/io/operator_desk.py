@@ -6,8 +6,7 @@ from raft_ref import role_name
 from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.admin_protocol import MemberStatus, ServerStatus
 from raft_ref.cluster.io.settings import Settings, parse_address
-from raft_ref.cluster.server.frames import PREVIOUS_VERSION, VERSION
-from raft_ref.cluster.server.orders import AddServer, AdminAnswer, AdminOrder, RemoveServer
+from raft_ref.cluster.server.orders import AddServer, AdminAnswer, AdminOrder
 from raft_ref.cluster.server.server import Server
 from raft_ref.types import Leader, NodeId
 
@@ -28,10 +27,7 @@ def status_of(server: Server, settings: Settings, others: Acquaintances) -> Serv
         members=tuple(
             _member(server, others, each) for each in sorted(server.replica.members.servers)
         ),
-        outdated=tuple(others.outdated) if others.stage == "basic" else None,
         receiving=download.stored / download.file.size if download and is_receiving else None,
-        protocol=VERSION,
-        cluster_protocol=VERSION if others.refuses_earlier else PREVIOUS_VERSION,
     )
 
 
@@ -45,34 +41,13 @@ def _member(server: Server, others: Acquaintances, member: NodeId) -> MemberStat
     return MemberStatus(*about, leader.match_index[member], silent_for)
 
 
-def completes_upgrade(order: AdminOrder, server: Server, others: Acquaintances) -> bool:
-    """Whether an order removes the only server for which the upgrade waits, and that is down.
-
-    Otherwise a server that has died for good would keep its cluster from ever being upgraded.
-    """
-    if not isinstance(order, RemoveServer) or others.outdated != [order.server]:
-        return False
-    replica = server.replica
-    since = replica.now - 4 * replica.timing.election_timeout
-    answering = replica.answering(since)
-    rest = replica.members.voters - {order.server}
-    return server.is_leader and replica.elected <= since and answering == rest
-
-
-def refusal_of(order: AdminOrder, settings: Settings, others: Acquaintances) -> AdminAnswer | None:
+def refusal_of(order: AdminOrder, settings: Settings) -> AdminAnswer | None:
     """The answer to an order that the server must not be given; None for any other."""
     if settings.secret is None and settings.certificates is None:
         return AdminAnswer(
             "refused",
             "administration needs the cluster's secret, and this cluster has none: add the line "
             'secret = "FILE" to the settings of all servers, and restart them',
-        )
-    if others.stage == "basic":
-        waiting = ", ".join(f"S{each}" for each in others.outdated)
-        return AdminAnswer(
-            "refused",
-            f"the cluster is not upgraded yet: start {waiting} with this release; the last such "
-            "server can also be removed once it is down",
         )
     if isinstance(order, AddServer):
         try:

@@ -167,8 +167,8 @@ class PeerListener:
         connection: ssl.SSLObject | None = writer.get_extra_info("ssl_object")
         host, *_ = writer.get_extra_info("peername") or ("",)
 
-        def admit(source: NodeId, version: int, said: Introduction | None) -> None:
-            self.others.admit(source, version, said, host, source in self._current)
+        def admit(source: NodeId, said: Introduction) -> None:
+            self.others.admit(source, said, host, source in self._current)
 
         accepting = Accepting(
             self.others.identity,

@@ -17,7 +17,7 @@ from time import perf_counter
 
 from raft_ref.cluster.io import wire
 from raft_ref.cluster.io.acquaintances import Acquaintances
-from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, SAME_RELEASE, VERSIONS, Connecting, Refused
+from raft_ref.cluster.io.handshake import MAX_HANDSHAKE, SAME_RELEASE, Connecting, Refused
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.settings import Address
@@ -106,7 +106,7 @@ class PeerSender:
                 await self._connect_now.wait()
         self._connect_now.clear()
 
-    async def _connect_and_send(self, versions: tuple[int, ...] = VERSIONS) -> Seconds:
+    async def _connect_and_send(self) -> Seconds:
         """Connect, and send until the connection breaks. Returns how long it lasted."""
         clock, address = asyncio.get_running_loop().time, self.others.address_of(self.peer)
         if address is None:
@@ -121,12 +121,7 @@ class PeerSender:
             return 0.0
         start, others = clock(), self.others
         connecting = Connecting(
-            others.identity,
-            self.peer,
-            self.secret,
-            others.introduction,
-            version=versions[0],
-            has_had=others.has_had,
+            others.identity, self.peer, self.secret, others.introduction, has_had=others.has_had
         )
         try:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT):
@@ -138,16 +133,12 @@ class PeerSender:
             reason = "the peer closed it"
         except (Malformed, Refused) as error:
             if isinstance(error, Refused):
-                if error.is_for_version and versions[1:]:
-                    writer.close()
-                    return await self._connect_and_send(versions[1:])
                 others.refused(error)
             self.metrics.untrusted.inc()
             _log.warning("handshake failed", peer=self.peer, problem=str(error))
             return 0.0
         except asyncio.IncompleteReadError:  # only the handshake reads frames
-            problem = _UNANSWERED
-            _log.warning("handshake failed", peer=self.peer, problem=problem)
+            _log.warning("handshake failed", peer=self.peer, problem=_UNANSWERED)
             return 0.0
         except OSError as error:
             reason = str(error) or "the peer does not answer"
@@ -172,8 +163,6 @@ class PeerSender:
         while answer is not None:
             writer.write(wire.with_length(answer))
             answer = connecting.receive(await wire.read_frame(reader, MAX_HANDSHAKE))
-        stage = connecting.invitation.stage if connecting.invitation else None
-        self.others.meet(self.peer, connecting.version, stage)
 
     async def _await_end(self, connecting: Connecting, reader: asyncio.StreamReader) -> None:
         """Wait until the peer closes the connection. It may first report a removal."""

@@ -54,7 +54,7 @@ class ServerRun(Struct, frozen=True, forbid_unknown_fields=True):
     directory: int
     """Drawn at random when its directory was first used."""
     epoch: int
-    """It rises with each start; see `storage.Marks`."""
+    """It rises with each start; see `storage.Change.epoch`."""
     token: int
     """Drawn at random at the start."""
 
@@ -66,7 +66,8 @@ class ServerRecord(Struct, frozen=True, omit_defaults=True, forbid_unknown_field
     base_checksum: int = 0
     """The checksum from which that of the entry after the base is computed."""
     is_upgraded: bool | None = None
-    """None until this release has run with the database."""
+    """Whether the server has run with all features of `replication`, as it does from each start.
+    Otherwise an earlier release has left the directory, and its members are the founders."""
     epoch: int = 0
     directory: int | None = None
     peers: dict[NodeId, ServerRun] = {}

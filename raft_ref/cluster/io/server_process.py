@@ -94,8 +94,8 @@ async def _serve(settings: Settings) -> None:
     gc.freeze()  # a collection that visits all modules would delay requests
     gc.set_threshold(COLLECT_AFTER)
     await join(settings, stop)
-    while not stop.is_set() and await LiveNode(replace(settings, limits=limits)).run(stop):
-        pass
+    if not stop.is_set():
+        await LiveNode(replace(settings, limits=limits)).run(stop)
     if failures:
         raise ServiceError(f"stopped by an internal error: {failures[0]}")
 

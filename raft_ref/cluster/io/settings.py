@@ -63,7 +63,7 @@ from msgspec import Meta, Struct
 from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, client_limits, parse_size
 from raft_ref.cluster.io.settings_migration import upgrade_settings
 from raft_ref.cluster.server.compaction import SnapshotPolicy
-from raft_ref.cluster.server.replication import replicating
+from raft_ref.cluster.server.replication import server_config
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Timing
 from raft_ref.config import Config
@@ -260,7 +260,7 @@ def _settings(found: _File, base: Path, warnings: list[str]) -> Settings:
         raise ValueError("[servers] names a server twice")
     if len(set(servers.values())) < len(servers):
         raise ValueError("[servers] gives two servers the same address")
-    config = replicating(found.id, frozenset(servers))
+    config = server_config(found.id, frozenset(servers))
     if found.join and len(servers) == 1:
         raise ValueError("with join = true, [servers] must also name a member of the cluster")
     client = parse_address(found.client)

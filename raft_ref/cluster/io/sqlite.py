@@ -106,7 +106,7 @@ class SqliteStorage:
             checksum = self._last_checksum if is_appended else self._checksum_at(change.start - 1)
             if change.start <= self._last_index:
                 execute("DELETE FROM entry WHERE position >= ?", (change.start,))
-            if change.base is not None or change.marks is not None:
+            if change.base is not None or change.epoch is not None:
                 checksum = self._change_record(change, checksum)
             rows = list(entry_rows(change.start, change.entries, checksum or 0))
             self._database.executemany("INSERT INTO entry VALUES (?, ?, ?, ?, ?)", rows)
@@ -126,14 +126,14 @@ class SqliteStorage:
         with self._transaction():
             self._write_record(replace(self.record, **fields))
 
-    def begin_run(self, run: ServerRun, *, is_upgraded: bool) -> None:
+    def begin_run(self, run: ServerRun) -> None:
         """Record a start of the server, durably."""
         row = run.epoch, run.token
         checksum = runs_checksum([row], self.record.runs_checksum)
         record = replace(self.record, directory=run.directory, epoch=run.epoch)
         with self._transaction():
             self._database.execute("INSERT INTO run VALUES (?, ?)", row)
-            self._write_record(replace(record, is_upgraded=is_upgraded, runs_checksum=checksum))
+            self._write_record(replace(record, is_upgraded=True, runs_checksum=checksum))
             self.runs[run.epoch] = run.token
         with storage_errors(self._path, "write"):
             sync_open(self._watermark)
@@ -170,9 +170,9 @@ class SqliteStorage:
 
     def _change_record(self, change: Change, checksum: int | None) -> int | None:
         """``checksum`` is that of the entry before the change, if any; returns its new value."""
-        record, base, marks = self.record, change.base, change.marks
-        if marks is not None:
-            record = replace(record, is_upgraded=marks.is_upgraded, epoch=marks.epoch)
+        record, base = self.record, change.base
+        if change.epoch is not None:
+            record = replace(record, epoch=change.epoch)
         if base is not None:
             keeps_entries = change.start > base.index + 1
             at_base = self._checksum_at(base.index) or 0 if keeps_entries else 0

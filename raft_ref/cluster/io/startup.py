@@ -9,7 +9,7 @@ from random import Random
 
 from raft_ref.cluster.io.acquaintances import Acquaintances
 from raft_ref.cluster.io.admin import Admin, AdminError
-from raft_ref.cluster.io.handshake import UpgradeStage
+from raft_ref.cluster.io.handshake import Stage
 from raft_ref.cluster.io.inspection import InspectedDatabase
 from raft_ref.cluster.io.logs import EventLog
 from raft_ref.cluster.io.rows import ServerRun
@@ -19,8 +19,7 @@ from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.io.storage_errors import REPLACE, damaged
 from raft_ref.cluster.io.wire import MAX_NUMBER
 from raft_ref.cluster.server.jobs import snapshot_names, tidy, written_after
-from raft_ref.cluster.server.replication import is_upgraded, replicating, upgraded
-from raft_ref.cluster.server.roster import PROTOCOL_ENTRY
+from raft_ref.cluster.server.replication import server_config
 from raft_ref.cluster.server.server import Server
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.timers import Seconds
@@ -102,12 +101,9 @@ def _make_private(settings: Settings) -> None:
 
 
 def _begin_run(storage: SqliteStorage, chance: Random) -> None:
-    record, is_new = storage.record, storage.persistent.current_term == 0
+    record = storage.record
     directory = chance.getrandbits(52) if record.directory is None else record.directory
-    storage.begin_run(
-        ServerRun(directory, record.epoch + 1, chance.getrandbits(52)),
-        is_upgraded=is_new if record.is_upgraded is None else record.is_upgraded,
-    )
+    storage.begin_run(ServerRun(directory, record.epoch + 1, chance.getrandbits(52)))
 
 
 def restored(
@@ -116,10 +112,10 @@ def restored(
     """The server with all that was stored."""
     record, persistent, own = storage.record, storage.persistent, settings.config.id
     founders = Members.all_voting(storage.identity.members)
-    config = replicating(own, founders.voters | {own})
+    config = server_config(own, founders.voters | {own})
     log = replace(persistent.log, snapshot_members=persistent.log.snapshot_members or founders)
     server = Server(
-        upgraded(config) if record.is_upgraded else config,
+        config,
         replace(persistent, log=log),
         settings.timing,
         chance,
@@ -139,22 +135,14 @@ def acquaintances_of(settings: Settings, storage: SqliteStorage, server: Server)
     run = ServerRun(record.directory or 0, record.epoch, storage.runs[record.epoch])
     stage = stage_of(server, storage)
     return Acquaintances(
-        storage.identity,
-        settings.servers,
-        run,
-        stage,
-        record.peers,
-        own_runs=storage.runs,
-        refuses_earlier=any(each.payload == PROTOCOL_ENTRY for each in server.state.log.entries),
+        storage.identity, settings.servers, run, stage, record.peers, own_runs=storage.runs
     )
 
 
-def stage_of(server: Server, storage: SqliteStorage) -> UpgradeStage:
-    """The stage of a server; see `acquaintances`."""
-    if not is_upgraded(server.config):
-        return "basic"
+def stage_of(server: Server, storage: SqliteStorage) -> Stage:
+    """Whether the server has taken part in its cluster."""
     is_founder = server.config.id in storage.identity.members
-    return "new" if is_founder and server.state.current_term == 0 else "upgraded"
+    return Stage.NEW if is_founder and server.state.current_term == 0 else Stage.ESTABLISHED
 
 
 def _require_usable(settings: Settings, storage: InspectedDatabase) -> None:

@@ -10,7 +10,7 @@ If more is missing than the note holds, or the server has run without a trace si
 begun, and the old one is renamed to ``.incomplete``. The old one can be judged alone, but not with
 those of other servers: they have lines about messages whose sending it lacks.
 
-A trace that was begun before the upgrade goes on, and does not claim the new features. Only when
+A trace that 0.1.0 has begun goes on, and does not claim the later features. Only when
 the members change must its first line say that they can; then the file is written anew, once.
 """
 

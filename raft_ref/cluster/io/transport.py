@@ -73,8 +73,6 @@ class Transport:
         """Connect to the present members, and let go of those that were removed."""
         if not self._is_started:
             return
-        for peer in self._others.left_behind:  # the next handshake refuses it
-            self._drop(peer)
         for peer in self._others.announced.keys() - {self._others.identity.server}:
             self._sender(peer)
         self._listener.dismiss_removed()

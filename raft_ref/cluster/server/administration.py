@@ -88,16 +88,15 @@ class Administration:
                     learner, self.replica.now - self.replica.timing.election_timeout
                 )
 
-    def raise_protocol(self, protocols: Mapping[NodeId, int]) -> None:
-        """Append `PROTOCOL_ENTRY`, at most once a term, if all members have that protocol."""
+    def raise_protocol(self) -> None:
+        """Append `PROTOCOL_ENTRY`, at most once a term, until it is applied."""
         replica, state = self.replica, self.replica.state
         if replica.state_machine.roster.protocol == VERSION or not self._leads:
             return
         if self._raised_in == state.current_term or transfer.is_in_progress(state):
             return
-        if all(protocols.get(each) == VERSION for each in replica.members.servers):
-            self._raised_in = state.current_term
-            replica.step(ClientRequest(PROTOCOL_ENTRY))
+        self._raised_in = state.current_term
+        replica.step(ClientRequest(PROTOCOL_ENTRY))
 
     @property
     def _leads(self) -> bool:

@@ -10,20 +10,12 @@ from dataclasses import dataclass
 from typing import TypeAlias, assert_never
 
 from raft_ref.cluster.server.replies import Reply, size_of_reply
-from raft_ref.messages import AppendEntries, BasicMessage, InstallSnapshot, Message, RequestVote
+from raft_ref.messages import AppendEntries, InstallSnapshot, Message
 from raft_ref.types import Command, Index, NodeId, Term
 
 VERSION = 10
 """The version of the handshake, of frames and their encoding (see `wire`), and of the effects of
 commands. Increase it when any of them changes."""
-
-PREVIOUS_VERSION = 9
-"""The version of release fe6c759, which has the same frames. A server works with it until all
-members have `VERSION`; see `roster.PROTOCOL_ENTRY`."""
-
-BASIC_VERSION = 8
-"""The version of release 2b9d725, with which a server still works. It has the frames that
-`is_basic` accepts, in the same encoding. Frames of version 2 were JSON."""
 
 OVERHEAD = 100
 """The size that `size_of` adds for each frame, and for each entry in one."""
@@ -117,19 +109,6 @@ class Reminder:
 SnapshotFrame: TypeAlias = SnapshotOffer | ChunkRequest | Chunk | SnapshotRejected
 
 Frame: TypeAlias = RaftFrame | Forward | ForwardedReply | SnapshotFrame | Reminder
-
-
-def is_basic(frame: Frame) -> bool:
-    """Whether a server may send a frame before the cluster is upgraded; see `replication`."""
-    match frame:
-        case RaftFrame(AppendEntries(entries=entries, round=number)):
-            return not number and all(each.payload is not None for each in entries)
-        case RaftFrame(RequestVote(by_transfer=True)):
-            return False
-        case RaftFrame(message):
-            return isinstance(message, BasicMessage)
-        case _:
-            return isinstance(frame, Forward | ForwardedReply)
 
 
 def servers_in(source: NodeId, frame: Frame) -> frozenset[NodeId]:

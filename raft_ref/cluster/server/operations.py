@@ -2,9 +2,6 @@
 
 The result of a command depends only on the store. So ``SPOP``, which is random in Redis, takes the
 member that was added last. A command that fails changes nothing.
-
-Release 2b9d725 has only the *basic* commands. It would skip any other in its log, so these are
-refused until all servers have this release (see `replication`).
 """
 
 from __future__ import annotations
@@ -70,7 +67,6 @@ class StoreOperation(NamedTuple):
     function: Callable[[Store, Words], Reply]
     is_query: bool = False
     """Whether it changes nothing, so that it needs no entry in the log."""
-    is_basic: bool = False
 
     def apply(self, store: Store, words: Words) -> Reply:
         """The reply to a command with a valid number of words."""
@@ -290,8 +286,8 @@ _query = partial(StoreOperation, is_query=True)
 
 def _with_numbers(rules: NumberRules) -> dict[bytes, StoreOperation]:
     return {
-        b"INCR": StoreOperation(_exactly(2), partial(_increment, rules), is_basic=True),
-        b"INCRBY": StoreOperation(_exactly(3), partial(_increment, rules), is_basic=True),
+        b"INCR": StoreOperation(_exactly(2), partial(_increment, rules)),
+        b"INCRBY": StoreOperation(_exactly(3), partial(_increment, rules)),
         b"LRANGE": _query(_exactly(4), partial(_range, rules, ListValue)),
         b"ZADD": StoreOperation(_at_least(4, 2), partial(_set_scores, rules)),
         b"ZRANGE": _query(_exactly(4), partial(_range, rules, SortedSetValue)),
@@ -299,11 +295,11 @@ def _with_numbers(rules: NumberRules) -> dict[bytes, StoreOperation]:
 
 
 OPERATIONS: Mapping[bytes, StoreOperation] = {
-    b"GET": _query(_exactly(2), _get, is_basic=True),
-    b"SET": StoreOperation(_exactly(3), _set, is_basic=True),
-    b"DEL": StoreOperation(_at_least(2), _delete, is_basic=True),
-    b"CAS": StoreOperation(_exactly(4), _compare_and_set, is_basic=True),
-    NOOP[0]: StoreOperation(_exactly(1), _noop, is_basic=True),
+    b"GET": _query(_exactly(2), _get),
+    b"SET": StoreOperation(_exactly(3), _set),
+    b"DEL": StoreOperation(_at_least(2), _delete),
+    b"CAS": StoreOperation(_exactly(4), _compare_and_set),
+    NOOP[0]: StoreOperation(_exactly(1), _noop),
     b"EXISTS": _query(_at_least(2), _exists),
     b"MGET": _query(_at_least(2), _get_many),
     b"MSET": StoreOperation(_at_least(3, 2), _set_many),

@@ -4,15 +4,10 @@ Two extensions bring a lagging server up to date as fast as it can save entries.
 where the logs conflict (see `raft_ref.extensions.conflict_hints`), and the leader sends further
 entries before earlier ones are acknowledged (see `raft_ref.extensions.pipelining`). Frames are
 small enough to be encoded and decoded quickly, since heartbeats wait behind them.
-
-A cluster runs in one of two modes. While a server may still have an earlier release, all use only
-these two extensions (`replicating`): the members are fixed, the log is never compacted, and reads
-go through it. Once all have this release, they turn on the rest for ever (`upgraded`).
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Final
 
 from raft_ref.config import Config, Window
@@ -37,8 +32,8 @@ limits what a follower saves at once, which should take less than an election ti
 """
 
 
-def replicating(server: NodeId, servers: frozenset[NodeId]) -> Config:
-    """The configuration of one server before the upgrade. Raises `ValueError` as `Config` does."""
+def server_config(server: NodeId, servers: frozenset[NodeId]) -> Config:
+    """The configuration of one server. Raises `ValueError` as `Config` does."""
     return Config(
         id=server,
         servers=servers,
@@ -46,34 +41,13 @@ def replicating(server: NodeId, servers: frozenset[NodeId]) -> Config:
         max_size_per_append=MAX_SIZE,
         conflict_hints=True,
         pipelining=WINDOW,
-    )
-
-
-def upgraded(config: Config) -> Config:
-    """``config`` with all features of the cluster."""
-    return _with_features(config, are_on=True)
-
-
-def before_upgrade(config: Config) -> Config:
-    """``config`` without those that the upgrade turns on."""
-    return _with_features(config, are_on=False)
-
-
-def is_upgraded(config: Config) -> bool:
-    """Whether a configuration has them."""
-    return config.snapshots
-
-
-def _with_features(config: Config, *, are_on: bool) -> Config:
-    return replace(
-        config,
-        noop=are_on,
-        pre_vote=are_on,
-        sticky=are_on,
-        check_quorum=are_on,
-        transfer=are_on,
-        snapshots=are_on,
-        read_index=are_on,
-        follower_reads=are_on,
-        single_server_changes=are_on,
+        noop=True,
+        pre_vote=True,
+        sticky=True,
+        check_quorum=True,
+        transfer=True,
+        snapshots=True,
+        read_index=True,
+        follower_reads=True,
+        single_server_changes=True,
     )

@@ -14,13 +14,12 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from raft_ref.cluster.server.frames import PREVIOUS_VERSION
 from raft_ref.cluster.server.indexed_log import IndexedLog
 from raft_ref.types import Command, Index, Members, NodeId
 
 PROTOCOL_ENTRY: Command = '{"protocol":10}'
-"""The payload that a leader appends once all members have that protocol. So all servers change
-their rules for `numbers` at the same index. From then on, earlier releases are refused."""
+"""The payload with which a leader makes the rules for `numbers` strict. Stored logs have entries
+that were applied by the lenient rules, so all servers must change them at the same index."""
 
 
 class Announcement(Struct, frozen=True, forbid_unknown_fields=True):
@@ -57,8 +56,8 @@ class Roster(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True
     addresses: dict[NodeId, str] = {}
     to_promote: tuple[NodeId, ...] = ()
     removed: tuple[NodeId, ...] = ()
-    protocol: int = PREVIOUS_VERSION
-    """Raised by `PROTOCOL_ENTRY`. Until then it is omitted, for the earlier release to read."""
+    protocol: int = 9
+    """Raised to 10 by `PROTOCOL_ENTRY`. A snapshot from before that entry omits it."""
 
     def with_announcement(self, new: Announcement) -> Roster:
         """The roster once an announcement is applied."""

@@ -26,7 +26,7 @@ from raft_ref.cluster.server.batch import (
     StopRequested,
 )
 from raft_ref.cluster.server.coalescing import Coalescer, ServerStep
-from raft_ref.cluster.server.commands import as_entry, as_text, as_words, grouped
+from raft_ref.cluster.server.commands import as_entry, as_text, grouped
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.frames import (
     Forward,
@@ -34,7 +34,6 @@ from raft_ref.cluster.server.frames import (
     Frame,
     RaftFrame,
     Reminder,
-    is_basic,
     servers_in,
 )
 from raft_ref.cluster.server.handover import Handover
@@ -42,13 +41,12 @@ from raft_ref.cluster.server.jobs import JobDone
 from raft_ref.cluster.server.operations import NOOP
 from raft_ref.cluster.server.read_batches import ReadBatches
 from raft_ref.cluster.server.replica import Replica
-from raft_ref.cluster.server.replication import is_upgraded, upgraded
 from raft_ref.cluster.server.replies import Reply
 from raft_ref.cluster.server.requests import Request, Requests, ToClient
 from raft_ref.cluster.server.rounds import ThriftyRounds
 from raft_ref.cluster.server.snapshots import Snapshots
-from raft_ref.cluster.server.state_machine import MachineImage, StateMachine, refusal_before_upgrade
-from raft_ref.cluster.server.storage import Change, Marks, SnapshotFile, change_between
+from raft_ref.cluster.server.state_machine import MachineImage, StateMachine
+from raft_ref.cluster.server.storage import Change, SnapshotFile, change_between
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.config import Config
 from raft_ref.events import (
@@ -72,7 +70,7 @@ from raft_ref.messages import (
 from raft_ref.types import Forwarding, Leader, NodeId, NodeState, PersistentState, Term
 
 EPOCH = 2**28
-"""The numbers for requests of a read index that one epoch reserves; see `storage.Marks`."""
+"""The numbers for requests of a read index that one epoch reserves; see `storage.Change.epoch`."""
 
 
 class Server:
@@ -92,14 +90,12 @@ class Server:
         self.handover = Handover(self.replica)
         self.has_lost_entries = False
         """Whether the leader has shown that this server lacks entries which it had acknowledged."""
-        self.protocols: Mapping[NodeId, int] = {}
-        """By server, this one included: the version of the protocol that it is known to have."""
         self._administration = Administration(self.replica, self._effects)
         self._requests = Requests(chance.getrandbits(53), persistent.current_term)
         self._reads = ReadBatches(timing, self._effects)
         self._coalescer = Coalescer(config)
         self._rounds = ThriftyRounds(self.replica)
-        self._marks = Marks(is_upgraded(config), 0)
+        self._epoch = 0
         self._queries: list[QueryRequested] = []
         self._appending: Sequence[Request] = ()
 
@@ -114,17 +110,12 @@ class Server:
 
         ``epoch`` must be durable, and above those of all earlier starts.
         """
-        self._marks = replace(self._marks, epoch=epoch)
+        self._epoch = epoch
         self.replica.state = replace(self.state, forwarding=Forwarding(epoch * EPOCH))
         self._administration.addresses = addresses
         self.snapshots.resume(policy, snapshot and snapshot[0])
         if snapshot is not None:
             self.state_machine.restore(snapshot[1])
-
-    def upgrade(self) -> None:
-        """Turn on the features that need all servers to have this release; see `replication`."""
-        if not is_upgraded(self.config):
-            self.replica.config = upgraded(self.config)
 
     @property
     def config(self) -> Config:
@@ -198,31 +189,21 @@ class Server:
         if self._reads.open_count:
             self._reads.expire(now)
         self._append_noop()
-        if has_features := is_upgraded(replica.config):
-            self.handover.advance()
-            self._administration.raise_protocol(self.protocols)
-            self._administration.advance()
+        self.handover.advance()
+        self._administration.raise_protocol()
+        self._administration.advance()
         self._dispatch_requests()
-        if has_features:
-            self._dispatch_reads()
-            self.snapshots.advance()
+        self._dispatch_reads()
+        self.snapshots.advance()
         return self._batch(before)
 
     # --- inputs ----------------------------------------------------------------------------------
 
     def _handle_input(self, given: Input) -> None:
         if isinstance(given, CommandRequested):
-            if is_upgraded(self.config) or not (
-                refused := refusal_before_upgrade(as_words(given.command))
-            ):
-                self._requests.add(given.command, given.request, self._request_deadline())
-            else:
-                self._effects.replies.append((given.request, refused))
+            self._requests.add(given.command, given.request, self._request_deadline())
         elif isinstance(given, QueryRequested):
-            if self.replica.config.read_index:
-                self._queries.append(given)
-            else:
-                self._handle_input(CommandRequested(given.request, as_text(given.words)))
+            self._queries.append(given)
         elif isinstance(given, FrameArrived):
             self._handle_frame(given.source, given.frame)
         elif isinstance(given, JobDone):
@@ -235,12 +216,7 @@ class Server:
             assert_never(given)
 
     def _handle_frame(self, source: NodeId, frame: Frame) -> None:
-        config = self.replica.config
-        if is_upgraded(config):
-            self.replica.know(servers_in(source, frame))
-        elif not is_basic(frame) or source not in config.known:
-            self.upgrade()  # the sender knows that all servers are ready
-            self.replica.know(servers_in(source, frame))
+        self.replica.know(servers_in(source, frame))
         match frame:
             case RaftFrame(message):
                 self._receive(message)
@@ -268,7 +244,7 @@ class Server:
         if message.term == self.state.current_term:
             self.replica.heard[message.source] = self.replica.now
             hint, matched = message.hint, leader.match_index[message.source]
-            if hint and hint.term is None and hint.index <= matched and is_upgraded(self.config):
+            if hint and hint.term is None and hint.index <= matched:
                 self._effects.frames.append((message.source, Reminder(message.term, matched)))
 
     def _request_deadline(self) -> Seconds:
@@ -291,13 +267,11 @@ class Server:
     # --- requests --------------------------------------------------------------------------------
 
     def _append_noop(self) -> None:
-        """A leader needs an entry of its term to commit older ones (§8); until the upgrade, that is
-        a command. It also needs an entry to replace a damaged snapshot by a later one."""
+        """Give a leader the entry that it needs to replace a damaged snapshot by a later one."""
         state = self.replica.state
         if not isinstance(state.role, Leader) or transfer.is_in_progress(state):
             return
-        needs_later = self.snapshots.compaction.is_suspect and not state.log.entries
-        if state.log.last_term != state.current_term or needs_later:
+        if self.snapshots.compaction.is_suspect and not state.log.entries:
             self.replica.step(ClientRequest(as_entry((as_text(NOOP),))))
 
     def _dispatch_requests(self) -> None:
@@ -370,15 +344,15 @@ class Server:
         return batch
 
     def _change(self, before: PersistentState) -> Change | None:
-        state, marks, has_features = self.replica.state, self._marks, is_upgraded(self.config)
+        state = self.replica.state
         change = change_between(before, state.persistent, self.snapshots.compaction.base)
         # The next start begins at the next epoch, which must be above all numbers that are sent.
-        epoch = max(marks.epoch, state.forwarding.last_request // EPOCH if state.forwarding else 0)
-        if (marks.is_upgraded, marks.epoch) == (has_features, epoch):
+        epoch = max(self._epoch, state.forwarding.last_request // EPOCH if state.forwarding else 0)
+        if epoch == self._epoch:
             return change
-        self._marks = Marks(has_features, epoch)
+        self._epoch = epoch
         unchanged = Change(state.current_term, state.voted_for, state.log.last_index + 1)
-        return replace(change or unchanged, marks=self._marks)
+        return replace(change or unchanged, epoch=epoch)
 
 
 def _messages(steps: Sequence[ServerStep]) -> list[Message]:
@@ -393,5 +367,5 @@ def _only_adds_entries(before: NodeState, after: NodeState, change: Change) -> b
         and isinstance(after.role, Leader)
         and before.current_term == after.current_term
         and after.commit_index < change.start
-        and change.marks is None
+        and change.epoch is None
     )

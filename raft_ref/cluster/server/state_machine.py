@@ -65,14 +65,6 @@ def refusal(words: Words) -> Failed | None:
     return None if count in operation.words else _arity(name)
 
 
-def refusal_before_upgrade(words: Words) -> Failed | None:
-    """The error of a valid command that a server of an earlier release does not have."""
-    name = words[3 if words[0].upper() == CALL else 0].upper()
-    if name == SESSION or OPERATIONS[name].is_basic:
-        return None
-    return Failed("ERR", f"{_shown(name)} needs all servers to have this release: upgrade them")
-
-
 def _call_refusal(words: Words) -> Failed | None:
     if len(words) < 4:
         return _arity(CALL)

@@ -44,17 +44,6 @@ class StoredBase:
 
 
 @dataclass(frozen=True, slots=True)
-class Marks:
-    """The durable state of a server beside that of Raft."""
-
-    is_upgraded: bool
-    """See `replication`."""
-    epoch: int
-    """It rises with each start, and when the numbers that it reserves are used up. So the numbers
-    of requests for a read index never repeat (see `raft_ref.types.Forwarding`)."""
-
-
-@dataclass(frozen=True, slots=True)
 class Change:
     """The difference between two persistent states: term, vote, and both ends of the log."""
 
@@ -65,8 +54,10 @@ class Change:
     entries: tuple[Entry, ...] = ()
     base: StoredBase | None = None
     """The new base of the log, which is before ``start``; None if it is unchanged."""
-    marks: Marks | None = None
-    """None if they are unchanged."""
+    epoch: int | None = None
+    """The server's new epoch; None if it is unchanged. It rises with each start, and when the
+    numbers that it reserves are used up. So the numbers of requests for a read index never repeat
+    (see `raft_ref.types.Forwarding`)."""
 
 
 class Storage(Protocol):

@@ -7,7 +7,7 @@ Who calls whom: `run` creates the parts, and an `event_queue` calls them in the 
 time. A `host` plays the role of `io.node`: it passes inputs to its server, and carries out batches
 with a `disk` that takes time. Frames travel through the `network`. `faults` crashes and suspends
 hosts, cuts links, and cuts the power of their snapshot `files`. `clients` send commands and record
-the replies, an `operator` changes the members, and an `upgrade` their release. `outcome` is what
+the replies, and an `operator` changes the members. `outcome` is what
 remains of the run, to be checked.
 
 >>> from raft_ref.cluster.simulation import simulate

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Generator, Sequence
-from dataclasses import astuple, dataclass, field
+from dataclasses import dataclass, field
 from random import Random
 
 from raft_ref.cluster.server.coalescing import ServerStep
@@ -39,7 +39,6 @@ class Disk:
     snapshot: SnapshotFile | None = None
     """That of the durable log."""
     epoch: int = 0
-    is_upgraded: bool = True
     writes: int = 0
     _writing: Change | None = None
     _noted: tuple[ServerStep, ...] = ()
@@ -74,8 +73,8 @@ class Disk:
         self.durable = changed(self.durable, self._writing)
         if self._writing.base is not None:
             self.snapshot = self._writing.base.file
-        if self._writing.marks is not None:
-            self.is_upgraded, self.epoch = astuple(self._writing.marks)
+        if self._writing.epoch is not None:
+            self.epoch = self._writing.epoch
         self._writing = None
         self.writes += 1
 

@@ -26,10 +26,9 @@ from raft_ref.cluster.server.batch import (
 from raft_ref.cluster.server.commands import as_words
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.driver import Driver, NoTrace, Sender, TraceWriter
-from raft_ref.cluster.server.frames import Frame, is_basic
+from raft_ref.cluster.server.frames import Frame
 from raft_ref.cluster.server.operations import is_query
 from raft_ref.cluster.server.orders import AdminAnswer, AdminOrder
-from raft_ref.cluster.server.replication import before_upgrade
 from raft_ref.cluster.server.replies import Reply, unknown
 from raft_ref.cluster.server.requests import RequestId
 from raft_ref.cluster.server.server import Server
@@ -80,8 +79,6 @@ class Host:
     """By the name of a field of `outcome.Metrics`."""
     is_retired: bool = False
     """Whether it was removed, and never starts again."""
-    has_earlier_release: bool = False
-    """See `upgrade`."""
     _driver: Driver = field(init=False)
     _inputs: list[Input] = field(default_factory=list)
     _work: Coroutine[Delay, None, None] | None = None
@@ -102,8 +99,9 @@ class Host:
             return
         disk = self.disk
         self._driver = self.new_driver(disk, disk if self.is_traced else NoTrace(), self)
-        config = self.config if disk.is_upgraded else before_upgrade(self.config)
-        server = self.new_server(config, disk.durable, self.timing, self.chance, self.queue.now)
+        server = self.new_server(
+            self.config, disk.durable, self.timing, self.chance, self.queue.now
+        )
         try:
             snapshot = (
                 (disk.snapshot, jobs.load(disk.snapshot, disk.files)) if disk.snapshot else None
@@ -168,10 +166,7 @@ class Host:
         """A frame arrives."""
         if self.server is None:
             return
-        if self.has_earlier_release and not is_basic(frame):
-            self._fail(RuntimeError(f"the earlier release does not understand {frame}"))
-        else:
-            self._put(FrameArrived(source, frame))
+        self._put(FrameArrived(source, frame))
 
     def execute(self, command: Command, on_reply: OnReply) -> bool:
         """A client sends a command; False if the server is down."""

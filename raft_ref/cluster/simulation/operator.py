@@ -15,7 +15,6 @@ from raft_ref.cluster.server.orders import (
     RemoveServer,
     TransferLeadership,
 )
-from raft_ref.cluster.server.replication import is_upgraded
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.cluster.simulation.event_queue import EventQueue
 from raft_ref.cluster.simulation.host import Host
@@ -49,7 +48,7 @@ class Operator:
         for server in running:  # live, such a server is told when it connects
             for removed in server.state_machine.roster.removed:
                 self._retire(self.hosts[removed])
-        leaders = [each for each in running if each.is_leader and is_upgraded(each.config)]
+        leaders = [each for each in running if each.is_leader]
         if self.queue.now < self.end_at and leaders:
             leader = self.chance.choice(leaders)
             order = self._order(leader.replica.members)

@@ -10,7 +10,7 @@ from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.compaction import SnapshotPolicy
 from raft_ref.cluster.server.driver import Driver
 from raft_ref.cluster.server.frames import Frame
-from raft_ref.cluster.server.replication import before_upgrade, replicating, upgraded
+from raft_ref.cluster.server.replication import server_config
 from raft_ref.cluster.server.server import Server
 from raft_ref.cluster.server.timers import Seconds, Timing
 from raft_ref.cluster.simulation.clients import SimulatedClient, SimulatedSessionClient
@@ -21,7 +21,6 @@ from raft_ref.cluster.simulation.host import Host, NewDriver, NewServer
 from raft_ref.cluster.simulation.network import NORMAL, NetworkConditions, SimulatedNetwork
 from raft_ref.cluster.simulation.operator import Operator
 from raft_ref.cluster.simulation.outcome import Metrics, Recording, SimulationOutcome
-from raft_ref.cluster.simulation.upgrade import RollingUpgrade
 from raft_ref.config import Config, Window
 from raft_ref.types import Log, Members, NodeId, PersistentState
 
@@ -56,8 +55,6 @@ class SimulationScale:
     """Whether an operator adds and removes servers, and moves the leadership."""
     traces: bool = True
     """Whether servers keep traces. Without, a leader sends its entries while it writes them."""
-    upgrade: bool = False
-    """Whether the founders begin with release 2b9d725, and get this one in the first half."""
 
 
 def simulate(
@@ -110,8 +107,6 @@ class SimulationRun:
     def run(self) -> None:
         """Run with faults, then without."""
         scale, public = self.scale, list(self.hosts.values())
-        if scale.upgrade:
-            RollingUpgrade(self.queue, self.chance, tuple(public)).schedule(scale.seconds / 2)
         for host in self.hosts.values():
             host.start()
         for client in self._clients(public):
@@ -139,8 +134,7 @@ class SimulationRun:
         servers = {number: each for number, each in servers.items() if number in members}
         named = self._founders, tuple(self.hosts)[self.scale.servers :]
         recordings = (
-            Recording(self._claimed(each), tuple(each.disk.trace), *named)
-            for each in self.hosts.values()
+            Recording(each.config, tuple(each.disk.trace), *named) for each in self.hosts.values()
         )
         return SimulationOutcome(
             tuple(self.history),
@@ -151,13 +145,6 @@ class SimulationRun:
             self._metrics(),
             {number: server.state_machine.digest for number, server in servers.items()},
         )
-
-    def _claimed(self, host: Host) -> Config:
-        """The features that the traces claim. Those that were begun before the upgrade claim no new
-        ones, except that the members may change; see `io.trace_file`."""
-        if not self.scale.upgrade:
-            return host.config
-        return replace(before_upgrade(host.config), single_server_changes=True)
 
     def _metrics(self) -> Metrics:
         hosts = self.hosts.values()
@@ -193,8 +180,6 @@ class SimulationRun:
 
     def _clients(self, hosts: list[Host]) -> list[SimulatedClient | SimulatedSessionClient]:
         keys = [b"k%d" % n for n in range(self.scale.keys)]
-        # Even numbers count with a list (see `counting`), which is refused before the upgrade.
-        stride = 2 if self.scale.upgrade else 1
         clients: list[SimulatedClient | SimulatedSessionClient] = [
             SimulatedClient(
                 number, self.queue, self.chance, hosts, self.history, keys, self.scale.seconds
@@ -205,14 +190,14 @@ class SimulationRun:
             SimulatedSessionClient(
                 number, self.queue, self.chance, hosts, self.history, self.scale.seconds
             )
-            for number in range(1001, 1001 + stride * self.scale.session_clients, stride)
+            for number in range(1001, 1001 + self.scale.session_clients)
         ]
         return clients
 
 
 def _config(server: NodeId, servers: frozenset[NodeId]) -> Config:
     return replace(
-        upgraded(replicating(server, servers)),
+        server_config(server, servers),
         max_entries_per_append=MAX_ENTRIES,
         max_size_per_append=MAX_SIZE,
         pipelining=WINDOW,

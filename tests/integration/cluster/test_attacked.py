@@ -17,7 +17,7 @@ import psutil
 import pytest
 
 from raft_ref.cluster.io.client import ClientError
-from raft_ref.cluster.io.handshake import Connecting, Introduction
+from raft_ref.cluster.io.handshake import Connecting, Introduction, Stage
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.local_settings import LOG
 from raft_ref.cluster.io.rows import ServerRun
@@ -94,8 +94,8 @@ def taken_over(member: Member) -> Introduction:
     member.kill()
     with closing(SqliteStorage(member.settings.database_path, member.settings.identity)) as storage:
         run = ServerRun(storage.record.directory, storage.record.epoch + 1, 0)
-        storage.begin_run(run, is_upgraded=True)
-    return Introduction(run, "upgraded", "")
+        storage.begin_run(run)
+    return Introduction(run, Stage.ESTABLISHED, "")
 
 
 def as_server(member: Member, source: int, said: Introduction, content: bytes) -> None:

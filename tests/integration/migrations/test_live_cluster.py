@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ import pytest
 from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
 from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.secret import make_secret
+from raft_ref.cluster.io.sqlite import SqliteStorage
 from tests.migrations.record_cluster import new_cluster, replies_to, routes, scrape
 from tests.migrations.stored_clusters import (
     COMMITS,
@@ -85,6 +87,26 @@ def test_a_stored_cluster_continues_with_its_keys_sessions_and_traces(tmp_path, 
     assert judged.returncode == 0, judged.stdout + judged.stderr
 
 
+def test_directories_that_were_waiting_for_an_upgrade_get_all_features(tmp_path):
+    """0.3.0 to 0.8.0 recorded ``is_upgraded = False`` while a member still ran 0.1.0."""
+    expected = unpack("2b9d725", tmp_path)
+    store = expected["databases"][f"run/server-{expected['leader']}"]["store"]
+    make_secret(tmp_path / "run/secret")
+    cluster = with_free_ports(tmp_path / "run")
+    for member in cluster.members.values():
+        settings = member.settings
+        with closing(SqliteStorage(settings.database_path, settings.identity)) as storage:
+            storage.update_record(is_upgraded=False)
+    requests = [[b"GET", key.encode("latin-1")] for key in store] + [[b"SADD", b"set", b"a"]]
+    with cluster:
+        leader = cluster.wait_for_leader()
+        *values, added = wait_for(lambda: answers(leader, requests), "replies")
+        removed = next(each for each in cluster.members.values() if each is not leader)
+        assert cluster.admin().remove(removed.number) == f"S{removed.number} is removed"
+    assert values == [f"${len(value)}\r\n{value}\r\n" for value in store.values()]
+    assert added in (":1\r\n", ":0\r\n")  # the request may have been repeated
+
+
 def test_cluster_run_starts_a_directory_of_d06e224_and_warns(tmp_path):
     unpack(FORMAT_1, tmp_path)
     cluster = with_free_ports(tmp_path / "run")
@@ -113,7 +135,7 @@ def test_all_routes_answer_as_in_each_release(tmp_path):
     for commit in COMMITS:
         expected = unpack(commit, tmp_path / commit)
         assert found["replies"] == expected["replies"]
-        assert set(found["info"]) >= set(expected["info"])
+        assert set(found["info"]) >= set(expected["info"]) - {"upgraded"}
         assert set(found["metrics"]) >= set(expected["metrics"])
     assert set(re.findall(rb"^raft_\w+", selected, re.MULTILINE)) == {
         b"raft_term",

@@ -13,6 +13,8 @@ from tests.integration.packaging.shell import attempt, succeed
 from tests.migrations.record_files import RELEASES
 from tests.support.answers import flat
 
+pytestmark = pytest.mark.slow("compatibility")
+
 PYTHON = f"-- {shlex.quote(sys.executable)}"
 STEPPED = {
     "babb078/go": "",
