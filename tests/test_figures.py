@@ -11,6 +11,7 @@ from click.testing import CliRunner
 from model_check.bench.installations import BenchFailed
 from tests.figures import __main__ as command
 from tests.figures import pages, record, steps
+from tests.figures.pages import interval
 from tests.support.markdown import README
 from tests.support.paths import ROOT
 
@@ -99,3 +100,12 @@ def test_the_headlines_of_the_readme_are_current_and_none_goes_unchecked():
     assert pages.with_current_figures(README, wrong) == text, "run python -m tests.regenerate"
     with pytest.raises(click.ClickException, match="has no figure like"):
         pages.with_current_figures(README, text.replace("[found ", "[saw "))
+
+
+@pytest.mark.parametrize(("found", "tried"), [(0, 5), (1, 2), (273, 404), (76, 76)])
+def test_the_bounds_of_the_interval_are_1_96_deviations_from_the_rate(found, tried):
+    low, high = interval(found, tried)
+    assert low < high
+    for bound in (low, high):
+        variance = bound * (1 - bound) / tried
+        assert (found / tried - bound) ** 2 == pytest.approx(1.96**2 * variance, 1e-4, 1e-9)

@@ -6,14 +6,15 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain
+from math import sqrt
 from pathlib import Path
+from statistics import NormalDist
 
 import click
 
 from model_check.targets.catalogue import libraries
 from model_check.targets.known_bugs import known_bugs_of
 from tests.figures import record
-from tests.mutation.score import interval
 from tests.support.markdown import README
 from tests.support.paths import ROOT
 from tests.support.recorded_searches import SEARCHES
@@ -98,6 +99,14 @@ def _headlines() -> Mapping[str, Sequence[object]]:
         r"\[(\d+) bugs\]\(docs/explanation/findings": [ways.total()],
         r"searches found (\d+)": [ways["search"]],
     }
+
+
+def interval(found: int, tried: int) -> tuple[float, float]:
+    """Wilson's 95 % confidence interval for a rate of ``found`` in ``tried``."""
+    z = NormalDist().inv_cdf(0.975)
+    middle = found + z**2 / 2
+    radius = z * sqrt(found * (tried - found) / tried + z**2 / 4)
+    return max(0, middle - radius) / (tried + z**2), (middle + radius) / (tried + z**2)
 
 
 def _detection_rates() -> Mapping[str, Sequence[object]]:

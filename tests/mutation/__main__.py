@@ -1,97 +1,101 @@
-"""The command ``python -m tests.mutation``: the first run of a fresh sample of faults."""
+"""The command ``python -m tests.mutation``: tries a random sample of faults, and keeps nothing."""
 
 from __future__ import annotations
 
-import hashlib
+import os
+import shutil
 import signal
+import subprocess
 import sys
-from collections.abc import Sequence
+import time
+from contextlib import suppress
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import click
-import msgspec
+import pytest
 
-from tests.mutation import first_run
-from tests.mutation.faults import sample
-from tests.mutation.first_run import FirstRun, Trial
-from tests.mutation.packages import PACKAGES
-from tests.mutation.places import Project
-from tests.mutation.score import table
-from tests.mutation.search import KillerSearch, search_options
-from tests.mutation.workspace import CannotMeasure, Workspace, threads
+from tests.mutation.faults import Fault, sample
 from tests.support.paths import ROOT
+
+PATIENCE = 5
+"""Tests count as endless if a fault makes them take this many times as long."""
+GRACE_SECONDS = 60
+"""Added to that limit, for tests that are so short that their time varies much."""
+COMPILED = ("model_check/kernel/engine/", "model_check/kernel/graphs/")
+"""The folders with functions that Numba compiles."""
+_NOT_COPIED = shutil.ignore_patterns(".*", "__pycache__", "build", "node_modules")
 
 
 @click.command(context_settings={"show_default": True})
-@click.argument("packages", nargs=-1, type=click.Choice(PACKAGES), metavar="[PACKAGE]...")
-@click.option("--seed", type=int, required=True, help="Chooses the sample.")
-@click.option("--size", type=click.IntRange(1), default=22, help="Faults for each package.")
-@click.option("--show", is_flag=True, help="Only print the recorded result of this seed.")
-@search_options
-def main(
-    *,
-    packages: tuple[str, ...],
-    seed: int,
-    size: int,
-    show: bool,
-    named: tuple[str, ...],
-    seconds: float,
-    coverage: Path,
-    workers: int,
-) -> None:
-    """Plant sampled faults in these packages, or in all, and count those that a test notices.
+@click.argument("source")
+@click.argument("tests", nargs=-1, required=True)
+@click.option("--seed", default=0, help="Chooses the sample.")
+@click.option("--size", type=click.IntRange(1), default=20, help="The number of faults.")
+def main(*, source: str, tests: tuple[str, ...], seed: int, size: int) -> None:
+    """Plant faults in SOURCE, one at a time, and show those that TESTS do not notice.
 
-    The result goes to tests/mutation/first_runs/SEED.json. No fault of a seed is tried twice; an
-    interrupted run is continued. Exit codes: 0 measured; 2 usage, or no measurement; 4 interrupted.
+    SOURCE is a file or folder, and TESTS are arguments of pytest; both are relative to the clone.
+    The faults go into a temporary copy of it. A survivor may be harmless, so the exit code is 0.
     """
-    run = first_run.load(seed)
-    if show and run is None:
-        raise click.UsageError(f"the seed {seed} has no recorded run; leave out --show")
-    if run is None or not show:
-        fresh = FirstRun(seed, size, seconds, _digest())
-        run = run or fresh
-        if msgspec.structs.replace(run, trials=[]) != msgspec.structs.replace(fresh, trials=[]):
-            raise click.UsageError(
-                f"the seed {seed} has had its first run, with other code or options; "
-                "choose another seed, or print that run with --show"
-            )
-        try:
-            with Workspace(ROOT).copy() as clean:
-                clean.prepare()
-                search = KillerSearch(clean, named, seconds, coverage, workers)
-                _complete(run, packages or PACKAGES, search, workers)
-        except CannotMeasure as error:
-            click.echo(f"no score: {error}", err=True)
-            sys.exit(2)
-        except KeyboardInterrupt:
-            click.echo("interrupted; the same command continues", err=True)
-            sys.exit(4)
-    for trial in run.trials:
-        if trial.test is None and trial.equivalent is None:
-            click.echo(f"\n{trial.fate}: {trial.fault}")
-    click.echo(f"\nseed {seed}\n{table(run.trials)}")
+    faults = sample(ROOT, source, seed, size)
+    if not faults:
+        raise click.UsageError(f"{source} has no Python function that can be changed")
+    with TemporaryDirectory(prefix="raft-ref-mutation-") as directory:
+        copy = shutil.copytree(ROOT, Path(directory, "project"), ignore=_NOT_COPIED)
+        started = time.monotonic()
+        if not _tests_pass(copy, tests, numba_cache=copy / ".numba"):
+            raise click.UsageError(f"`pytest {' '.join(tests)}` does not pass even without a fault")
+        limit = PATIENCE * (time.monotonic() - started) + GRACE_SECONDS
+        killed = 0
+        for fault in faults:
+            if _is_killed(fault, copy, tests, limit):
+                killed += 1
+            else:
+                click.echo(f"survived, at line {fault.lines.start} of {fault.change}")
+    click.echo(f"{killed} of {len(faults)} faults killed")
 
 
-def _digest() -> str:
-    project = Project(ROOT)
-    return hashlib.sha256(msgspec.json.encode((project.sources, project.tests))).hexdigest()[:16]
+def _is_killed(fault: Fault, copy: Path, tests: tuple[str, ...], limit: float) -> bool:
+    """Whether ``tests`` fail, or take over ``limit`` seconds, while ``copy`` has the fault."""
+    path = copy / fault.change.file
+    original = path.read_text("utf-8")
+    _rewrite(path, fault.applied_to(original))
+    with TemporaryDirectory() as empty:
+        # Numba does not notice an edit of a function that it has inlined.
+        cache = Path(empty) if fault.change.file.startswith(COMPILED) else copy / ".numba"
+        has_passed = _tests_pass(copy, tests, numba_cache=cache, limit=limit)
+    _rewrite(path, original)
+    return not has_passed
 
 
-def _complete(run: FirstRun, packages: Sequence[str], search: KillerSearch, workers: int) -> None:
-    """Try the faults of the sample that ``run`` lacks, and save it after each."""
-    tried = {trial.fault for trial in run.trials}
-    drawn = [(name, fault) for name in packages for fault in sample(name, run.seed, run.size)]
-    left = [(name, fault) for name, fault in drawn if fault.change not in tried]
-    with threads(workers) as pool:
-        fates = pool.map(search.fate, [fault for _, fault in left])
-        for (package, fault), (fate, test) in zip(left, fates, strict=True):
-            click.echo(f"{fault.change.file}:{fault.lines.start}: {fate} {test or ''}".rstrip())
-            run.trials.append(Trial(package, fault.change, fate, test))
-            run.save()
-    for test in sorted(search.unreliable):
-        click.echo(f"not counted, since it fails without a fault, or only sometimes: {test}")
+def _rewrite(path: Path, text: str) -> None:
+    path.write_text(text, "utf-8")
+    # Python does not notice an edit within a second that keeps the size.
+    for bytecode in path.parent.glob(f"__pycache__/{path.stem}.*.pyc"):
+        bytecode.unlink()
+
+
+def _tests_pass(
+    copy: Path, tests: tuple[str, ...], *, numba_cache: Path, limit: float | None = None
+) -> bool:
+    process = subprocess.Popen(  # noqa: S603 - pytest
+        [sys.executable, "-m", "pytest", "--exitfirst", *tests],
+        cwd=copy,
+        env=os.environ | {"PYTHONPATH": str(copy), "NUMBA_CACHE_DIR": str(numba_cache)},
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        start_new_session=True,  # so that the processes which tests start can be ended with it
+    )
+    try:
+        return process.wait(limit) == pytest.ExitCode.OK
+    except subprocess.TimeoutExpired:
+        return False
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
 
 
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     main()

@@ -1,4 +1,4 @@
-"""The faults of a source file, and a sample of those of a package.
+"""The faults of a source file, and a sample of those of a folder.
 
 mutmut itself compiles all variants of a function side by side, and skips decorated functions,
 which every rule and every kernel is. So only its operators are used, and a fault is written into
@@ -7,19 +7,18 @@ the source.
 
 from __future__ import annotations
 
-import hashlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import accumulate
+from pathlib import Path
+from random import Random
 
 import libcst as cst
 import msgspec
 from libcst.metadata import CodeRange, MetadataWrapper, WhitespaceInclusivePositionProvider
 
 from tests.mutation.operators import altered, weakened, with_quantifiers
-from tests.mutation.packages import files_of
-from tests.support.paths import ROOT
 
 
 class Change(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -56,16 +55,18 @@ class Fault:
         return with_quantifiers("".join(lines))
 
 
-def sample(package: str, seed: int, size: int) -> list[Fault]:
-    """The ``size`` faults of a package with the smallest hashes; the first half weaken a check."""
-
-    def rank(fault: Fault) -> bytes:
-        return hashlib.sha256(msgspec.json.encode((seed, fault.change))).digest()
-
-    sources = {file: (ROOT / file).read_text("utf-8") for file in files_of(package)}
-    ranked = sorted((each for item in sources.items() for each in faults_in(*item)), key=rank)
-    weakening = [fault for fault in ranked if fault.weakens][: size // 2]
-    return [*weakening, *(fault for fault in ranked if not fault.weakens)][:size]
+def sample(root: Path, source: str, seed: int, size: int) -> list[Fault]:
+    """``size`` random faults in the file or folder ``source``. Half of them weaken a check."""
+    place = root / source
+    paths = [place] if place.is_file() else sorted(place.rglob("*.py"))
+    faults = [
+        fault
+        for path in paths
+        for fault in faults_in(path.relative_to(root).as_posix(), path.read_text("utf-8"))
+    ]
+    Random(seed).shuffle(faults)  # noqa: S311 - no secret
+    weakening = [fault for fault in faults if fault.weakens][: size // 2]
+    return [*weakening, *(fault for fault in faults if not fault.weakens)][:size]
 
 
 def faults_in(
