@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from inspect import getdoc
 from typing import Literal, TypeAlias
 
@@ -43,7 +43,7 @@ class Mismatch:
     conjunct: str
     expected: str
     observed: str
-    key: str = ""
+    key: str = field(kw_only=True)
     """The stable name of the broken part of the rule. Baselines store it, so it never changes, and
     it has no term, index or server in it. The other fields are messages, and may be reworded."""
 

@@ -1,6 +1,5 @@
 """Findings have stable keys, and the baselines of 0.4.0 keep their meaning."""
 
-import ast
 import re
 from pathlib import Path
 
@@ -11,41 +10,8 @@ from model_check.findings.baseline_file import read_baseline
 from model_check.findings.baseline_migration import key_of_detail, released_keys
 from model_check.stepped.confirming.failures import failure_label
 from model_check.targets.known_bugs import harness_conditions
-from tests.support.paths import ROOT
 
 STORED = Path(__file__).with_name("baselines_0_4_0")
-SOURCES = {
-    "rules": ["spec/rule*.py", "spec/rules/*.py", "spec/extensions/*/*.py", "spec/monitor/*.py"],
-    "goals": ["model_check/runs/healing/*.py"],
-    "wire": ["model_check/recorded/wire/*.py"],
-    "harness": [
-        "adapters/libraries/hashicorp_raft/*.go",
-        "model_check/findings/replaced_keys.py",
-        "model_check/recorded/threaded/*.py",
-    ],
-    "failures": ["model_check/findings/crashes.py", "model_check/recorded/threaded/*.py"],
-}
-
-
-def sources(kind):
-    return [path.read_text("utf-8") for pattern in SOURCES[kind] for path in ROOT.glob(pattern)]
-
-
-def test_every_mismatch_has_a_key():
-    trees = [ast.parse(text) for text in sources("rules") if "Mismatch(" in text]
-    calls = [node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.Call)]
-    mismatches = [call for call in calls if getattr(call.func, "id", "") == "Mismatch"]
-    assert len(mismatches) > 100
-    keyless = [call for call in mismatches if "key" not in {word.arg for word in call.keywords}]
-    assert [*map(ast.unparse, keyless)] == []
-
-
-@pytest.mark.parametrize("kind", released_keys())
-def test_no_released_key_is_renamed(kind):
-    """A key may be put together from parts, so each fixed part must still stand in a string."""
-    present = set(re.findall(r'(?<=["/}])[a-z-]+(?=["/])', "".join(sources(kind))))
-    keys = (re.sub(r"\{\w+\}\.?", "", key) for key in released_keys()[kind].values())
-    assert {part for key in keys for part in key.split("/") if part} - present == set()
 
 
 @pytest.mark.expensive

@@ -312,7 +312,7 @@ def test_the_entry_of_a_rare_finding_fits_a_follower_that_has_timed_out(role, is
 @pytest.mark.parametrize("stored", [KNOWN, f'{KNOWN}key = "vote"\n'], ids=["0.4.0", "with a key"])
 def test_the_key_decides_and_not_the_message(conform, known, monkeypatch, stored, changed, code):
     def edited(*parts, key):
-        return replace(Mismatch(*parts, key), **{changed: "ballot"})
+        return replace(Mismatch(*parts, key=key), **{changed: "ballot"})
 
     known.write_text(stored)
     monkeypatch.setattr("spec.rules.vote.Mismatch", edited)

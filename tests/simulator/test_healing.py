@@ -169,6 +169,13 @@ def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
+def test_an_endless_transfer_has_the_key_that_baselines_store():
+    mutant, features, steps, down, _ = CASES["transfer"]
+    assert (
+        heal(led(features, *steps, mutant=mutant), frozenset(down)).stall.key == "transfer-pending"
+    )
+
+
 def test_a_library_may_drop_a_read():
     mutant, features, steps, _, _ = CASES["forgotten read"]
     run = led(features, *steps, mutant=mutant)

@@ -79,6 +79,7 @@ def test_a_log_that_grows_by_itself_is_a_stall_before_it_is_long(monkeypatch):
     )
     healing = heal(played(servers))
     assert (healing.stall.goal, healing.steps < 1000) == (LOGS_GROW, True)
+    assert healing.stall.key == "log-grows"
 
 
 def test_entries_that_clients_have_asked_for_may_come_late(monkeypatch):

@@ -35,12 +35,17 @@ STALLS = {
 """By core: features, steps, servers, those that are down; the stall, and that of a library."""
 
 
-def stall_of(name, features, steps, servers=3, down=(), *, is_library=False):
+def healed(name, features, steps, servers=3, down=(), *, is_library=False):
     run = led(features, *steps, core=name and f"tests.support.refusing:{name}", servers=servers)
     run.servers.is_white_box = not is_library
     healing = heal(run, frozenset(down), trusts_fingerprints=True)
     assert (healing.undecided, healing.run.failure) == (None, None)
-    return healing.stall and healing.stall.goal
+    return healing
+
+
+def stall_of(*situation, is_library=False):
+    stall = healed(*situation, is_library=is_library).stall
+    return stall and stall.goal
 
 
 @pytest.mark.parametrize("name", STALLS)
@@ -50,6 +55,18 @@ def test_a_refusal_for_ever_is_no_progress(name):
     assert stall_of(None, *situation) is None
     found = stall_of(name, *situation, is_library=True)
     assert found is None if of_library is None else of_library in found
+
+
+@pytest.mark.parametrize(
+    ("name", "key"),
+    [
+        ("changes_when_joint", "leave-joint-refused"),
+        ("changes_with_a_laggard", "down-removal-refused"),
+    ],
+)
+def test_a_refusal_has_the_key_that_baselines_store(name, key):
+    *situation, _, _ = STALLS[name]
+    assert healed(name, *situation).stall.key == key
 
 
 @pytest.mark.parametrize("is_library", [False, True])

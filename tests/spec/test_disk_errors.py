@@ -6,6 +6,7 @@ import pytest
 
 from raft_ref import (
     AppendEntries,
+    Apply,
     ClientRequest,
     Compact,
     ElectionTimeout,
@@ -263,6 +264,14 @@ def test_a_server_may_commit_what_its_durable_state_machine_holds(role, resumed,
     before, after = (server(role, stored(A), commit=it, resumed_at=resumed) for it in (0, 1))
     rules = broken(before, Compact(1), after, highest_applied=applied)
     assert (not rules) == (resumed == applied)
+
+
+@pytest.mark.parametrize(
+    ("index", "rules"), [(1, {"APPLY-ORDER"}), (2, set()), (3, {"APPLY-ORDER"})]
+)
+def test_a_server_goes_on_after_the_entries_that_its_durable_state_machine_holds(index, rules):
+    state = server("follower", stored(A, A, A), commit=3, resumed_at=1)
+    assert broken(state, Compact(1), state, Apply(index, A)) == rules
 
 
 @pytest.mark.parametrize("base", [1, 2])

@@ -393,7 +393,7 @@ def test_both_engines_find_the_same_states_with_rules() -> None:
 
 
 def never(seen: ObservedStep, condition: bool) -> Mismatch | None:
-    return Mismatch("this", "never", "it was") if condition else None
+    return Mismatch("this", "never", "it was", key="term") if condition else None
 
 
 STRICTER = {

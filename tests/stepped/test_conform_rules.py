@@ -155,7 +155,7 @@ def test_a_diagnosis_is_not_another_finding() -> None:
 def test_an_unresolved_potential_violation_is_inconclusive() -> None:
     result = explore(TOY, ELECTION)
     assert result.verdict == "conforms"
-    rule, broken = RULES_BY_ID["VOTE-SELF"], Mismatch("x", "y", "z")
+    rule, broken = RULES_BY_ID["VOTE-SELF"], Mismatch("x", "y", "z", key="")
     potential = PotentialViolation(rule, 1, ObservedState(), Restart(), broken)
     unresolved = witness.WitnessResult(potential, None, "the budget of 2 states")
     assert replace(result, unresolved=(unresolved,)).verdict == "inconclusive"
@@ -195,7 +195,9 @@ def test_a_search_for_a_witness_may_find_none_or_run_out_of_budget() -> None:
         def search(budget: Budget) -> witness.WitnessResult:
             event = next(iter(node.events(1, node.initial(1))))
             rule = RULES_BY_ID["VOTE-SELF"]
-            potential = PotentialViolation(rule, 1, node.initial(1), event, Mismatch("x", "y", "z"))
+            potential = PotentialViolation(
+                rule, 1, node.initial(1), event, Mismatch("x", "y", "z", key="")
+            )
             return find_witness(
                 potential,
                 node,

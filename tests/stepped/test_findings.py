@@ -40,7 +40,7 @@ def test_a_witness_leads_to_the_very_step_that_was_suspected() -> None:
         before = node.initial(1)
         for _ in TWO_TIMEOUTS:
             before = node.step(1, before, ElectionTimeout()).state
-        rule, broken = RULES_BY_ID["RESTART-VOTE"], Mismatch("x", "y", "z")
+        rule, broken = RULES_BY_ID["RESTART-VOTE"], Mismatch("x", "y", "z", key="")
         found = find_witness(
             PotentialViolation(rule, 1, before, Restart(), broken),
             node,

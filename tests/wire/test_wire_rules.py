@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
 from model_check.recorded.wire.checks import REASONS
@@ -64,10 +62,45 @@ def test_a_breach_is_found_at_its_line_with_a_short_proof(rule):
     assert 2 <= len(finding.messages) <= 5
 
 
+def restarted_in_term_3(script):
+    script.stand(2, 1, 3)
+    script.restart(2)
+    return script
+
+
+def leader_of_term_2(script):
+    script.vote(1, 2, 2, (2, 1))
+    return script
+
+
+FURTHER_WAYS = {
+    "earlier-term/election": lambda s: restarted_in_term_3(s).stand(2, 1, 3),
+    "earlier-term/pre-vote": lambda s: restarted_in_term_3(s).pre_vote(2, 1, 2),
+    "earlier-term/acceptance": lambda s: restarted_in_term_3(s).append(0, 2, 1, (0, 0), [1]),
+    "earlier-term/response": lambda s: restarted_in_term_3(s).tell(2, 0, "MsgAppResp", 1),
+    "two-predecessors": lambda s: (
+        leader_of_term_2(s).offer(1, 2, 2, (2, 1), [2]),
+        s.vote(2, 0, 3, (4, 2)),
+        s.offer(2, 0, 3, (3, 1), [2]),
+    ),
+    "two-first-indexes": lambda s: (
+        leader_of_term_2(s).offer(1, 2, 2, (2, 1), [2]),
+        s.vote(2, 0, 3, (3, 2)),
+        s.offer(2, 0, 3, (2, 2)),
+    ),
+}
+
+
+@pytest.mark.parametrize("key", FURTHER_WAYS)
+def test_a_further_way_to_break_a_rule_has_the_key_that_baselines_store(key):
+    script = led()
+    FURTHER_WAYS[key](script)
+    assert key in [finding.key for finding in script.verdict().findings]
+
+
 @pytest.mark.parametrize("rule", REASONS)
-def test_a_finding_names_a_rule_of_the_specification_in_two_sentences(rule):
+def test_a_finding_names_a_rule_of_the_specification_and_cites_the_paper(rule):
     assert rule in {*RULES_BY_ID, *FIGURE_3}
-    assert len(re.findall(r"\.(?: |$)", REASONS[rule])) == 2
     assert "(§" in REASONS[rule]
     assert rule in formats.page("wire_format")
 

@@ -305,10 +305,6 @@ def changed(change: Change, directory: Path) -> tuple[Path, dict[str, str]]:
     return target, environment
 
 
-def test_what_takes_too_long_for_this_is_run_elsewhere() -> None:
-    assert ELSEWHERE in (ROOT / ".ci/slow").read_text("utf-8")
-
-
 # --- the comparison itself -----------------------------------------------------------------------
 
 

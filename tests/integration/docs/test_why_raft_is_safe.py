@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import re
-from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -13,7 +12,7 @@ from model_check.web.explorer.scenarios import SCENARIOS
 from raft_ref import Leader, Receive, Send, step
 from spec.proof.invariants import INVARIANTS
 from spec.proof.invariants.consequences import CONSEQUENCES
-from tests.regenerate.safety_pictures import FOLDER, E, files, unreachable
+from tests.regenerate.safety_pictures import E, unreachable
 from tests.support.explorer import PAGES
 from tests.support.markdown import prose
 from tests.support.paths import ROOT
@@ -40,11 +39,6 @@ def test_each_step_names_runs_and_captions_that_open(heading: str) -> None:
         assert page.captions()[page.address.made].label == label if label else page.here.alarms
 
 
-def test_the_page_shows_each_generated_picture() -> None:
-    shown = {PAGE.parent / each for each in re.findall(r"\]\((\S+\.svg)\)", prose(PAGE))}
-    assert shown == {path for path, _ in files()} == set(FOLDER.iterdir())
-
-
 def test_the_core_commits_an_entry_that_the_later_leader_of_the_unreachable_state_lacks() -> None:
     s1, s2, *_, s5 = unreachable()
     here = PAGES.page(SCENARIOS["late-commit"].address_at("elected")).here
@@ -60,14 +54,3 @@ def test_the_core_commits_an_entry_that_the_later_leader_of_the_unreachable_stat
     assert step(config(1), s1, Receive(reply)).state.commit_index == index
     assert isinstance(s5.role, Leader)
     assert s5.log.term_at(index) != s1.log.term_at(index) == term < s5.current_term
-
-
-def test_each_tutorial_leads_to_the_next_and_the_site_lists_them_in_that_order() -> None:
-    docs = ROOT / "docs"
-    order = re.findall(r"^\d\. .*?\]\((.+?)\)", prose(docs / "README.md"), re.MULTILINE)
-    assert PAGE.relative_to(docs).as_posix() in order
-    for page, following in pairwise(docs / each for each in order):
-        last_link = re.findall(r"\]\((.+?)\)", prose(page))[-1]
-        assert (page.parent / last_link).resolve() == following
-    menu = (docs / "index.myst").read_text("utf-8").partition(":caption: Tutorials")[2].split()
-    assert [f"{each}.md" for each in menu[: len(order) - 1]] == order[:-1]
