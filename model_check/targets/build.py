@@ -24,7 +24,7 @@ from msgspec import structs
 from model_check.adapters.kits import MANIFESTS, kit_files
 from model_check.adapters.libraries import SHIPPED
 from model_check.adapters.skeletons import skeleton_files
-from model_check.targets import go_overlay, go_runtime, source_code
+from model_check.targets import go_overlay, go_runtime, source_code, syntax_trees
 from model_check.targets.build_errors import build_error, declared_version, is_in_adapter
 from model_check.targets.cache import BuildCache, writing_to_cache
 from model_check.targets.cargo import Cargo
@@ -176,7 +176,11 @@ def _cache_key(
     if choice.library.has_threads:
         modules += [Path(go_runtime.__file__), Path(go_overlay.__file__)]
         modules += sorted(filter(Path.is_file, (go_overlay.KIT / "overlay").rglob("*")))
-    modules += [Path(source_code.__file__), *sorted(RUNTIMES.iterdir())]
+    modules += [
+        Path(source_code.__file__),
+        Path(syntax_trees.__file__),
+        *sorted(RUNTIMES.iterdir()),
+    ]
     modules += sorted(Path(__file__).with_name("probes").glob("*.py"))
     recipe = {"/".join(module.parts[-2:]): module.read_bytes() for module in modules}
     settings = platform.system(), platform.machine(), subject, instrumentation

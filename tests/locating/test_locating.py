@@ -72,6 +72,19 @@ def test_functions_are_found(file, expected):
 
 
 @pytest.mark.parametrize(
+    ("file", "text", "names"),
+    [
+        ("a.rs", "macro_rules! m { ($t:ty) => { impl Log<$t> { fn a() {} } } }", ["Log::a"]),
+        ("a.rs", "\ufeffimpl<T> Show for [T] { fn süß() {} }", ["Show::süß"]),
+        ("a.go", "package p\nfunc a() { b = new(c(1)) }\nfunc d()\nfunc (E) f() {}", ["a", "E.f"]),
+        ("A.java", "record A(int b) { A { c(); } }", ["A.A"]),
+    ],
+)
+def test_functions_are_found_in_unusual_code(file, text, names):
+    assert [function.name for function in functions_in(file, text)] == names
+
+
+@pytest.mark.parametrize(
     ("language", "file", "marked"),
     [("rust", "src/log.rs", RUST), ("java", NODE, JAVA)],
     ids=["rust", "java"],

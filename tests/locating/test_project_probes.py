@@ -18,27 +18,36 @@ from model_check.targets.protocol_code import ProtocolCode, handwritten
 
 # Each § marks the place of a probe, and « » the braces that it needs.
 RUST = """fn step(m: Message) -> Result<String> {
-    §let a = Entry { term: [0; 2] }; §b(); c()?; §d();
+    §let a = Entry { term: [0; 2] }; b(); c()?; §d();
     if let Entry { term } = a { §return e(); } else if f { §g() } else { }
     §let Some(h) = i else { §return j() };
-    §if match k { _ => true } && l { §*m = 1; }
+    §if match k { _ => «§true» } && l { §*m = 1; }
     §match m {
         Vote { to } if to > 1 => «§send::<A, B>(to, "=>")»,
-        Ping => match n { _ => o }
+        Ping => match n { _ => «§o» }
         Stop => { §debug!("{}", if p { 1 } else { 2 }) }
         _ => «§Entry { term }»,
     }
     §"done".map(|q| { §q })
+}
+fn größe() {
+    #![allow(unused)]
+    // "ü" { is a comment
+    §#[cfg(unix)] let a = r#"}"#; /* /* nested */ { */ b()?;
+    §let c = const { 1 };
+}
+fn with_syntax_that_the_grammar_lacks() {
+    §let Entry { term, #[cfg(unix)] .. } = a; b()?; if c { §d() }
 }
 const fn limit() -> u8 { if WIDE { 9 } else { 1 } }
 #[cfg(test)]
 mod tests { fn helper() { r(); } }
 """
 JAVA = """class Node {
-  Node() { this(1); }
+  Node() { this(1); §a(); }
   int step() {
     §int[][] a = {{1}, {2}};
-    §if (b) c(); else return 1;
+    if (b) c(); else return 1;
     §do d(); while (e);
     try { §f(); } catch (Failure g) { §throw g; } finally { §h(); }
     §switch (i) { case 1: case 2: §j(); default: §k(); break; }

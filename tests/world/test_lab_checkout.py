@@ -71,6 +71,7 @@ def edited(body, kind=STEERED):
         ("rf.mu.Lock()", "H.Pause(rf); rf.mu.Lock()"),
         ("other.RLock()", "H.Pause(nil); other.RLock()"),
         ("for !rf.killed() { // {\r\n}", 'for !rf.killed() { H.Loop("p.go:4"); // {\r\n}'),
+        ("for a(\n) { b() }", 'for a(\n) { H.Loop("p.go:5"); b() }'),
         ("for i := 0; i < n; i++ {\n}", None),
         ("for _, x := range []int{\n1} {\n}", None),
         ("defer rf.mu.Lock()", None),

@@ -24,8 +24,6 @@ HOOK_IMPORT = f'import {HOOK} "{MODULE}/{HOOK}"'
 RENAMED_PREFIX = "raftref"
 """The prefix of a declaration that is wrapped."""
 
-_LOOP = r"^[ \t]*(?:\w+:\s*)?for\b([^{}\n]*)\{(?=[ \t\r]*$)"
-"""Matches the first line of a ``for`` loop. Its group is the text between ``for`` and the brace."""
 _LOCK = r"^[ \t]*(\w+)(?:\.\w+)*\.R?Lock\(\)"
 """Matches a statement such as ``rf.mu.Lock()``. Its group is ``rf``."""
 _SERVICE = r"^func\s+(MakeService)\s*\("
@@ -105,21 +103,21 @@ def _insertions(file: GoFile, kind: BuildKind, *, is_solution: bool) -> Iterator
       also delays them at random, to provoke races.
     """
 
-    def after(found: re.Match[str], call: str) -> GoEdit:
-        return GoEdit(found.end(), found.end(), f" {HOOK}.{call};")
+    def call_at(position: int, call: str) -> GoEdit:
+        return GoEdit(position, position, f" {HOOK}.{call};")
 
-    for found in file.find_all(_LOOP):
-        header = found[1]
-        channel = re.fullmatch(r"\s*([^\W_]\w*)\s*:=\s*range\s+(\w+)\s*", header)
+    for loop in file.loops:
+        channel = re.fullmatch(r"\s*([^\W_]\w*)\s*:=\s*range\s+(\w+)\s*", loop.header)
         if channel and kind.is_test and not is_solution and re.search("(?i)ch|apply", channel[2]):
-            yield after(found, f"Received({channel[2]}, {channel[1]})")
+            yield call_at(loop.start, f"Received({channel[2]}, {channel[1]})")
         # A loop that counts or ranges will end by itself.
-        may_spin = not re.search(r"\brange\b|\bfunc\b|;.*;\s*\S", header)
-        if may_spin and kind.is_virtual and is_solution and header.count("(") == header.count(")"):
-            location = f"{file.path.name}:{file.line_at(found.end())}"
-            yield after(found, f"Loop({json.dumps(location, ensure_ascii=False)})")
+        may_spin = not re.search(r"\brange\b|;.*;\s*\S", loop.header, re.DOTALL)
+        if may_spin and kind.is_virtual and is_solution:
+            location = f"{file.path.name}:{file.line_at(loop.start)}"
+            yield call_at(loop.start, f"Loop({json.dumps(location, ensure_ascii=False)})")
     if kind.is_test:
-        yield from (after(method, f"Copied({method[1]})") for method in file.find_all(_COPY))
+        for method in file.find_all(_COPY):
+            yield call_at(method.end(), f"Copied({method[1]})")
     if is_solution:
         receivers = {method[1] for method in file.find_all(r"^func\s*\(\s*(\w+)\s+\*")}
         for found in file.find_all(_LOCK):
@@ -134,19 +132,17 @@ def _loop_variable_copies(file: GoFile) -> Iterator[GoEdit]:
     relies on this, and all goroutines of a loop then call the last peer. A counter that the body
     assigns to is not copied.
     """
-    for found in file.find_all(_LOOP):
-        end = file.closing(found.end())
-        body, (declared, is_new, _) = file.code[found.end() : end], found[1].partition(":=")
-        is_range = re.search(r"\brange\b", found[1])
+    for loop in file.loops:
+        body = file.code[loop.start : loop.end]
+        declared, is_new, _ = loop.header.partition(":=")
+        is_range = re.search(r"\brange\b", loop.header)
         names = [
             name
             for name in re.findall(r"\w+", declared if is_new else "")
             if name != "_"
             and (is_range or not re.search(rf"\b{name}\s*(\+\+|--|[-+*/]?=[^=])", body))
         ]
-        # In `for _, x := range []int{`, the brace opens a literal, and not the loop's body.
-        is_literal = re.search(r"\][\w.*]+$", found[1])
-        if names and not is_literal and re.search(r"\bfunc\b|&", body):
+        if names and re.search(r"\bfunc\b|&", body):
             copies = "".join(f" {name} := {name}; _ = {name};" for name in names)
-            yield GoEdit(found.end(), found.end(), f"{copies} {{")
-            yield GoEdit(end, end, "}")
+            yield GoEdit(loop.start, loop.start, f"{copies} {{")
+            yield GoEdit(loop.end, loop.end, "}")

@@ -1,7 +1,8 @@
-"""Searches and edits a Go source file with regular expressions, without a parser.
+"""Searches and edits a Go source file.
 
-Patterns are matched against the text with its comments and literals blanked out, in which all
-positions are unchanged. No edit moves a line, so Go's messages name the student's own lines.
+Imports and loops come from its syntax `GoFile.tree`. Simple signs of the lab, such as a call of
+``Make``, are patterns that are matched against `GoFile.code`, so that no comment matches them. No
+edit moves a line, so Go's messages name the student's own lines.
 """
 
 from __future__ import annotations
@@ -13,13 +14,10 @@ from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
-_COMMENT_OR_LITERAL = re.compile(
-    r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S
-)
-_IMPORTS = re.compile(r'\bimport\b\s*(?:\([^)]*\)|[\w.]*\s*["`] *["`])')
-"""Matches an import declaration in the blanked text."""
-_IMPORT = re.compile(r'(?:(?!import\b)(\b\w+|\.)[ \t]*)?["`]( *)["`]')
-"""Matches one import of a declaration. The groups are its alias and its blanked path."""
+from model_check.targets.syntax_trees import SyntaxTree
+
+_NO_CODE = """[(comment) (interpreted_string_literal_content) (raw_string_literal_content)
+               (escape_sequence) (rune_literal)] @text"""
 
 
 class GoEdit(NamedTuple):
@@ -35,6 +33,15 @@ class GoImport(NamedTuple):
 
     path: str
     alias: str | None
+    start: int
+    end: int
+
+
+class GoLoop(NamedTuple):
+    """A ``for`` loop, with the span between the braces of its body."""
+
+    header: str
+    """The code between ``for`` and the body."""
     start: int
     end: int
 
@@ -56,23 +63,37 @@ class GoFile:
         return cls(path, path.read_bytes().decode("utf-8-sig", "surrogateescape"))
 
     @cached_property
+    def tree(self) -> SyntaxTree:
+        """The file, parsed."""
+        return SyntaxTree("go", self.text)
+
+    @cached_property
     def code(self) -> str:
         """The text, with spaces for comments and for the contents of literals."""
-
-        def blank(found: re.Match[str]) -> str:
-            spaces, first = re.sub(r"[^\n]", " ", found[0]), found[0][0]
-            return spaces if first == "/" else f"{first}{spaces[2:]}{first}"
-
-        return _COMMENT_OR_LITERAL.sub(blank, self.text)
+        return self.tree.blanked(_NO_CODE)
 
     @cached_property
     def imports(self) -> list[GoImport]:
         """All imports, in order."""
-        return [
-            GoImport(self.text[found.start(2) : found.end(2)], found[1], *found.span(2))
-            for group in _IMPORTS.finditer(self.code)
-            for found in _IMPORT.finditer(self.code, *group.span())
-        ]
+        found = []
+        for declaration in self.tree.find("(import_spec path: (_)) @import"):
+            name = declaration.child_by_field_name("name")
+            alias = None if name is None else self.tree.text_of(name)
+            quoted_path = declaration.named_children[-1]
+            start = quoted_path.start_byte + 1
+            end = quoted_path.end_byte - 1
+            found.append(GoImport(self.text[start:end], alias, start, end))
+        return found
+
+    @cached_property
+    def loops(self) -> list[GoLoop]:
+        """All ``for`` loops, in order."""
+        found = []
+        for body in self.tree.find("(for_statement body: (block) @body)"):
+            assert body.parent is not None
+            header = self.code[body.parent.start_byte + len("for") : body.start_byte]
+            found.append(GoLoop(header, body.start_byte + 1, body.end_byte - 1))
+        return found
 
     @property
     def package(self) -> str:
@@ -96,15 +117,6 @@ class GoFile:
     def line_at(self, position: int) -> int:
         """Return the number of the line with the character at ``position``, counting from 1."""
         return self.text.count("\n", 0, position) + 1
-
-    def closing(self, position: int) -> int:
-        """Return the position of the brace that closes the block around ``position``."""
-        depth = 1
-        for brace in re.compile(r"[{}]").finditer(self.code, position):
-            depth += 1 if brace[0] == "{" else -1
-            if not depth:
-                return brace.start()
-        return len(self.code)
 
     def edited(self, edits: list[GoEdit]) -> str:
         """Return the text after the ``edits``, which must not overlap."""

@@ -2,36 +2,48 @@
 which lines have run.
 
 As in ``go tool cover``, a *basic block* is a series of statements that ends after one with a branch
-or a jump. Macros, constants, ``#[cfg(test)]`` items, and the bodies of an ``if``, a loop or a
-closure without braces get no probe of their own.
+or a jump. Rust's tests get no probes, nor does the code that `bodies` rules out. In Java, the body
+of an ``if`` or of a loop without braces counts as part of the statement around it.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from typing import NamedTuple
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
+from model_check.targets.probes.bodies import may_have_probe
 from model_check.targets.probes.table import RUNTIMES, SourceProbe
-from model_check.targets.source_code import RUST_VERBATIM, BracketPair, blocks_in, brackets_in
+from model_check.targets.syntax_trees import SyntaxTree, ancestors, tree_of
 
-_OTHER_BODIES = {
-    "rs": r"(?:\||\basync|\bmove|\bunsafe|=|'\w+:)\s*$",
-    "java": r"(?:\b(?:try|finally|do)|\b(?:try|synchronized|switch)\s*\(\)|:)\s*$",
+if TYPE_CHECKING:
+    from tree_sitter import Node
+
+_STATEMENT_LISTS = {
+    "rs": "(block) @list",
+    "java": "[(block) (constructor_body) (switch_block_statement_group)] @list",
 }
-"""Match the headers of the lists of statements that `blocks_in` leaves out."""
-_ENDS_AT_BRACE = {
-    "rs": r"(?:'\w+:\s*)?(?:(?:if|for|while|loop|match)\b|\{)",
-    "java": r"(?:\w+\s*:\s*)?(?:(?:if|for|while|switch|try|synchronized)\b|\{)",
+_ARMS = {
+    "rs": "(match_arm value: (_) @arm)",
+    "java": "(switch_rule [(expression_statement) (throw_statement)] @arm)",
 }
-_CONTINUED = re.compile(r"\s*(?:(?:else|catch|finally|in|as)\b|[.?;,:={|&<>/%^]|!=|[-+*] )")
-"""Matches the code after a closing brace that does not end its statement."""
-_JUMP = re.compile(r"[{?]|\b(?:return|break|continue|throw|yield|await)\b|\w!\s*\(")
-"""Matches a statement after which the next need not run. A macro may hide a ``return``."""
-_CASE_LABELS = re.compile(r"\s*(?:(?:case\b[^:;]*?|default\s*)(:|->)\s*)*")
-_SHORT_ARM = re.compile(
-    r"=>\s*+(?!\{|(?:if|match|loop|for|while|unsafe)\b)((?:(?!=>).)+?),[ \r]*\n", re.DOTALL
-)
+_JUMPS = {
+    "rs": """[(block) (match_block) (return_expression) (break_expression) (continue_expression)
+              (try_expression) (await_expression) (macro_invocation)] @jump""",
+    "java": """[(block) (switch_block) (return_statement) (break_statement) (continue_statement)
+                (throw_statement) (yield_statement)] @jump""",
+}
+"""Queries for the code after which the next statement need not run. A macro may hide a return."""
+_RUST_BRANCHING = {
+    *("block", "unsafe_block", "if_expression", "match_expression"),
+    *("for_expression", "while_expression", "loop_expression"),
+}
+"""An arm that is one of these needs no probe besides those inside it."""
+_NO_STATEMENTS = {
+    *("label", "switch_label", "empty_statement"),
+    *("inner_attribute_item", "explicit_constructor_invocation"),  # no call may precede these
+}
 _RUST_TEST = re.compile(r"#\[(?:cfg\((?:all\()?test\b|(?:\w+::)*test\b)")
 _RUST_LINTS = re.compile(r"(#!?\[(?:cfg_attr\([^]]*?)?)\b(?:deny|forbid|warn)\(([^()]*)")
 
@@ -41,6 +53,7 @@ class _BasicBlock(NamedTuple):
     """The offset of each statement."""
     end: int
     needs_braces: bool = False
+    """Whether it is an arm of a ``match`` or ``switch`` that has room for only one statement."""
 
 
 def with_block_probes(file: str, text: str, first: int) -> tuple[str, list[SourceProbe]]:
@@ -49,7 +62,8 @@ def with_block_probes(file: str, text: str, first: int) -> tuple[str, list[Sourc
     A Java file gets its own copy of the class that they call, since a user's build may list its
     files. In Rust, the caller appends ``probes.rs`` to the root of each crate.
     """
-    is_rust, java_class = file.endswith(".rs"), f"RaftRefProbes{first}"
+    is_rust = file.endswith(".rs")
+    java_class = f"RaftRefProbes{first}"
     call = "crate::raft_ref_probe" if is_rust else f"{java_class}.hit"
     probes, insertions = list[SourceProbe](), list[tuple[int, str]]()
     for number, (starts, end, needs_braces) in enumerate(sorted(_blocks(file, text)), first):
@@ -79,77 +93,62 @@ def _java_runtime(name: str) -> str:
 
 
 def _blocks(file: str, text: str) -> Iterator[_BasicBlock]:
-    suffix, (code, root) = file.rpartition(".")[2], brackets_in(file, text)
-    bodies = {block.offset - 1 for block in blocks_in(file, text)}
-
-    def walk(parent: BracketPair, *, runs: bool) -> Iterator[_BasicBlock]:
-        for pair in parent.children:
-            header = pair.header
-            if suffix == "rs" and (
-                RUST_VERBATIM.search(header)
-                or _RUST_TEST.search(code, pair.header_start, pair.start)
-            ):
-                continue
-            is_body = pair.start in bodies
-            if runs and not is_body and code[pair.start] == "{":
-                is_bare = not header.strip() and parent.start in bodies
-                is_body = is_bare or bool(re.search(_OTHER_BODIES[suffix], header))
-                if suffix == "rs" and not is_body:
-                    outer = _outer_code(code, pair)
-                    is_body = ";" in outer and not re.search(r"\b(impl|trait|mod|extern)\b", header)
-                    for arm in _SHORT_ARM.finditer(outer):
-                        start, end = (pair.start + 1 + offset for offset in arm.span(1))
-                        yield _BasicBlock([start], end, needs_braces=True)
-            if is_body:
-                bodies.add(pair.start)
-                yield from _blocks_of_body(code, pair, suffix)
-            yield from walk(pair, runs=runs or is_body)
-
-    return walk(root, runs=False)
+    tree = tree_of(file, text)
+    jumps = [node.start_byte for node in tree.find(_JUMPS[tree.suffix])]
+    for body in tree.find(_STATEMENT_LISTS[tree.suffix]):
+        if may_have_probe(body) and not _is_in_test(tree, body):
+            yield from _blocks_of_body(body, jumps)
+    for arm in tree.find(_ARMS[tree.suffix]):
+        takes_braces = arm.type not in _RUST_BRANCHING and not _gives_value_of_switch(arm)
+        if takes_braces and may_have_probe(arm) and not _is_in_test(tree, arm):
+            yield _BasicBlock([arm.start_byte], arm.end_byte, needs_braces=True)
 
 
-def _outer_code(code: str, pair: BracketPair) -> str:
-    """Return the code inside ``pair``, with blanks inside its inner brackets."""
-    pieces, copied = list[str](), pair.start + 1
-    for inner in pair.children:
-        pieces += code[copied : inner.start + 1], " " * (inner.end - inner.start - 1)
-        copied = inner.end
-    return "".join([*pieces, code[copied : pair.end]])
+def _blocks_of_body(body: Node, jumps: Sequence[int]) -> Iterator[_BasicBlock]:
+    """Yield the basic blocks directly inside ``body``. ``jumps`` are the sorted offsets of the
+    file's jumps. After a syntax error the statements are uncertain, so they make one block."""
+    starts = list[int]()
+    end = 0
+    for start, end in _statements(body):
+        starts.append(start)
+        has_jump = bisect_left(jumps, start) < bisect_left(jumps, end)
+        if has_jump and not body.has_error:
+            yield _BasicBlock(starts, end)
+            starts = []
+    if starts:
+        yield _BasicBlock(starts, end)
 
 
-def _blocks_of_body(code: str, body: BracketPair, suffix: str) -> list[_BasicBlock]:
-    """Return the basic blocks directly inside ``body``."""
-    blocks, is_open = list[_BasicBlock](), False
-    for label, *span in _statements(_outer_code(code, body), suffix):
-        start, end = (body.start + 1 + offset for offset in span)
-        if label == "->":
-            # In a switch that has a value, braces would need a yield.
-            is_statement = re.match(r"[;{}]\s*switch", code[body.header_start - 1 : body.start])
-            if code[start] != "{" and is_statement:
-                blocks.append(_BasicBlock([start], end, needs_braces=True))
-        elif is_open and not label:
-            blocks[-1] = _BasicBlock([*blocks[-1].starts, start], end)
-        else:
-            blocks.append(_BasicBlock([start], end))
-        is_open = not _JUMP.search(code, start, end)
-    return blocks
+def _statements(body: Node) -> Iterator[tuple[int, int]]:
+    """Yield the start and the end of each statement. In Rust, its attributes are part of it."""
+    start = None
+    for node in body.named_children:
+        is_comment = node.is_extra and not node.is_error
+        if is_comment or node.type in _NO_STATEMENTS:
+            continue
+        start = node.start_byte if start is None else start
+        if node.type != "attribute_item":
+            yield start, node.end_byte
+            start = None
 
 
-def _statements(outer: str, suffix: str) -> Iterator[tuple[str, int, int]]:
-    """Yield, for each statement in the `_outer_code` of a body, the ``:`` or ``->`` of a case label
-    before it, its start and its end."""
-    before = _CASE_LABELS if suffix == "java" else re.compile(r"\s*()")
-    outer, end = outer.rstrip(), 0
-    while (labels := before.match(outer, end)) and (start := labels.end()) < len(outer):
-        rest = outer[start:]
-        closers = "[;}]" if re.match(_ENDS_AT_BRACE[suffix], rest) else ";"
-        ends = (
-            found.end()
-            for found in re.finditer(closers, rest)
-            if not (found[0] == "}" and _CONTINUED.match(rest, found.end()))
-            and not re.match(r"\s*else\b", rest[found.end() :])
-            and not re.search(r"\bdo\b(?!.*\bwhile\b)", rest[: found.end()], re.DOTALL)
-        )
-        end = start + next(ends, len(rest))
-        if rest[0] != ";":
-            yield labels[1] or "", start, end
+def _gives_value_of_switch(arm: Node) -> bool:
+    """Return whether an arm is part of a Java ``switch`` that has a value. In braces, it would need
+    a ``yield``."""
+    around = [node.type for node in ancestors(arm)]
+    if around[0] != "switch_rule":
+        return False
+    # The rule is in a switch_block, and that in the switch_expression.
+    holder = around[3]
+    return holder not in ("block", "constructor_body", "switch_block_statement_group")
+
+
+def _is_in_test(tree: SyntaxTree, node: Node) -> bool:
+    """Return whether a node is in a Rust item with an attribute such as ``#[cfg(test)]``."""
+    for outer in ancestors(node) if tree.suffix == "rs" else ():
+        before = outer.prev_named_sibling
+        while before is not None and (before.type == "attribute_item" or before.is_extra):
+            if _RUST_TEST.match(tree.text, before.start_byte):
+                return True
+            before = before.prev_named_sibling
+    return False

@@ -9,11 +9,38 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from model_check.targets.checkout import Checkout
+from model_check.targets.probes.bodies import may_have_probe
 from model_check.targets.probes.table import RUNTIMES, ProbeTable, SourceProbe
-from model_check.targets.source_code import blocks_in
+from model_check.targets.syntax_trees import first_line, last_line, tree_of
+
+if TYPE_CHECKING:
+    from tree_sitter import Node
+
+_BRANCHES = {
+    "rs": """(function_item body: (block) @body)
+             (if_expression consequence: (block) @body)
+             (else_clause (block) @body)
+             (let_declaration alternative: (block) @body)
+             (match_arm value: (block) @body)
+             (for_expression body: (block) @body)
+             (while_expression body: (block) @body)
+             (loop_expression body: (block) @body)""",
+    "java": """(method_declaration body: (block) @body)
+               (constructor_body) @body
+               (if_statement (block) @body)
+               (switch_rule (block) @body)
+               (for_statement body: (block) @body)
+               (enhanced_for_statement body: (block) @body)
+               (while_statement body: (block) @body)
+               (catch_clause body: (block) @body)
+               (lambda_expression body: (block) @body)""",
+}
+"""Queries for the bodies of functions and branches."""
+_MUST_BE_FIRST = {"inner_attribute_item", "explicit_constructor_invocation"}
+"""No call may precede Rust's ``#![...]``, or Java's ``super(...)`` and ``this(...)``."""
 
 
 class _ProbeSyntax(NamedTuple):
@@ -51,11 +78,22 @@ def with_probes(checkout: Checkout, language: str) -> tuple[Checkout, ProbeTable
     files, probes = dict(checkout.files), list[SourceProbe]()
     for name, text in sources.items():
         pieces, copied = list[str](), 0
-        for block in blocks_in(name, text):
-            pieces += text[copied : block.offset], f"{syntax.call}({len(probes)});"
-            probes.append(SourceProbe(name, block.line, block.last_line))
-            copied = block.offset
+        for body in _bodies(name, text):
+            after_brace = body.start_byte + 1
+            pieces += text[copied:after_brace], f"{syntax.call}({len(probes)});"
+            probes.append(SourceProbe(name, first_line(body), last_line(body)))
+            copied = after_brace
         files[(checkout.package / name).as_posix()] = "".join([*pieces, text[copied:]]).encode()
     host = (checkout.package / syntax.folder / syntax.host).as_posix()
     files[host] = files.get(host, b"") + b"\n" + (RUNTIMES / syntax.runtime).read_bytes()
     return replace(checkout, files=files), ProbeTable(sources, probes)
+
+
+def _bodies(file: str, text: str) -> list[Node]:
+    """Return the bodies in a file whose opening brace a call may follow."""
+    tree = tree_of(file, text)
+    return [
+        body
+        for body in tree.find(_BRANCHES[tree.suffix])
+        if may_have_probe(body) and _MUST_BE_FIRST.isdisjoint(node.type for node in body.children)
+    ]
