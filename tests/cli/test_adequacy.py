@@ -16,7 +16,7 @@ from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.search import ThreadedResult
 from spec.properties import ALL_PROPERTIES
 from tests.cli.test_linearizable_files import columns, maps, objects
-from tests.stepped.test_campaign import TOY
+from tests.support.campaigns import TOY
 from tests.support.maelstrom_runs import judged_nodes
 from tests.support.wire_scripts import led
 from tests.support.world_runs import healthy

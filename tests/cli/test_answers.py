@@ -29,13 +29,13 @@ from model_check.recorded.wire.files import read_and_check_wire
 from model_check.stepped.protocol.cluster import Adapter
 from spec import formats
 from tests.plan.test_baseline import KNOWN
-from tests.plan.test_plan import TOY as TOY_FILE
 from tests.plan.test_plan import only
 from tests.support import in_process
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.changed_toy import COMMITS_EARLY, changed_toy
 from tests.support.maelstrom_runs import virtual_start
 from tests.support.paths import ROOT
+from tests.support.plans import TOY as TOY_FILE
 from tests.support.sizes import each_value_once
 from tests.support.untested import UNTESTED_HISTORY
 

@@ -20,9 +20,9 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
-from tests.plan.test_plan import PLAIN, Prepared
 from tests.support import in_process
 from tests.support.paths import TESTS
+from tests.support.plans import PLAIN, Prepared
 from tests.support.untested import UNTESTED
 
 ROLLED_BACK = TESTS / "traces/departures/rolls_back_joint.ndjson.gz"

@@ -21,11 +21,11 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.self_test.checks import self_test
 from raft_ref.adapter import AdapterServer
 from tests.plan.test_baseline import KNOWN
-from tests.plan.test_plan import TOY as TOY_FILE
-from tests.plan.test_surveys import guided
 from tests.support import in_process
 from tests.support.answers import details_in, flat
 from tests.support.paths import ROOT
+from tests.support.plans import TOY as TOY_FILE
+from tests.support.surveys import guided
 
 TOY = "--", sys.executable, TOY_FILE
 QUICK = "conform --depth quick --workers 1"

@@ -10,8 +10,8 @@ import pytest
 from model_check.cli.main import run
 from model_check.stepped.protocol.cluster import Adapter
 from tests.stepped.small import escalating
-from tests.stepped.test_conform import TOY
 from tests.support import in_process
+from tests.support.explorations import TOY
 
 TWO_LEADERS = """\
 option bug=votes-twice

@@ -15,9 +15,9 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.session import BuildSession
 from model_check.targets.target import CommandTarget
 from raft_ref.entry import CLASS_ADAPTER
-from tests.plan.test_plan import TOY
 from tests.support import in_process
 from tests.support.partial_plans import use_only
+from tests.support.plans import TOY
 
 
 def checked(*command, options=(), **plan):

@@ -31,8 +31,8 @@ from raft_ref.disk import AsyncDisk
 from spec.observation.events import UnknownMessage
 from spec.observation.extensions.disk import with_disk
 from spec.property_forms import Step
-from tests.simulator.test_healing import ALL, COMMAND_1, led
 from tests.support.given_runs import unwritten
+from tests.support.healing_runs import ALL, COMMAND_1, led
 from tests.support.observed_steps import LEADER, A, B, append, compacted, server
 
 READS, TICK = "LinearizableReads", HeartbeatTimeout()

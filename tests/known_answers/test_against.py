@@ -7,7 +7,7 @@ import pytest
 from model_check.runs.against.nearby import NearbySearch
 from model_check.stepped.describe import describe_event
 from tests.known_answers.answers import digest
-from tests.simulator.test_against_runs import build, commits, lazy, lying, occurrence_in
+from tests.support.changed_servers import build, commits, lazy, lying, occurrence_in
 from tests.support.run_scripts import (
     S1,
     S1_IS_ELECTED,

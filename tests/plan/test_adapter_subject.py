@@ -28,10 +28,10 @@ from model_check.stepped.servers.shortcuts import Shortcuts
 from model_check.stepped.setup import AdapterSetup
 from spec.monitor.profiles import PAPER
 from spec.observation.key_value import KEY_VALUE
-from tests.plan.test_plan import search_named
 from tests.support import in_process, odd_raft
 from tests.support.conversations import setup_of
 from tests.support.paths import PEERS
+from tests.support.plans import search_named
 
 
 @pytest.mark.expensive

@@ -23,8 +23,8 @@ from model_check.targets.errors import UnknownBase
 from model_check.targets.session import BuildSession
 from raft_ref import ElectionTimeout, Restart
 from raft_ref.examples import toy
-from tests.plan.test_plan import search_named
 from tests.support.conversations import conversations, setup_of  # noqa: F401
+from tests.support.plans import search_named
 from tests.support.targets import BARE_COMMAND, library_target
 
 pytestmark = pytest.mark.usefixtures("conversations")

@@ -19,10 +19,10 @@ from model_check.stepped.protocol.cluster import Adapter
 from raft_ref.files.errors import InputError
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
-from tests.plan.test_plan import TOY
-from tests.plan.test_surveys import guided
 from tests.support import in_process
+from tests.support.plans import TOY
 from tests.support.sizes import each_value_once
+from tests.support.surveys import guided
 
 # As a user of 0.4.0 has stored it, without a key.
 KNOWN = """\

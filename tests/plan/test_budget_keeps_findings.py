@@ -15,10 +15,10 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import AdapterSetup
-from tests.plan.test_plan import search_named
 from tests.support import in_process
 from tests.support.deadlines import alarm_at_call
 from tests.support.paths import PEERS
+from tests.support.plans import search_named
 
 
 @pytest.mark.expensive

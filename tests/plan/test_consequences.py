@@ -46,8 +46,9 @@ from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 from tests.detection import consequences as recorded
 from tests.detection.consequences import setup_of
-from tests.plan.test_plan import FILES, PLAIN, TOY, Prepared, only, search_named, written
+from tests.plan.test_plan import only
 from tests.support import in_process
+from tests.support.plans import FILES, PLAIN, TOY, Prepared, search_named, written
 
 __all__ = ["only"]  # fixtures
 

@@ -13,7 +13,7 @@ from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from tests.detection.consequences import is_shown, measured, read
 from tests.plan.test_consequences import first_finding
-from tests.plan.test_surveys import assert_apart, causes_of, guided, with_bugs
+from tests.support.surveys import assert_apart, causes_of, guided, with_bugs
 
 pytestmark = pytest.mark.slow("ladder")
 

@@ -23,8 +23,8 @@ from model_check.targets.known_bugs import KnownBug
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.run import RunMonitor
 from tests.plan.test_base import CRASHES, FORGETS, subject_of
-from tests.plan.test_plan import search_named
 from tests.support.conversations import conversations
+from tests.support.plans import search_named
 from tests.support.targets import BARE_COMMAND
 
 __all__ = ["conversations", "subject_of"]  # fixtures

@@ -10,7 +10,7 @@ from model_check.runs.core import CoreServers, Swarm
 from model_check.runs.guided.search import GuidedSearch
 from raft_ref import commit, election, node, replication
 from raft_ref.extensions import conflict_hints, contact, reads, snapshots
-from tests.plan.test_plan import search_named
+from tests.support.plans import search_named
 
 pytestmark = pytest.mark.slow("ladder")
 

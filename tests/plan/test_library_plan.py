@@ -12,7 +12,7 @@ from model_check.plan.results import SearchFinding
 from model_check.plan.runs import DISKS
 from model_check.plan.search import ExhaustiveSearch, GuidedRuns, SimulatedRuns
 from model_check.plan.shares import trimmed
-from tests.plan.test_plan import Prepared
+from tests.support.plans import Prepared
 
 
 def usual(depth, *, simulates=True):

@@ -22,9 +22,9 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from tests.plan.test_consequences import breaches
-from tests.plan.test_plan import search_named
-from tests.plan.test_surveys import causes_of, guided, with_bugs
 from tests.simulator.test_guided import toy
+from tests.support.plans import search_named
+from tests.support.surveys import causes_of, guided, with_bugs
 
 __all__ = ["toy"]  # fixtures
 

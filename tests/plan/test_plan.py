@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-import json
-import pickle
 import sys
 from collections.abc import Callable
-from concurrent.futures import Executor, Future
+from concurrent.futures import Future
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
-from xml.etree import ElementTree
 
 import click
 import pytest
-from jsonschema import Draft202012Validator
 
-from model_check.adequacy import OF_SEARCH
 from model_check.cli.main import run
 from model_check.cli.options.values import DurationOption
 from model_check.kernel.deadline import Deadline, OutOfTime
@@ -27,7 +22,7 @@ from model_check.plan.detection import MatrixCell, bug_situations, detection, ma
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.features import ALL_FEATURES, features_in, pairs
 from model_check.plan.measure import measure_matrix
-from model_check.plan.plan import SEARCHES, plan_of
+from model_check.plan.plan import plan_of
 from model_check.plan.plan_table import searches_table
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import (
@@ -35,10 +30,8 @@ from model_check.plan.search import (
     ExhaustiveSearch,
     PlannedSearch,
     RandomRuns,
-    SubjectKind,
     needs_compiled_engine,
 )
-from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
@@ -47,47 +40,12 @@ from model_check.raft.runs.stored import recorded_runs
 from model_check.runs.guided.search import SearchCoverage
 from model_check.stepped.protocol.cluster import Adapter
 from raft_ref import Restart
-from spec import formats
-from spec.monitor.profiles import Profile
 from spec.rules import ALL_RULES
 from tests.support import in_process
-from tests.support.paths import PEERS, SUPPORT
-
-PLAIN = plan_of("core", "quick", frozenset())[:3]
-TOY = PEERS / "toy/adapter.py"
-REACHED = {milestone: 3 for needs in OF_SEARCH.values() for milestone in needs}
-
-
-def search_named(kind: SubjectKind, name: str) -> PlannedSearch:
-    return next(each for each in SEARCHES[kind] if each.name == name)
-
+from tests.support.paths import SUPPORT
+from tests.support.plans import FILES, PLAIN, REACHED, TOY, Copying, Prepared, search_named, written
 
 # --- climbing ------------------------------------------------------------------------------------
-
-
-class Prepared(Subject[str]):
-    """Each search gives the next of these fields of a result, or raises it."""
-
-    kind = "core"
-    is_reference = True
-    events = features_to_exercise = frozenset()
-
-    def __init__(self, *results: dict[str, Any] | BaseException) -> None:
-        self._results = iter(results)
-
-    def search(self, search: PlannedSearch, *_: object, goes_on: bool = False) -> SearchResult[str]:
-        fields = next(self._results, {})
-        if isinstance(fields, BaseException):
-            raise fields
-        return replace(SearchResult[str](search=search, reached=REACHED), **fields)
-
-    def observed(self, finding):
-        pytest.fail("its findings have no run")
-
-    confirmed = observed
-
-    def obeys(self, finding: str, profile: Profile) -> bool:
-        return any(each.id == finding for each in profile.deviations)
 
 
 def planned_check(*results: dict[str, Any] | BaseException) -> PlanResult[str]:
@@ -180,15 +138,6 @@ def test_each_declared_event_and_feature_must_have_an_effect() -> None:
     assert (
         inconclusive_reason(coverage=SearchCoverage(effective={Restart}), reached=reached) is None
     )
-
-
-class Copying(Executor):
-    """Gives each call copies of its arguments, as a process gets them; and makes it at once."""
-
-    def submit(self, function, /, *arguments):
-        future = Future()
-        future.set_result(function(*pickle.loads(pickle.dumps(arguments))))  # noqa: S301 - ours
-        return future
 
 
 @pytest.mark.expensive
@@ -341,15 +290,6 @@ def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
 
 COMMIT = "timeout 1, request 1, heartbeat 1"
 TWO_CANDIDATES = "timeout 1, timeout 2"
-
-
-FILES = ("--json", "report.json", "--junit", "junit.xml", "--workers", "1")
-
-
-def written(schema: str) -> tuple[Any, ElementTree.Element]:
-    report = json.loads(Path("report.json").read_text("utf-8"))
-    Draft202012Validator(formats.schema(schema)).validate(report)
-    return report, ElementTree.parse("junit.xml").getroot()  # noqa: S314 - written just now
 
 
 BASIC = [word for each in sorted(ALL_FEATURES) for word in ("--no-feature", each)]

@@ -26,7 +26,8 @@ from spec.monitor.profiles import PROFILES, VARIANT_FEATURES
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
-from tests.plan.test_plan import FILES, TOY, only, search_named, written
+from tests.plan.test_plan import only
+from tests.support.plans import FILES, TOY, search_named, written
 
 pytestmark = pytest.mark.slow("ladder")
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from contextlib import closing, contextmanager
-from dataclasses import replace
 
 import pytest
 
@@ -15,10 +14,8 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.search import DEPTHS
-from model_check.raft import own_core
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.runs.consequences.causes import Blame, all_causes, rules_to_blame, single_causes
 from model_check.runs.failures import MOST_FAILURES, TOO_MANY, is_known
@@ -33,38 +30,11 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from raft_ref import ClientRequest, Restart
 from tests.plan.test_consequences import breaches
-from tests.plan.test_plan import TOY, Copying, search_named
 from tests.support import in_process
+from tests.support.plans import TOY, Copying, search_named
+from tests.support.surveys import assert_apart, causes_of, guided, with_bugs
 
 pytestmark = pytest.mark.usefixtures("shared_self_tests")
-
-
-def guided(kind, steps, name="random-1"):
-    return replace(search_named(kind, name), steps=steps)
-
-
-def with_bugs(monkeypatch, *bugs):
-    """A core that has all these bugs of the catalogue."""
-    changes = tuple(each for bug in bugs for each in MUTANTS[bug].substitutions)
-    mutant = replace(MUTANTS[bugs[0]], id="+".join(bugs), substitutions=changes)
-    for module in (own_core.__name__, CoreSubject.__module__):
-        monkeypatch.setattr(f"{module}.ALL_MUTANTS", {**own_core.ALL_MUTANTS, mutant.id: mutant})
-    return CoreSubject(mutant=mutant.id)
-
-
-def causes_of(subject, *searches):
-    result = with_consequences(run_plan(subject, searches, Deadline()), Deadline())
-    assert result.unfinished_searches == ()
-    return result.consequences
-
-
-def assert_apart(consequences, bugs):
-    """Each bug has a cause of its own, and there is no other."""
-    own = [
-        [place for place, it in enumerate(consequences) if MUTANTS[bug].breaks in it.rules]
-        for bug in bugs
-    ]
-    assert sorted(own) == [[place] for place in range(len(consequences))]
 
 
 @pytest.mark.expensive

@@ -9,7 +9,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan import execution
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.results import SearchFinding, SearchResult
-from tests.plan.test_plan import PLAIN, REACHED, Prepared
+from tests.support.plans import PLAIN, REACHED, Prepared
 
 BUDGET = 600
 

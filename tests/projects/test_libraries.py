@@ -21,7 +21,7 @@ from model_check.targets.go import Go
 from model_check.targets.protocol_code import ProtocolCode
 from model_check.targets.toolchain import CompileError
 from spec.monitor.profiles import profile_named
-from tests.stepped.test_conform import TOY
+from tests.support.explorations import TOY
 
 MANIFEST = b"""
 name = "toy"

@@ -18,7 +18,7 @@ from model_check.proof.core.cases import interpreted
 from model_check.proof.core.contracts import CONTRACTS
 from model_check.proof.core.goals import CaseGoals
 from model_check.proof.core.queries import GoalQueries
-from model_check.proof.core.scope import CHANGE_FEATURES, PROVED_FEATURES, cases_with_changes
+from model_check.proof.core.scope import cases_with_changes
 from model_check.proof.core.side_cases import disk_cases
 from model_check.proof.core.stages import STAGES
 from model_check.proof.core.subject import ProofSubject
@@ -40,22 +40,15 @@ from spec.proof.extended.guards import STEP_CONDITIONS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.logic.smtlib import is_alpha_equivalent
 from spec.proof.received import received_obligations
-from tests.proof.test_proof_core import CORE, reported
-from tests.support.rewrites import Rewrite
+from tests.support.core_proofs import CORE, reported
+from tests.support.proof_subjects import CHAIN, CHANGES, EVERY_FEATURE, HEAD, subject_of
 from tests.support.sizes import sized
-
-CHANGES, EVERY_FEATURE = frozenset(CHANGE_FEATURES), frozenset(PROVED_FEATURES)
-HEAD, CHAIN = "ApplyTurn at a Leader, with changes", "the step passes on the results of its stages"
 
 
 def case_named(name, features=CHANGES):
     cases = (*cases_with_changes(features), *disk_cases(features))
     (case,) = (each for each in cases if each.name == name)
     return case
-
-
-def subject_of(function, source, directory):
-    return ProofSubject(Rewrite(function, source, "").mutant(directory))
 
 
 def open_goals(name, subject, features=CHANGES):

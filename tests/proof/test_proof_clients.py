@@ -14,8 +14,8 @@ from model_check.proof.prove import STRATEGIES, ProofQuestion, Strategy, dischar
 from spec.proof.clients import client_obligations
 from spec.proof.logic.formulas import FALSE
 from tests.proof import test_proof_changes as changes
-from tests.proof.test_proof_changes import subject_of
-from tests.proof.test_proof_core import case_named
+from tests.support.core_proofs import case_named
+from tests.support.proof_subjects import subject_of
 
 pytestmark = pytest.mark.expensive
 

@@ -36,7 +36,7 @@ from raft_ref import (
 from raft_ref.extensions import contact
 from raft_ref.features import NEEDS
 from raft_ref.schema import EXTENSION
-from tests.proof.test_proof_core import CORE, case_named
+from tests.support.core_proofs import CORE, case_named
 from tests.support.rewrites import VOTE
 
 EVERY_FEATURE = frozenset(PROVED_FEATURES)

@@ -3,13 +3,11 @@ Figure 2, and `.ci/slow proofs` all features."""
 
 from __future__ import annotations
 
-import json
 import runpy
 from dataclasses import replace
 from functools import cache
 
 import pytest
-from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
@@ -22,7 +20,7 @@ from model_check.proof.core.goals import CaseGoals
 from model_check.proof.core.prove import CoreProof, prove_core
 from model_check.proof.core.queries import GoalQueries
 from model_check.proof.core.replay import StepGivenUp, first_breach
-from model_check.proof.core.scope import FIXED_FEATURES, cases_of
+from model_check.proof.core.scope import cases_of
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.text import core_lines, theorem_lines
@@ -30,28 +28,10 @@ from model_check.proof.prove import ProofQuestion, ProofResult, discharge
 from raft_ref import Config, ElectionTimeout, Entry, Event, Message, Role
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
-from spec import formats
 from spec.proof.guards import GUARDS
 from spec.proof.received import received_obligations
+from tests.support.core_proofs import ALL, CORE, case_named, reported, result_of
 from tests.support.rewrites import APPEND, HARMFUL, VOTE, Rewrite
-
-CORE, ALL = ProofSubject(), frozenset(FIXED_FEATURES)
-
-
-def case_named(name, features=()):
-    (case,) = (each for each in cases_of(frozenset(features)) if each.name == name)
-    return case
-
-
-def result_of(rewrite, directory, **options):
-    subject = ProofSubject(rewrite.mutant(directory))
-    return prove_case(case_named(rewrite.case, rewrite.features), subject, **options)
-
-
-def reported(capsys):
-    report = json.loads(capsys.readouterr().out)
-    Draft202012Validator(formats.schema("prove_report")).validate(report)
-    return report
 
 
 @pytest.fixture

@@ -31,7 +31,7 @@ from spec.observation.monitor_state import MonitorState, taken_part, updated_evi
 from spec.proof.interpretation import message_symbols
 from spec.proof.logic.evaluation import compiled
 from spec.proof.logic.formulas import Expr
-from tests.proof.test_proof_guards import KNOWLEDGE, Bounds, appends, small_messages, state
+from tests.support.guard_comparison import KNOWLEDGE, Bounds, appends, small_messages, state
 
 SERVERS = frozenset({1, 2, 3})
 

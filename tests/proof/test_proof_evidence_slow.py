@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.proof.test_proof_evidence import disagreement
-from tests.proof.test_proof_guards import PAIR, THREE, Bounds
+from tests.support.guard_comparison import PAIR, THREE, Bounds
 
 pytestmark = pytest.mark.slow("proofs")
 

@@ -32,7 +32,7 @@ from spec.observation.observed_step import BARE_ROLES, ObservedStep, observe
 from spec.proof.guards import GUARDS
 from spec.rule_forms import Rule
 from spec.rules.apply import apply_committed
-from tests.proof.test_proof_guards import (
+from tests.support.guard_comparison import (
     BASIC,
     KNOWLEDGE,
     PAIR,

@@ -7,8 +7,8 @@ import pytest
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE
 from spec.rule_forms import Rule
-from tests.proof.test_proof_guards import Bounds, disagreement
 from tests.proof.test_proof_guards_features import steps
+from tests.support.guard_comparison import Bounds, disagreement
 from tests.support.guards import GUARDED, UNDEFINED
 
 pytestmark = pytest.mark.slow("guards")

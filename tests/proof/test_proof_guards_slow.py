@@ -11,8 +11,8 @@ from raft_ref import Entry
 from spec.proof.guards import GUARDS
 from spec.proof.logic.formulas import FALSE, TRUE, Expr
 from spec.rule_forms import Rule
-from tests.proof.test_proof_guards import (
-    ALONE,
+from tests.proof.test_proof_guards import ALONE
+from tests.support.guard_comparison import (
     BASIC,
     PAIR,
     THREE,

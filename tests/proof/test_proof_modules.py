@@ -17,7 +17,7 @@ from model_check.proof.core.module_names import LoadedModule
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.interpreter import operators
 from model_check.proof.interpreter.terms import ZERO
-from tests.proof.test_proof_core import case_named
+from tests.support.core_proofs import case_named
 from tests.support.rewrites import VOTE
 
 pytestmark = pytest.mark.expensive

@@ -22,7 +22,7 @@ from raft_ref.codec import decode_config, decode_event, decode_state
 from raft_ref.features import FEATURES
 from spec import formats
 from tests.proof import test_proof_changes as changes
-from tests.proof.test_proof_core import case_named
+from tests.support.core_proofs import case_named
 from tests.support.rewrites import COUNT
 from tests.support.step_comparison import StepComparison
 

@@ -16,8 +16,8 @@ from model_check.proof.core.subject import ProofSubject
 from model_check.proof.prove import STRATEGIES, ProofQuestion, Strategy, discharge
 from spec.proof.leases import lease_obligations
 from tests.proof import test_proof_changes as changes
-from tests.proof.test_proof_changes import CHAIN, HEAD, subject_of
-from tests.proof.test_proof_core import CORE, case_named
+from tests.support.core_proofs import CORE, case_named
+from tests.support.proof_subjects import CHAIN, HEAD, subject_of
 from tests.support.sizes import each_value_once
 
 LEASES, FORWARDING = (

@@ -31,8 +31,8 @@ from raft_ref import (
     types,
 )
 from raft_ref.types import IndexMap, Leader, Reads, WaitingRead
-from tests.proof.test_proof_changes import subject_of
-from tests.proof.test_proof_core import CORE, case_named
+from tests.support.core_proofs import CORE, case_named
+from tests.support.proof_subjects import subject_of
 from tests.support.rewrites import APPEND, VOTE
 
 FOUR = Config(id=1, servers=frozenset({1, 2, 3, 4}))

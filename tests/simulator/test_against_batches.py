@@ -7,7 +7,7 @@ import pytest
 from model_check.findings.settings import SettingValue
 from model_check.runs.against import nearby
 from raft_ref import AppendEntries, HeartbeatTimeout
-from tests.simulator.test_against_runs import build, evidence_between, failing, gets, lazy, sending
+from tests.support.changed_servers import build, evidence_between, failing, gets, lazy, sending
 from tests.support.run_scripts import S1, S1_IS_ELECTED, S2, deliver, heartbeat, request
 
 S1_SENDS_A_BATCH = *S1_IS_ELECTED, request(S1), request(S1), request(S1), heartbeat(S1)

@@ -4,14 +4,12 @@ The builds are the core with edits of its steps.
 """
 
 from dataclasses import replace
-from types import SimpleNamespace as Fake
 
 import pytest
 
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
 from model_check.runs.against import nearby, similar
-from model_check.runs.against.comparison import BaseComparison
 from model_check.runs.against.nearby import NearbySearch
 from model_check.runs.against.replay import (
     Occurrence,
@@ -21,7 +19,7 @@ from model_check.runs.against.replay import (
     possible_event,
     violations_by,
 )
-from model_check.runs.run import RunMove, delivery_of
+from model_check.runs.run import RunMove
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -31,9 +29,20 @@ from raft_ref import (
     ReadRequest,
     RequestVote,
     Restart,
-    Send,
 )
-from tests.simulator.test_guided import core
+from tests.support.changed_servers import (
+    build,
+    commits,
+    compared,
+    evidence_between,
+    failing,
+    gets,
+    lazy,
+    lying,
+    occurrence_in,
+    sending,
+    taken,
+)
 from tests.support.observed_steps import A, B, append
 from tests.support.run_scripts import (
     S1,
@@ -41,7 +50,6 @@ from tests.support.run_scripts import (
     S1_IS_ELECTED,
     S2,
     S3,
-    Delivery,
     deliver,
     heartbeat,
     request,
@@ -53,66 +61,8 @@ from tests.support.run_scripts import (
 S1_READS = RunMove(S1, ReadRequest(2))
 
 
-def build(*edits, features=(), **setup):
-    """Return servers of the core. Each edit gets the result of a step, and may return another."""
-    servers = core(features, required=True, **setup)
-    step = servers._step
-
-    def edited(*arguments):
-        stepped = step(*arguments)
-        for edit in edits:
-            stepped = edit(stepped, stepped.step) or stepped
-        return stepped
-
-    servers._step = edited
-    return servers
-
-
-def sending(stepped, *messages):
-    others = (output for output in stepped.step.outputs if not isinstance(output, Send))
-    step = replace(stepped.step, outputs=(*others, *map(Send, messages)))
-    return stepped._replace(step=step, messages=messages)
-
-
-def lazy(stepped, step):
-    """Entries wait for the next heartbeat."""
-    return isinstance(step.event, ClientRequest) and sending(stepped)
-
-
-def failing(when, words="panic"):
-    return lambda stepped, step: when(step) and stepped._replace(failure=f"Totality: {words}")
-
-
-def lying(when, to=2):
-    lie = replace(append(commit=9, source=1), destination=to)
-    return lambda stepped, step: when(step) and sending(stepped, lie)
-
-
-def commits(step):
-    return step.after.commit_index > step.before.commit_index
-
-
-def gets(kind):
-    return lambda step: isinstance(getattr(step.event, "message", step.event), kind)
-
-
 def acknowledged_again(step):
     return gets(AppendEntriesReply)(step) and step.before.commit_index
-
-
-def taken(servers, script, only=None):
-    """Return the run of a script, and its violations."""
-    run, last_sent, found = listing_run(servers, only), {}, []
-    for step in script:
-        move = delivery_of(last_sent[step]) if isinstance(step, Delivery) else step
-        found += violations_by(run, [move])
-        last_sent |= {Delivery(*message.link): message for message in run.sent}
-    return run, found
-
-
-def occurrence_in(servers, script, only=None):
-    run, found = taken(servers, script, only)
-    return Occurrence(servers, run.moves, found[-1])
 
 
 def replayed(occurrence, base):
@@ -296,15 +246,6 @@ def test_a_variation_must_not_add_a_rare_condition(own, further, is_same):
 # --- all means together --------------------------------------------------------------------------
 
 
-def compared(base, changed, known=()):
-    def build_of(servers):
-        return Fake(like=lambda _: servers, is_open=lambda _: True)
-
-    comparison = BaseComparison(build_of(base), build_of(changed), known)
-    changed.checks = replace(changed.checks, base=comparison.of_new_run)
-    return comparison
-
-
 def test_a_server_of_the_base_gets_each_of_its_inputs_once():
     inputs, bug = [], lying(gets(AppendEntriesReply))
     script = [*S1_COMMITS, deliver(S2, S1), request(S1), deliver(S2, S1), heartbeat(S1)]
@@ -337,16 +278,6 @@ def test_a_new_violation_comes_with_its_shortened_run(monkeypatch):
 def evidence_for_last(script, base, changed):
     """Return why the last violation in a run of the build with the ``changed`` edits is old."""
     return evidence_between(script, build(*base), build(*changed))
-
-
-def evidence_between(script, base, changed):
-    run, found = taken(changed, script)
-    comparison = compared(base, changed)
-    judge = comparison.of_new_run()
-    judge.is_thorough = True
-    judge.follow(run)
-    judge.shows(found[-1])
-    return [evidence for _, evidence in comparison.old]
 
 
 @pytest.mark.expensive

@@ -10,8 +10,8 @@ from model_check.runs.against.replay import Occurrence, TolerantReplay
 from model_check.runs.healing.phase import heal
 from raft_ref import AppendEntries, Restart
 from raft_ref.disk import WriteCompleted
-from tests.simulator.test_against_runs import build, gets, sending, taken
 from tests.simulator.test_healing_exact import ABANDONED, COMPACTED, refusing
+from tests.support.changed_servers import build, gets, sending, taken
 from tests.support.run_scripts import S1, S2, S3, deliver, finish_write, request, restart, timeout
 
 FEATURES = "snapshots", "transfer"

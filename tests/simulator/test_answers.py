@@ -39,9 +39,10 @@ from spec.observation.extensions.disk import ReportedState
 from spec.properties import ClientAnswers
 from spec.properties.answers.shared_map import SharedMap
 from spec.property_forms import Step
-from tests.simulator.test_guided import core
-from tests.simulator.test_healing import adapter, change, opaque  # noqa: F401
+from tests.simulator.test_healing import adapter  # noqa: F401
 from tests.support import answering
+from tests.support.healing_runs import change, opaque
+from tests.support.simulated_servers import core
 
 ALL = {(one, other) for one in (1, 2, 3) for other in (1, 2, 3)}
 BEAT, TIMEOUT, NEW = HeartbeatTimeout(), ElectionTimeout(), NEW_COMMAND

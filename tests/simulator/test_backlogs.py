@@ -20,7 +20,7 @@ from raft_ref.disk import WriteCompleted
 from raft_ref.messages import ReadIndex
 from spec.observation.events import HarmlessMessage
 from spec.observation.extensions.disk import disk_of
-from tests.simulator.test_guided import core, only
+from tests.support.simulated_servers import core, only
 
 
 def servers_with(*features):

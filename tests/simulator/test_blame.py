@@ -10,7 +10,7 @@ from raft_ref import HeartbeatTimeout, Receive, Send
 from spec.monitor.run import RuleViolation
 from spec.property_forms import Step
 from spec.rules import RULES_BY_ID
-from tests.simulator.test_against_runs import build
+from tests.support.changed_servers import build
 from tests.support.observed_steps import LEADER, A, B, request_vote, server, vote
 
 TICK, ONCE, SELF, MINOR = HeartbeatTimeout(), "VOTE-ONCE", "VOTE-SELF", "PREVOTE-QUORUM"

@@ -13,9 +13,8 @@ from model_check.present.text.layout import FAILURE_LINES, fitted_answer
 from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.causes import all_causes, rules_to_blame
 from raft_ref import AppendEntries, HeartbeatTimeout, RequestVoteReply
-from tests.plan.test_surveys import with_bugs
-from tests.simulator.test_against_runs import build, gets, sending
 from tests.simulator.test_blame import breach
+from tests.support.changed_servers import build, gets, sending
 from tests.support.explained_runs import Place, breaches_in, ending_in, explained, ignored, place
 from tests.support.run_scripts import (
     DELIVER_ALL,
@@ -31,6 +30,7 @@ from tests.support.run_scripts import (
     round_trip,
     timeout,
 )
+from tests.support.surveys import with_bugs
 
 COUNTS_ANY_VOTE = "stale-vote-counted"
 

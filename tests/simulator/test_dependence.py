@@ -45,8 +45,7 @@ from spec.monitor.checker import STRICT
 from spec.monitor.run import rule_violations
 from spec.observation.extensions.disk import ReportedState, StorageReport
 from spec.property_forms import Step
-from tests.plan.test_surveys import with_bugs
-from tests.simulator.test_against_runs import build, commits, failing, gets, sending
+from tests.support.changed_servers import build, commits, failing, gets, sending
 from tests.support.explained_runs import (
     Place,
     breaches_in,
@@ -73,6 +72,7 @@ from tests.support.run_scripts import (
     round_trip,
     timeout,
 )
+from tests.support.surveys import with_bugs
 
 EMPTY_LOG_WINS = [*S1_COMMITS, timeout(S3), timeout(S3), *round_trip(S3, S2)]
 """S2 votes for S3 in step 9, although S3 lacks the committed entry."""

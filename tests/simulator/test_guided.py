@@ -17,7 +17,7 @@ from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.situations import Situation, situation_of, state_class_of
 from model_check.runs.choosers.environment import RARE, Environment
-from model_check.runs.choosers.rates import Rates, draw_rates
+from model_check.runs.choosers.rates import draw_rates
 from model_check.runs.choosers.requests import random_event
 from model_check.runs.core import MEMBERSHIP, CoreServers, Swarm, bounds_with
 from model_check.runs.guided.search import MOST_IDLE, GuidedSearch
@@ -59,16 +59,10 @@ from tests.support.observed_steps import (
     vote,
 )
 from tests.support.paths import PEERS
+from tests.support.simulated_servers import core, only
 from tests.support.sizes import each_value_once, sized
 
 A, B = Entry(1, "a"), Entry(2, "b")
-
-
-def core(features=ALL_FEATURES, *, servers=3, voters=None, required=False, **setup):
-    bounds = Bounds(servers=servers, voters=voters)
-    on = frozenset(features)
-    swarm = Swarm(features=on, required=on if required else frozenset())
-    return CoreServers(Setup(bounds=bounds, properties=PROPERTY_NAMES, **setup), swarm)
 
 
 def random_run(servers, seed, moves=120):
@@ -176,11 +170,6 @@ def test_a_search_ends_even_if_nothing_can_happen():
     search = GuidedSearch(servers, "0", before_each=lambda: attempts.append(None))
     assert (search.violating_run(400), search.coverage.steps) == (None, 0)
     assert len(attempts) == MOST_IDLE * search.coverage.runs
-
-
-def only(happening):
-    never = dict.fromkeys(("delivery", "reordering", "delay", "writing", "burst", "curiosity"), 0)
-    return Rates(weights={happening: 1}, aims={}, **never)
 
 
 def test_a_step_is_as_rare_as_its_rarest_detail():

@@ -6,7 +6,6 @@ import json
 import re
 import runpy
 import sys
-from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
@@ -35,7 +34,7 @@ from model_check.runs.healing.healer import PhaseHealer
 from model_check.runs.healing.limits import PERIODS
 from model_check.runs.healing.phase import heal, lacking
 from model_check.runs.healing.replay import replay_healed
-from model_check.runs.run import Run, RunMove
+from model_check.runs.run import RunMove
 from model_check.runs.shorten import shortened
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
@@ -43,17 +42,13 @@ from model_check.stepped.protocol.schedule import parse_schedule, write_schedule
 from model_check.stepped.schedules.healing import replay_healed_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.writer import core_schedule_text
-from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import AdapterSetup, schedule_of
 from raft_ref import (
     AppendEntries,
-    ChangeRequest,
-    ClientRequest,
     Compact,
     ElectionTimeout,
     HeartbeatTimeout,
-    Members,
     QuorumCheck,
     ReadRequest,
     TransferRequest,
@@ -61,46 +56,24 @@ from raft_ref import (
 )
 from raft_ref.examples import toy
 from raft_ref.node import handle_event
-from tests.simulator.test_guided import core
-from tests.support import in_process, stalling, unending
+from tests.support import in_process, unending
+from tests.support.healing_runs import (
+    ALL,
+    COMMAND_1,
+    LOST_ENTRY,
+    NO_RETRY,
+    NO_ROUND_FOR_DEMOTED,
+    NO_SECOND_ROUND,
+    SLOW,
+    START,
+    change,
+    led,
+    opaque,
+    played,
+)
+from tests.support.simulated_servers import core
 from tests.support.sizes import each_value_once
 
-COMMAND_1 = ClientRequest("v1")
-NO_RETRY, NO_ROUND_FOR_DEMOTED, NO_SECOND_ROUND, SLOW = (
-    f"{stalling.__file__}:{name}"
-    for name in (
-        "handle_heartbeat_timeout",
-        "handle_event",
-        "number_heartbeats",
-        "send_what_it_lacks",
-    )
-)
-
-
-def played(servers, *steps):
-    """Each step is a server, an event, and the servers whose messages then arrive."""
-    run = Run(servers).resume()
-    for node, event, among in steps:
-        run.links.discard(run.pending)
-        run.take(RunMove(node, event))
-        while sent_message := next((it for it in run.pending if {*it.link} <= {*among}), None):
-            run.take(RunMove(sent_message.link[1], None, sent_message))
-    assert run.violated is None
-    return run
-
-
-def led(features, *steps, mutant=None, **shape):
-    servers = core(features, required=True, mutant=mutant, **shape)
-    every = range(1, len(servers.initial) + 1)
-    return played(servers, (1, ElectionTimeout(), every), (1, COMMAND_1, every), *steps)
-
-
-def change(voters, outgoing=(), learners=()):
-    return ChangeRequest(Members(*map(frozenset, (voters, outgoing, learners))))
-
-
-ALL = (1, 2, 3)
-LOST_ENTRY = ((1, COMMAND_1, ()),)
 LOST_SNAPSHOT = ((1, COMMAND_1, (1, 2)), (1, Compact(2), ()), (1, HeartbeatTimeout(), (1, 2)))
 DEMOTION = ((1, change([1], ALL, [3]), ALL),)
 
@@ -297,15 +270,6 @@ def adapter(monkeypatch, tmp_path):
         return AdapterSetup(adapter=started, space=Setup(bounds=Bounds(), rules=True))
 
     return setup
-
-
-def opaque(setup, features=()):
-    servers = AdapterServers(setup.declaring(features))
-    servers.is_white_box = False
-    return closing(servers)
-
-
-START = (1, ElectionTimeout(), ALL), (1, COMMAND_1, ALL)
 
 
 @pytest.mark.expensive

@@ -28,8 +28,8 @@ from raft_ref import (
     TransferTimeout,
 )
 from spec.milestones import DESCRIPTIONS
-from tests.simulator.test_guided import core
-from tests.simulator.test_healing import ALL, COMMAND_1, NO_RETRY, change, led
+from tests.support.healing_runs import ALL, COMMAND_1, NO_RETRY, change, led
+from tests.support.simulated_servers import core
 
 SINGLE, TWO, FOUR = "single_server_changes", (1, 2), (1, 2, 3, 4)
 COMPACTED = (1, COMMAND_1, TWO), (1, Compact(2), ())

@@ -16,9 +16,9 @@ from model_check.runs.healing.healer import LOGS_GROW
 from model_check.runs.healing.phase import heal
 from model_check.runs.stabilize import deliveries
 from raft_ref import ElectionTimeout
-from tests.simulator.test_guided import core
-from tests.simulator.test_healing import ALL, COMMAND_1, NO_RETRY, SLOW, played
 from tests.support import unending
+from tests.support.healing_runs import ALL, COMMAND_1, NO_RETRY, SLOW, played
+from tests.support.simulated_servers import core
 
 
 @pytest.fixture(autouse=True)

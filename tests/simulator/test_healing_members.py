@@ -4,7 +4,7 @@ import pytest
 
 from model_check.runs.healing.phase import heal
 from raft_ref import ElectionTimeout
-from tests.simulator.test_healing import ALL, change, led
+from tests.support.healing_runs import ALL, change, led
 
 pytestmark = pytest.mark.expensive
 

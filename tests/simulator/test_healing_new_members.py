@@ -7,8 +7,8 @@ import pytest
 from model_check.runs.healing import exemptions
 from model_check.runs.healing.phase import heal
 from raft_ref import Compact
-from tests.simulator.test_guided import core
-from tests.simulator.test_healing import ALL, START, change, played
+from tests.support.healing_runs import ALL, START, change, played
+from tests.support.simulated_servers import core
 
 pytestmark = pytest.mark.expensive
 

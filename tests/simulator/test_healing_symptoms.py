@@ -5,7 +5,7 @@ import pytest
 from model_check.runs.healing.cluster import RunningCluster
 from model_check.runs.healing.symptoms import _of_election
 from raft_ref import Members, PreVote, PreVoteReply
-from tests.simulator.test_healing import led
+from tests.support.healing_runs import led
 
 
 @pytest.mark.parametrize(("behind", "key"), [(1, "pre-vote-outdated"), (0, "pre-vote-overtaken")])

@@ -25,8 +25,8 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import schedule_of
 from raft_ref import ContactLost, ElectionTimeout, LeaseExpired, Restart
-from tests.simulator.test_healing import LOST_ENTRY, NO_RETRY, START, opaque, played
 from tests.support.conversations import conversations, setup_of
+from tests.support.healing_runs import LOST_ENTRY, NO_RETRY, START, opaque, played
 
 __all__ = ["conversations"]  # fixtures
 pytestmark = pytest.mark.usefixtures("conversations")

@@ -32,10 +32,10 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from raft_ref import ElectionTimeout, RequestTimeout
 from raft_ref.adapter import _reports
-from tests.simulator.test_guided import core
-from tests.simulator.test_healing import ALL, COMMAND_1, NO_RETRY, played
 from tests.simulator.test_searched_events import recorded_steps, timed_events
 from tests.support import in_process, retrying_adapter
+from tests.support.healing_runs import ALL, COMMAND_1, NO_RETRY, played
+from tests.support.simulated_servers import core
 
 
 def setup_with(habits="", style="", **space):

@@ -1,7 +1,7 @@
 """The last runs of a guided search have contested elections."""
 
 from model_check.runs.guided import search
-from tests.simulator.test_guided import core
+from tests.support.simulated_servers import core
 
 
 def test_one_run_reaches_three_situations_that_random_runs_often_miss(monkeypatch):

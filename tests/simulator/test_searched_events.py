@@ -50,9 +50,9 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import KINDS_BY_TYPE
-from tests.simulator.test_guided import core
 from tests.stateful.test_machines import started
 from tests.support.conversations import setup_of
+from tests.support.simulated_servers import core
 
 FEATURES = ALL_FEATURES - {"read_index"}
 """All features that go together: reads by lease replace reads by index, and have more events."""

@@ -11,7 +11,7 @@ from model_check.runs.run import Run, RunMove
 from model_check.runs.situation_observer import SituationObserver
 from model_check.runs.stabilize import Stabilized, stabilize, stabilizing, take_moves
 from raft_ref import ElectionTimeout, Leader, Restart
-from tests.simulator.test_guided import core
+from tests.support.simulated_servers import core
 
 TIMEOUT = RunMove(1, ElectionTimeout())
 

@@ -3,7 +3,6 @@ differ."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any, TypeAlias
 
@@ -44,6 +43,7 @@ from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep, observe
 from spec.rules import RULES
+from tests.support.diagnoses import assert_reads_well
 from tests.support.observed_steps import BREACHES
 
 SERVERS = st.integers(1, 5)
@@ -138,18 +138,6 @@ def conducts(draw: st.DrawFn) -> ObservedStep:
     monitored = MonitorState(draw(SERVERS), Members.all_voting(voters), before, draw(KNOWN))
     outputs = tuple(draw(st.lists(OUTPUTS, max_size=2)))
     return observe(monitored, draw(EVENTS), after, outputs)
-
-
-REPR = re.compile(r"None|<|\w\(|\w=|frozenset|expected at (most|least) no")
-
-
-def assert_reads_well(text: str) -> None:
-    """The text is one line of prose, without Python's notation of values."""
-    prose = re.sub(r"'[^']*'|\"[^\"]*\"", "'...'", text)
-    assert REPR.search(prose) is None, text
-    assert "\n" not in text
-    assert text == text.strip()
-    assert text
 
 
 def assert_diagnoses_read_well(seen: ObservedStep) -> None:

@@ -11,7 +11,8 @@ from hypothesis import strategies as st
 from raft_ref import Apply, NotLeader
 from spec.properties import PROPERTIES, RaftStep
 from spec.property_forms import HistoryProperty, PairProperty, Property, Step, StepProperty
-from tests.spec.test_diagnoses import ENTRIES, EVENTS, SERVERS, STATES, assert_reads_well
+from tests.spec.test_diagnoses import ENTRIES, EVENTS, SERVERS, STATES
+from tests.support.diagnoses import assert_reads_well
 
 pytestmark = pytest.mark.slow("rules")
 

@@ -21,10 +21,10 @@ from spec.monitor.run import RunMonitor
 from spec.observation.events import UnknownMessage
 from spec.observation.extensions.reads import MOST_PASSED
 from spec.property_forms import Step
-from tests.spec.test_diagnoses import assert_reads_well
-from tests.spec.test_feature_rules import History, violations
-from tests.spec.test_read_rules import AT_0, AT_1, COMMITTED, EMPTY, READ, TICK, answer, heartbeat
+from tests.support.diagnoses import assert_reads_well
 from tests.support.observed_steps import CANDIDATE, LEADER, LED, A, append, server, success, vote
+from tests.support.read_steps import AT_0, AT_1, COMMITTED, EMPTY, READ, TICK, answer, heartbeat
+from tests.support.step_histories import History, violations
 
 CHECKER = Bounds(reads="index", follower_reads=True).checker
 

@@ -22,9 +22,9 @@ from raft_ref.disk import AsyncDisk, Write
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import profile_named
 from spec.observation.extensions.disk import with_disk
-from tests.spec.test_feature_rules import STANDING, History, violations
-from tests.spec.test_read_rules import AT_0, AT_1, COMMITTED, EMPTY, READ, TICK, answer, heartbeat
 from tests.support.observed_steps import LEADER, LED, A, append, request_vote, server, vote
+from tests.support.read_steps import AT_0, AT_1, COMMITTED, EMPTY, READ, TICK, answer, heartbeat
+from tests.support.step_histories import STANDING, History, violations
 
 LATE, HINTED = "openraft-reads", "learns-the-leader-from-a-rejection"
 

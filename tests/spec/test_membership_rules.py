@@ -26,7 +26,6 @@ from spec.monitor.checker import RuleChecker
 from spec.observation.extensions.disk import ReportedState
 from spec.rules import FEATURE_RULES
 from tests.core.test_membership import JOINT, ON_APPLY, SINGLE, configuration
-from tests.spec.test_feature_rules import History, violations
 from tests.support.observed_steps import (
     CANDIDATE,
     LEADER,
@@ -39,6 +38,7 @@ from tests.support.observed_steps import (
     success,
     vote,
 )
+from tests.support.step_histories import History, violations
 
 TICK, ASKED, TIMEOUT = HeartbeatTimeout(), ClientRequest(""), ElectionTimeout()
 

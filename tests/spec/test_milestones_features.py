@@ -33,16 +33,6 @@ from spec.extensions.membership.milestones import LEARNER_PROMOTED
 from spec.milestones import FEATURE_MILESTONES, MILESTONES, milestones_of
 from spec.properties import RaftStep
 from spec.property_forms import Step
-from tests.spec.test_feature_rules import (
-    ASKING,
-    GRANT,
-    GRANTED,
-    ORDERED,
-    REFUSAL,
-    RESIGNED,
-    STANDING,
-    pre_vote,
-)
 from tests.spec.test_membership_rules import LEARNS, ONE, OTHERS, TO_ONE, TWO, change, leading
 from tests.spec.test_snapshot_rules import APPLIED, HELD, on_disk
 from tests.support.observed_steps import (
@@ -58,6 +48,16 @@ from tests.support.observed_steps import (
     snapshot,
     success,
     vote,
+)
+from tests.support.step_histories import (
+    ASKING,
+    GRANT,
+    GRANTED,
+    ORDERED,
+    REFUSAL,
+    RESIGNED,
+    STANDING,
+    pre_vote,
 )
 
 TICK, ASKED, TIMEOUT, READ = (

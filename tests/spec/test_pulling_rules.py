@@ -33,7 +33,6 @@ from spec.observation.extensions.pulling import (
     FetchSnapshotReply,
 )
 from spec.rule_forms import NotDecidable
-from tests.spec.test_feature_rules import violations
 from tests.support.observed_steps import (
     CANDIDATE,
     LEADER,
@@ -45,6 +44,7 @@ from tests.support.observed_steps import (
     writing,
 )
 from tests.support.pulling_model import PullingModel, entries_of
+from tests.support.step_histories import violations
 
 IN, OUT = {"source": 2, "destination": 1}, {"source": 1, "destination": 2}
 TICK = HeartbeatTimeout()

@@ -10,10 +10,10 @@ import pytest
 
 from raft_ref import ElectionTimeout, Message, QuorumCheck
 from spec.monitor.checker import STRICT, RuleChecker
-from tests.spec.test_feature_rules import ASKING, GRANTED, STANDING, History, violations
 from tests.spec.test_membership_rules import broken, change, leading
-from tests.spec.test_read_rules import AT_0, EMPTY, READ, TICK, answer, heartbeat
 from tests.support.observed_steps import CANDIDATE, LEADER, LED, server, success, vote
+from tests.support.read_steps import AT_0, EMPTY, READ, TICK, answer, heartbeat
+from tests.support.step_histories import ASKING, GRANTED, STANDING, History, violations
 
 
 class Decision(NamedTuple):

@@ -11,14 +11,11 @@ import pytest
 from model_check.raft.bounds import Bounds, ClockKind, ReadKind
 from model_check.raft.check import Means, Setup, check
 from raft_ref import (
-    AppendEntries,
-    AppendEntriesReply,
     Apply,
     ClientRequest,
     ContactLost,
     ElectionTimeout,
     Event,
-    HeartbeatTimeout,
     InstallSnapshot,
     LeaseExpired,
     Output,
@@ -36,22 +33,11 @@ from spec.observation.extensions.reads import ALL_ROUNDS
 from spec.properties import LinearizableReads, RaftStep
 from spec.property_forms import Step
 from spec.rules import FEATURE_RULES
-from tests.spec.test_diagnoses import assert_reads_well
-from tests.spec.test_feature_rules import ORDER, ORDERED, STANDING, History, violations
+from tests.support.diagnoses import assert_reads_well
 from tests.support.observed_steps import LEADER, LED, A, append, request_vote, server, success, vote
+from tests.support.read_steps import AT_0, AT_1, COMMITTED, EMPTY, READ, TICK, answer, heartbeat
+from tests.support.step_histories import ORDER, ORDERED, STANDING, History, violations
 
-
-def heartbeat(number: int, term: int = 1, source: int = 1) -> AppendEntries:
-    return replace(append(term=term, source=source), round=number)
-
-
-def answer(number: int, term: int = 1, source: int = 2) -> AppendEntriesReply:
-    return replace(success(0, term, source), round=number)
-
-
-READ, TICK = ReadRequest(1), HeartbeatTimeout()
-EMPTY, COMMITTED = server(1, 1, LEADER), server(1, 1, LEADER, (A,), commit=1)
-AT_0, AT_1 = ReadReady(1, 0), ReadReady(1, 1)
 CONFIRMED: History = (READ, [heartbeat(1)], answer(1))
 IN_TERM_2: History = (READ, [heartbeat(1, 2)], answer(1, 2))
 LEASED: History = (EMPTY, TICK, [heartbeat(1)], answer(1))

@@ -7,7 +7,6 @@ from raft_ref.disk import AsyncDisk, Write
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PROFILES
 from spec.observation.extensions.disk import Released, with_disk
-from tests.spec.test_feature_rules import violations
 from tests.support.observed_steps import (
     CANDIDATE,
     FOLLOWER,
@@ -19,6 +18,7 @@ from tests.support.observed_steps import (
     server,
     vote,
 )
+from tests.support.step_histories import violations
 
 CHECKER = RuleChecker(PROFILES["resumed-candidacy"], features=frozenset({"single_server_changes"}))
 BOTH = ["CANDIDATE-NEW-TERM", "MEMBERS-CANDIDATE"]

@@ -38,7 +38,6 @@ from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeade
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable
 from spec.rules.append import append_truthful
-from tests.spec.test_feature_rules import History, violations
 from tests.support.observed_steps import (
     LEADER,
     A,
@@ -51,6 +50,7 @@ from tests.support.observed_steps import (
     step,
     success,
 )
+from tests.support.step_histories import History, violations
 
 TICK = HeartbeatTimeout()
 HELD, APPLIED = server(log=(A, B)), server(log=(A, B), commit=2)

@@ -14,7 +14,6 @@ from spec.observation.extensions.disk import ReportedState
 from spec.observation.extensions.pulling import LastEntryReply
 from spec.properties.auxiliary import ClientRedirection
 from spec.property_forms import Step
-from tests.spec.test_feature_rules import violations
 from tests.spec.test_pulling_rules import IN, OUT, TICK, follower, leader
 from tests.support import pulling_model
 from tests.support.observed_steps import (
@@ -29,6 +28,7 @@ from tests.support.observed_steps import (
     writing,
 )
 from tests.support.pulling_model import PullingModel
+from tests.support.step_histories import violations
 
 
 def naming(way, index, last, term=4):

@@ -21,8 +21,8 @@ from model_check.stepped.protocol.reported_state import observed_state
 from model_check.stepped.protocol.states import StatePart
 from raft_ref import ElectionTimeout, PreVote, RequestVote, TransferRequest
 from raft_ref.tracing import kind_name
-from tests.stepped.test_conform import explore
 from tests.stepped.test_conform_rules import ONE_TERM
+from tests.support.explorations import explore
 from tests.support.paths import TESTS
 
 TOY = TESTS / "peers/toy/adapter.py"

@@ -17,9 +17,9 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import AdapterSetup
 from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Members
 from spec.observation.observed_step import ShutDown
-from tests.spec.test_feature_rules import violations
 from tests.support.observed_steps import LEADER, A, append, server, success
 from tests.support.schedules import played
+from tests.support.step_histories import violations
 
 REMOVED = "timeout 1; settle; request 1; settle; change 1 voters 2 3; settle; "
 

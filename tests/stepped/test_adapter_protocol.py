@@ -32,7 +32,7 @@ from model_check.stepped.protocol.requests import (
 )
 from model_check.stepped.protocol.states import StatePart
 from spec import formats
-from tests.stepped.test_conform import explore
+from tests.support.explorations import explore
 
 DELIVER = DeliverRequest(msg_id=7, node=2, source=1, payload="x")
 STATE: dict[str, Any] = {

@@ -13,12 +13,10 @@ import pytest
 from model_check.cli.main import run
 from model_check.conform.output.details import show_details
 from model_check.conform.stepped import outcome_of_search
-from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
-from model_check.present.json.conform import campaign_report
 from model_check.present.text.campaign import text_of_campaign
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -27,58 +25,32 @@ from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
-from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction, RaftNode
 from model_check.runs.choosers.phases.walks import WalkChooser
 from model_check.stepped.confirming.finding import ReplayedViolation
-from model_check.stepped.play.campaign import Campaign, run_campaign
+from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.player import Player
-from model_check.stepped.play.selection import JOB, RunSelection, ScheduleKind, exposing_runs
+from model_check.stepped.play.selection import RunSelection, exposing_runs
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.play.similarity import most_similar
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.vectors.bugs import BUGS
 from raft_ref import AppendEntries, ElectionTimeout, Entry, RequestVoteReply
 from spec.monitor.profiles import PAPER
 from spec.monitor.run import rule_violations
 from tests.stepped.small import SAMPLE, escalating
-from tests.stepped.test_conform import valid
+from tests.support.campaigns import REFERENCE, TOY, ballot, play_runs, sent, setup
 from tests.support.deadlines import out_of_time_when
 from tests.support.interrupts import interrupt
-from tests.support.paths import SUPPORT, TESTS
+from tests.support.paths import SUPPORT
 from tests.support.seeded_runs import random_runs
 
-TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
-REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
 
 RUNS = sum(
     MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & harmful_mutants(())
 )
 """The number of runs of mutants that have three servers."""
-
-
-def setup(
-    command: tuple[str, ...], network: NetworkName = "replayable", **options: str
-) -> AdapterSetup:
-    adapter = Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=60)
-    space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True)
-    return AdapterSetup(adapter=adapter, space=space)
-
-
-def play_runs(
-    command: tuple[str, ...],
-    *kinds: ScheduleKind,
-    walks: int = JOB,
-    network: NetworkName = "replayable",
-    **options: str,
-) -> Campaign:
-    plan = RunSelection(kinds=kinds, walks=walks, workers=1)
-    campaign = run_campaign(setup(command, network, **options), plan)
-    assert valid(campaign_report(campaign))
-    return campaign
 
 
 # --- the runs ------------------------------------------------------------------------------------
@@ -139,14 +111,6 @@ def test_a_recorded_run_exposes_its_mutant(name: str) -> None:
 
 
 # --- similar messages ----------------------------------------------------------------------------
-
-
-def sent(kind: str, fields: dict[str, object], payload: str = "") -> AdapterMessage:
-    return AdapterMessage(1, 2, kind, json.dumps(fields), payload)
-
-
-def ballot(*, granted: bool, payload: str = "") -> AdapterMessage:
-    return sent("RequestVoteReply", {"term": 2, "vote_granted": granted}, payload)
 
 
 def test_the_most_similar_message_is_found() -> None:

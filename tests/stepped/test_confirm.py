@@ -20,8 +20,8 @@ from model_check.stepped.schedules.interpreter import play_schedule
 from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.setup import AdapterSetup
 from raft_ref import ElectionTimeout
-from tests.stepped.test_conform import MISBEHAVING, TOY
 from tests.stepped.test_findings import with_last_outcome
+from tests.support.explorations import MISBEHAVING, TOY
 
 TIMEOUT = Occur(1, ElectionTimeout())
 

@@ -9,61 +9,26 @@ import json
 import sys
 from dataclasses import replace
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
-from jsonschema import Draft202012Validator
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.means import EngineName
-from model_check.output.report import Report, as_json
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.setup import NetworkName
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.step import AdapterStep
-from model_check.stepped.exploring.exploration import Conformance, conform
+from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.exploring.table import TableError
-from model_check.stepped.protocol import process
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import ObservedState
-from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess
-from model_check.stepped.setup import AdapterSetup
+from model_check.stepped.protocol.process import AdapterFailed
 from raft_ref import Entry, IndexMap, Leader, Log, PersistentState
-from spec import formats
-from tests.support.paths import SUPPORT, TESTS
+from tests.support.explorations import MISBEHAVING, SAFE, TOY, explore, skip_waiting, valid
+from tests.support.paths import TESTS
 
 REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
-TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
-MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
-
-ONE_WORKER = Means(workers=1)
-
-
-def explore(
-    command: tuple[str, ...],
-    bounds: Bounds,
-    *,
-    network: NetworkName = "replayable",
-    means: Means = ONE_WORKER,
-    table: Path | None = None,
-    step_timeout: float = 10.0,
-    **options: str,
-) -> Conformance:
-    adapter = Adapter(
-        command=command,
-        servers=bounds.servers,
-        options=tuple(options.items()),
-        step_timeout=step_timeout,
-    )
-    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, network=network))
-    return conform(setup, means=means, table=table)
-
-
-def valid(report: Report) -> bool:
-    Draft202012Validator(formats.schema("conform_report")).validate(json.loads(as_json(report)))
-    return True
 
 
 # --- the core itself -------------------------------------------------------------------------
@@ -95,7 +60,6 @@ def test_the_core_is_explored_the_same_way_behind_an_adapter(
 # --- the toy ---------------------------------------------------------------------------------
 
 
-SAFE = Bounds(servers=2, values=1, max_log=1)
 TWO_TIMEOUTS = following("timeout 1, timeout 1")
 FAILING = (*MISBEHAVING, "error-13")
 """Its servers fail on their second timeout."""
@@ -251,30 +215,6 @@ def test_an_adapter_that_does_not_start_is_reported(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr("model_check.stepped.protocol.cluster.INIT_TIMEOUT", 0.1)
     with pytest.raises(AdapterFailed, match=r"no answer in 0\.3 s, at init"):
         misbehave("silent", step_timeout=0.3)
-
-
-def skip_waiting(monkeypatch: pytest.MonkeyPatch, *, is_alive: bool) -> None:
-    """The step timeout passes as soon as an adapter says that it sleeps.
-
-    If it ``is_alive`` after its output has ended, the wait for its exit is short.
-    """
-    now, asleep, serve_pipe = 0, set(), AdapterProcess._serve_pipe
-
-    def monotonic() -> int:
-        nonlocal now
-        now += 60 * any(each.returncode is None for each in asleep)
-        return now
-
-    def serve(self: AdapterProcess, pipe: int) -> bool:
-        is_open = serve_pipe(self, pipe)
-        if "sleeping" in self._last_lines():
-            asleep.add(self._process)
-        if not is_open and is_alive:
-            self._timeout = 0.01
-        return is_open
-
-    monkeypatch.setattr(process, "time", SimpleNamespace(monotonic=monotonic))
-    monkeypatch.setattr(AdapterProcess, "_serve_pipe", serve)
 
 
 @pytest.mark.expensive

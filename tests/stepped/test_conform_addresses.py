@@ -17,8 +17,8 @@ from model_check.stepped.protocol.schedule import (
     parse_schedule,
     write_schedule,
 )
-from tests.stepped.test_campaign import play_runs
-from tests.stepped.test_conform import MISBEHAVING, SAFE, TOY, explore, valid
+from tests.support.campaigns import play_runs
+from tests.support.explorations import MISBEHAVING, SAFE, TOY, explore, valid
 from tests.support.paths import SUPPORT
 
 WITH_LEARNER = (sys.executable, str(SUPPORT / "with_learner.py"))

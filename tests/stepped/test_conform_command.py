@@ -16,7 +16,7 @@ from model_check.cli.main import run
 from model_check.explain.pytest_file import Redoing, as_adapter_pytest
 from model_check.kernel.monitor import Violation
 from spec import formats
-from tests.stepped.test_conform import MISBEHAVING, TOY, valid
+from tests.support.explorations import MISBEHAVING, TOY, valid
 from tests.support.paths import SUPPORT
 
 BUGGY = ["conform", "explore", "--option", "bug=votes-twice", "--max-log", "0"]

@@ -24,8 +24,8 @@ from raft_ref import HeartbeatTimeout, PersistentState
 from raft_ref.disk import AsyncDisk, Write
 from spec.monitor.run import RunMonitor
 from spec.property_forms import Step
-from tests.stepped.test_campaign import play_runs, setup
-from tests.stepped.test_conform import valid
+from tests.support.campaigns import play_runs, setup
+from tests.support.explorations import valid
 
 BUGS = [each.id for each in MUTANTS.values() if each.is_of_disk and each.kind == "bug"]
 EXPOSED_BY = {"acknowledged-once-index-is-durable": 10, "commit-index-stored-before-entries": 3}

@@ -33,8 +33,8 @@ from spec.monitor.profiles import ETCD, PAPER, Profile
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID, TIMER_RULES
 from tests.stepped.small import escalating
-from tests.stepped.test_conform import valid
 from tests.support.deadlines import out_of_time_when
+from tests.support.explorations import valid
 from tests.support.paths import TESTS
 
 TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))

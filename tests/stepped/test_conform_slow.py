@@ -10,7 +10,7 @@ from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from tests.stepped import test_conform as small
-from tests.stepped.test_conform import TOY, explore, valid
+from tests.support.explorations import TOY, explore, valid
 
 pytestmark = pytest.mark.slow("oracle")
 

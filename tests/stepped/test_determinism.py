@@ -42,9 +42,9 @@ from model_check.stepped.servers.adapter import AdapterServers, MemoizedServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.simulation.replay import replayed_moves
 from raft_ref import ElectionTimeout, Restart
-from tests.plan.test_plan import search_named
 from tests.support.conversations import setup_of
 from tests.support.paths import SUPPORT
+from tests.support.plans import search_named
 
 THREE = replace(search_named("adapter", "random-1"), steps=200)
 FIVE = replace(THREE, name="five", bounds=Bounds(servers=5), steps=2000)

@@ -20,8 +20,8 @@ from model_check.stepped.protocol.states import ReadProgress
 from raft_ref import events as e
 from raft_ref.disk import AsyncDisk, Write, WriteCompleted
 from raft_ref.types import Entry, Follower, IndexMap, Leader, Members, NodeState, Reads, WaitingRead
-from tests.stepped.test_campaign import ballot, sent
 from tests.support.arbitrary_steps import Arbitrary
+from tests.support.campaigns import ballot, sent
 
 NAMES = {
     e.ElectionTimeout: "election_timeout",

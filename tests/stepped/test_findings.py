@@ -25,8 +25,8 @@ from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
-from tests.stepped.test_conform import MISBEHAVING
 from tests.stepped.test_conform_rules import TOY, adapter
+from tests.support.explorations import MISBEHAVING
 from tests.support.schedules import played
 
 TWO_TIMEOUTS: list[AdapterAction] = [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())]

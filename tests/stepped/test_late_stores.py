@@ -14,8 +14,8 @@ from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from raft_ref import ElectionTimeout, HeartbeatTimeout, Restart
-from tests.stepped.test_campaign import setup
 from tests.support import lazy_skeleton
+from tests.support.campaigns import setup
 
 pytestmark = pytest.mark.expensive
 

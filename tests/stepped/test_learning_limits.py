@@ -46,10 +46,10 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, Write
 from raft_ref.tracing import message_part
-from tests.plan.test_plan import REACHED
 from tests.support.conversations import setup_of
 from tests.support.fake_ray import ray  # noqa: F401
 from tests.support.observed_steps import LEADER, append
+from tests.support.plans import REACHED
 
 # ruff: noqa: F811 - the fixture `ray`
 

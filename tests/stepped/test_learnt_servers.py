@@ -46,7 +46,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from spec.observation.observed_step import BARE_ROLES
 from tests.stepped.test_adapter_snapshots_reads import REFERENCE, adapter
-from tests.stepped.test_campaign import TOY, ballot, sent
+from tests.support.campaigns import TOY, ballot, sent
 from tests.support.paths import SUPPORT
 
 WITH_LEASES = adapter(REFERENCE, "snapshots lease_reads")

@@ -28,7 +28,7 @@ from raft_ref import (
 from spec.monitor.profiles import PAPER
 from tests.stepped.test_adapter_follower_reads import OWN_KINDS
 from tests.stepped.test_adapter_snapshots_reads import CHUNKING
-from tests.stepped.test_campaign import TOY, setup
+from tests.support.campaigns import TOY, setup
 
 
 def on_toy(*actions: RaftAction, asks_for_leader: bool = False) -> Played:

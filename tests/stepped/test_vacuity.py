@@ -34,7 +34,7 @@ from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import PAPER
 from spec.observation.evidence import MESSAGE_EVIDENCE
 from spec.rules import RULES
-from tests.stepped.test_campaign import REFERENCE, TOY, play_runs, setup
+from tests.support.campaigns import REFERENCE, TOY, play_runs, setup
 from tests.support.paths import SUPPORT, TESTS
 from tests.support.schedules import played as played_schedule
 

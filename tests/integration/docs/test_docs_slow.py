@@ -3,18 +3,14 @@
 import pytest
 
 from tests.integration.docs.test_docs import (
-    FIRST,
-    Shown,
     assert_as_shown,
     clone,
     cloned,
-    examples,
     examples_to_run,
     make,
     pages,
-    run,
-    with_path,
 )
+from tests.support.doc_examples import FIRST, Shown, examples, run, with_path
 from tests.support.markdown import README, name_of
 
 pytestmark = pytest.mark.slow("docs")

@@ -9,7 +9,7 @@ import httpx
 
 import raft_ref
 from model_check.cli import main as cli
-from tests.integration.docs.test_docs import FIRST, Shown, examples, run, with_path
+from tests.support.doc_examples import FIRST, Shown, examples, run, with_path
 from tests.support.explorer import explorer
 from tests.support.libraries import run_on
 from tests.support.live_servers import managed_servers

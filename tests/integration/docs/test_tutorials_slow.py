@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.integration.docs.test_docs import differences
+from tests.support.doc_examples import differences
 from tests.support.tutorials import FIRST, SECOND, blocks, first_part, second_part, shell, write
 
 pytestmark = pytest.mark.slow("docs")

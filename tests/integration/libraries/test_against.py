@@ -23,8 +23,8 @@ from model_check.targets import catalogue
 from model_check.targets.errors import TargetError
 from raft_ref import ElectionTimeout, HeartbeatTimeout
 from raft_ref.examples import toy
-from tests.plan.test_surveys import guided
 from tests.support import in_process
+from tests.support.surveys import guided
 
 MANIFEST = {"name": "toy", "language": "go", "package": "toy", "versions": ["1.0.0"]}
 KNOWN = """

@@ -8,9 +8,9 @@ import pytest
 
 from model_check.runs.against import nearby
 from raft_ref.examples import toy
-from tests.plan.test_surveys import guided
 from tests.support import projects
 from tests.support.projects import commit, git, project_file, write
+from tests.support.surveys import guided
 
 repository, raft_ref = projects.repository, projects.raft_ref
 

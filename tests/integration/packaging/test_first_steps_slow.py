@@ -4,11 +4,11 @@ import tomllib
 
 import pytest
 
-from tests.integration.docs.test_docs import FIRST
 from tests.integration.packaging.conftest import repository, wheel
 from tests.integration.packaging.projects import FORMS, new_project
 from tests.integration.packaging.shell import succeed
 from tests.integration.packaging.test_installed import environment, on_path, tool
+from tests.support.doc_examples import FIRST
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow("installed")

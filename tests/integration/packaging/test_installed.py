@@ -15,8 +15,8 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
 from raft_ref.entry import OURS
-from tests.integration.docs.test_docs import examples
 from tests.integration.packaging.shell import UV, attempt, succeed
+from tests.support.doc_examples import examples
 from tests.support.libraries import require_tools
 from tests.support.markdown import FENCED, README
 from tests.support.paths import ROOT

@@ -23,7 +23,7 @@ from raft_ref import Config, ElectionTimeout, NodeState, Transition
 from raft_ref.extensions import membership
 from spec import formats
 from tests.proof import test_proof_changes as changes
-from tests.proof.test_proof_core import ALL, CORE, case_named, reported, result_of
+from tests.support.core_proofs import ALL, CORE, case_named, reported, result_of
 from tests.support.rewrites import HARMFUL, HARMLESS, VOTE
 from tests.support.step_comparison import StepComparison
 

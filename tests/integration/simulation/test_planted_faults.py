@@ -10,7 +10,7 @@ from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.simulation.search import SimulationSearch
 from tests.integration.simulation.test_simulation import searched, setup_of
-from tests.stepped.test_conform import skip_waiting
+from tests.support.explorations import skip_waiting
 
 
 @pytest.fixture

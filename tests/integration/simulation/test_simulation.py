@@ -35,11 +35,11 @@ from model_check.stepped.simulation.search import REQUEST_STEPS, TRIAL_STEPS, Si
 from model_check.targets.checkout import mirror
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import write_skeleton
-from tests.plan.test_surveys import guided
-from tests.stepped.test_conform import skip_waiting
 from tests.support.deadlines import out_of_time_when, use_deadline
+from tests.support.explorations import skip_waiting
 from tests.support.libraries import report_on, require_tools
 from tests.support.paths import ROOT
+from tests.support.surveys import guided
 
 SEARCH = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
 

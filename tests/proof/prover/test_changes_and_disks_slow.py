@@ -13,8 +13,8 @@ from model_check.proof.interpreter.smtlib import ScriptWriter
 from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.solvers import Attempt, SolverSession
 from model_check.raft.mutants import MUTANTS
-from tests.proof.test_proof_changes import EVERY_FEATURE
-from tests.proof.test_proof_core import ALL, CORE
+from tests.support.core_proofs import ALL, CORE
+from tests.support.proof_subjects import EVERY_FEATURE
 
 pytestmark = pytest.mark.slow("prover")
 

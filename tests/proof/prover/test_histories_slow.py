@@ -11,8 +11,8 @@ from model_check.proof.core.prove import prove_core
 from model_check.proof.core.random_runs import breach_in_cluster
 from model_check.proof.core.replay import first_breach
 from model_check.proof.core.subject import ProofSubject
-from tests.proof.test_proof_changes import EVERY_FEATURE
-from tests.proof.test_proof_core import CORE
+from tests.support.core_proofs import CORE
+from tests.support.proof_subjects import EVERY_FEATURE
 
 pytestmark = pytest.mark.slow("prover")
 

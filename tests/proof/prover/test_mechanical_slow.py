@@ -12,8 +12,8 @@ from model_check.proof.core.subject import ProofSubject
 from spec.rules import RULES_BY_ID
 from tests.detection.mutants import core_mutants
 from tests.detection.record import REGRESSIONS, read
-from tests.proof.test_proof_changes import CHANGES
-from tests.proof.test_proof_core import ALL
+from tests.support.core_proofs import ALL
+from tests.support.proof_subjects import CHANGES
 
 pytestmark = pytest.mark.slow("prover")
 

@@ -15,9 +15,9 @@ from model_check.proof.core.stages import HEAD
 from model_check.proof.core.subject import ProofSubject
 from model_check.raft.mutants import MUTANTS
 from tests.integration.proofs.test_core import assert_are_vectors
-from tests.proof.test_proof_changes import EVERY_FEATURE
-from tests.proof.test_proof_core import ALL
 from tests.proof.test_proof_paths import assert_has_legal_members, inputs_of
+from tests.support.core_proofs import ALL
+from tests.support.proof_subjects import EVERY_FEATURE
 from tests.support.step_comparison import CASES_WITH_CHANGES, FIXED_CASES, StepComparison
 
 pytestmark = pytest.mark.slow("prover")
