@@ -3,18 +3,14 @@
 No compiler runs here. ``.ci/slow kits`` tries the same with Cargo.
 """
 
-import fcntl
-import json
 import os
 import time
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from zlib import crc32
 
 import pytest
 
-from model_check.adapters.kits import install_kits
 from model_check.targets import cache
 from model_check.targets.checkout import TreeFile
 from model_check.targets.errors import TargetError
@@ -119,82 +115,9 @@ def test_the_outputs_of_a_failed_build_are_not_kept():
     assert (built(build=build) / "out").exists()
 
 
-def add_unit(profile, name, sources, needs=(), kind="lib", more=""):
-    """Write what Cargo keeps of a crate, or without ``sources``, of a build script's run."""
-    digest = crc32(name.encode())
-    unit, output = f"{name}-{digest:x}", f"{profile}/deps/{name}-{digest:x}"
-    record = {"deps": [[0, it, False, crc32(it.encode())] for it in needs]}
-    rules = f"{output}.d: ...\n\n" + "".join(f"{source}:\n" for source in sources) + more
-    write(
-        {
-            f"{profile}/.cargo-lock": "",
-            f"{profile}/.fingerprint/{unit}/{kind}-{name}": digest.to_bytes(8, "little").hex(),
-            f"{profile}/.fingerprint/{unit}/{kind}-{name}.json": json.dumps(record),
-        }
-        | (
-            {f"{output}.d": rules, output + ".rlib" * (kind == "lib"): name}
-            if sources
-            else {f"{profile}/build/{unit}/output": more, f"{profile}/build/{unit}/out/a.rs": ""}
-        )
-    )
-
-
-def add_build(profile):
-    add_unit(profile, "log", ["/registry/log.rs"])
-    add_unit(profile, "mine", ["main.rs"], ["log"], "bin")
-
-
-def units_in(folder):
-    return {path.name.partition("-")[0] for path in folder.glob("**/.fingerprint/*")}
-
-
-def test_only_the_adapters_dependencies_from_outside_the_project_are_copied(repository):
-    out = (profile := repository / "target/release") / "build/x/out"
-    shared = {
-        "script": (["/registry/build.rs"],),
-        "run": ([], ["script"], "run", f"cargo:rustc-link-search={out}"),
-        "includes": (["/r/a.rs", f"{out}/a.rs"], ["run"], "lib", f"# env-dep:OUT_DIR={out}"),
-        "kit": ([f"{repository}/.raft-ref/kit/rust/lib.rs"],),
-        "leaf": (["/registry/leaf.rs"],),
-    }
-    others = {
-        "member": (["src/lib.rs"], ["leaf"]),
-        "by_path": ([f"{repository}/raft/lib.rs"],),
-        "patched": (["/registry/patched.rs"], ["member"]),
-        "watches": ([], ["script"], "run", f"cargo:rerun-if-changed={repository}"),
-        "embeds": (["/registry/embeds.rs"], [], "lib", f"# env-dep:OUT_DIR={out}"),
-        "links": ([], ["script"], "run"),
-        "mine": (
-            ["main.rs"],
-            ["includes", "kit", "by_path", "patched", "watches", "embeds", "links"],
-            "bin",
-        ),
-        "unused": (["/registry/unused.rs"],),
-        "server": (["server.rs"], ["unused"], "bin"),
-    }
-    for name, details in (shared | others).items():
-        add_unit(profile, name, *details)
-    next(profile.glob("build/links-*")).joinpath("out/link").symlink_to(out)
-    assert units_in(built()) == {*shared}
-
-
-def test_the_copies_keep_their_times_and_share_no_file_with_the_user(repository):
-    add_build(repository / "target/debug")
-    os.utime(library := next(repository.glob("target/debug/deps/log*.rlib")), (1, 1))
-    name = library.relative_to(repository)
-    copy = built(build=f"cp -p {name} seen; echo changed > {name}")
-    assert ((copy / "seen").stat().st_mtime, library.read_text()) == (1, "log")
-
-
-def test_build_scripts_for_the_host_are_copied_with_a_build_for_another_target(repository):
-    add_unit(repository / "target/release", "macros", ["/registry/macros.rs"])
-    add_unit(repository / "target/musl/release", "mine", ["main.rs"], ["macros"], "bin")
-    assert units_in(built() / "target/release") == {"macros"}
-
-
 @pytest.mark.parametrize("place", ["variable", "home", "project", "build-dir"])
-def test_an_output_folder_outside_the_project_is_read_but_not_used(home, monkeypatch, place):
-    add_build((outside := home / "out") / ("ab/cd/debug" if place == "build-dir" else "debug"))
+def test_an_output_folder_outside_the_project_is_not_used(home, monkeypatch, place):
+    outside = home / "out"
     if place == "variable":
         monkeypatch.setenv("CARGO_TARGET_DIR", str(outside))
     elif place == "project":
@@ -205,22 +128,14 @@ def test_an_output_folder_outside_the_project_is_read_but_not_used(home, monkeyp
         write({home / "config.toml": f"[build]\n{setting}"})
     copy = built(build='printf "$CARGO_TARGET_DIR$CARGO_BUILD_BUILD_DIR" > used')
     assert (copy / "used").read_text() == str(copy / "target")
-    assert units_in(copy / "target/debug") == {"log"}
 
 
-def test_nothing_is_written_through_a_link_of_the_copy(repository, tmp_path):
-    add_build(repository / "target/debug")
-    write({(own := tmp_path / "elsewhere/debug/own"): ""})
-    built({"target": TreeFile(bytes(tmp_path / "elsewhere"), "link")})
-    assert [*own.parent.iterdir()] == [own]
-
-
-def test_caches_inside_the_project_are_not_taken_for_its_own_files(repository, monkeypatch):
-    monkeypatch.setattr(cache, "user_cache", lambda: repository / "cache")
-    add_build(profile := repository / "target/debug")
-    add_unit(profile, "log", [f"{repository}/.cargo/registry/src/log.rs"])
-    add_build(built().joinpath("target/debug"))
-    assert [it.name for it in built().glob("**/.fingerprint/*")] == [f"log-{crc32(b'log'):x}"]
+@pytest.mark.parametrize("setting", ['target-dir = "out"', 'build-dir = "{workspace-root}/out"'])
+def test_an_output_folder_that_moves_with_the_project_stays(home, setting):
+    folder = home if "workspace" in setting else Path(".cargo")
+    write({folder / "config.toml": f"[build]\n{setting}"})
+    copy = built(build='printf "$CARGO_TARGET_DIR$CARGO_BUILD_BUILD_DIR" > used')
+    assert (copy / "used").read_text() == ""
 
 
 def test_only_the_projects_own_packages_get_settings():
@@ -230,49 +145,10 @@ def test_only_the_projects_own_packages_get_settings():
     assert settings == {"profile": {"release": {"package": {"mine": {"incremental": True}}}}}
 
 
-def test_nothing_is_copied_while_cargo_builds(repository):
-    add_build(profile := repository / "target/debug")
-    with (profile / ".cargo-lock").open() as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        assert units_in(built()) == set()
-
-
-@pytest.mark.parametrize("record", ["", "[]", "{}", '{"deps": [["new"]]}', '{"deps": [[-1]]}'])
-def test_an_unknown_format_is_left_to_cargo(repository, record):
-    add_build(profile := repository / "target/debug")
-    next(profile.glob(".fingerprint/mine*/*.json")).write_text(record)
-    assert units_in(built()) == set()
-
-
-def test_a_build_that_fails_on_copied_outputs_is_repeated_without_them(repository):
-    add_build(repository / "target/debug")
-    assert units_in(built(build="test ! -e target; test -e ../python/sitecustomize.py")) == set()
-
-
-@pytest.mark.usefixtures("_in_turns")
-def test_new_dependencies_replace_the_old(repository):
-    add_build(profile := repository / "target/debug")
-    built()
-    add_unit(profile, "tracing", ["/registry/tracing.rs"])
-    add_unit(profile, "mine", ["main.rs"], ["tracing"], "bin")
-    assert units_in(built({"Cargo.lock": "2"})) == {"tracing"}
-
-
-def test_the_users_kit_is_shared_only_if_it_is_todays(repository):
-    manifest = {"Cargo.toml": FILES["Cargo.toml"] + 'kit = { path = ".raft-ref/kit/rust" }'}
-    write(manifest)
-    install_kits(repository)
-    assert f'"{repository}/.raft-ref/' in (built(manifest) / "Cargo.toml").read_text()
-    write({".raft-ref/kit/rust/lib.rs": "of an earlier release"})
-    assert (built(manifest) / "Cargo.toml").read_text() == manifest["Cargo.toml"]
-
-
-def test_checks_at_the_same_time_have_their_own_copies(repository):
-    add_build(repository / "target/debug")
+def test_checks_at_the_same_time_have_their_own_copies():
     with ThreadPoolExecutor(3) as pool:
         roots = [*pool.map(lambda text: built({"raft.rs": text}, COMPILES), "123")]
     assert [(root / "t/p/deps/lib").read_text() for root in roots] == [*"123"]
-    assert [units_in(root) for root in roots] == [{"log"}] * 3
 
 
 def test_old_copies_are_removed_unless_they_are_in_use(monkeypatch):

@@ -6,6 +6,6 @@ only the `protocol_code` counts. `go_modules` lets an adapter use the ``vendor``
 
 The base and the probes are built in `copies`. `relocation` keeps a copy from using the original,
 and `installs` from replacing the original's programs. `omissions` keeps a copy small, and
-`dependencies` adds what Git ignores. `cargo_copy` and `cargo_units` spare Cargo from compiling
-again what the user has compiled.
+`dependencies` adds what Git ignores. `cargo_outputs` keeps what Cargo has compiled in a copy, and
+nowhere else.
 """

@@ -17,7 +17,6 @@ import re
 import shutil
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -27,9 +26,14 @@ from msgspec import structs
 from model_check.targets.cache import reserved_directory, writing_to_cache
 from model_check.targets.checkout import Tree, digest_of, read_file, write_tree
 from model_check.targets.confinement import Confinement
-from model_check.targets.errors import TargetError, WriteDenied
+from model_check.targets.errors import WriteDenied
 from model_check.targets.projects.build import build_project
-from model_check.targets.projects.cargo_copy import CargoCopy, vendored_crates
+from model_check.targets.projects.cargo_outputs import (
+    intermediate_files,
+    output_variables,
+    vendored_crates,
+    write_settings,
+)
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.installs import redirected_installs, refuse_installs
 from model_check.targets.projects.relocation import Relocation
@@ -85,46 +89,44 @@ def built_copy(
         TargetError: if it cannot be built.
     """
     refuse_installs(project, tree)
-
-    def build(say: Callable[[str], None]) -> Project:
+    with writing_to_cache():
+        place = reserved_directory(f"{digest_of(str(project.path))}-{purpose}")
+        move = Relocation(project.root, place / "tree")
+        stamp_file = place / "stamp"
+        stamp = _update_sources(tree, move, project.table.build, _Stamp.pop(stamp_file))
+        stamp_file.write_text(stamp.vendored, "utf-8")  # the rest holds only after a good build
+        (move.python_folder / "sitecustomize.py").write_text(move.sitecustomize(), "utf-8")
+        write_settings(tree, move.copy, cargo_settings)
+        variables = move.environment() | output_variables(tree, move)
+        copy = _moved(project, move, redirected_installs(move, tree, variables))
         copy.directory.mkdir(parents=True, exist_ok=True)
+        confinement = Confinement(place, {Path(name).name for name in tree}, project.root)
         try:
             build_project(copy, say, confinement)
         except WriteDenied as denied:
             line = copy.line_of("build") or project.line_of("build")
             raise WriteDenied(f"{project}, line {line}: {denied}") from None
-        stamp.write_text(" ".join(new), "utf-8")
+        stamp_file.write_text(" ".join(stamp), "utf-8")
         # Confine only an adapter that may build: in any other, a denied write looks like a crash.
         table = project.table
         may_build = _MAY_BUILD.search(table.adapter or "") and not table.runs_in_world
         return replace(copy, launcher=confinement.launcher()) if may_build else copy
 
-    with writing_to_cache():
-        place = reserved_directory(f"{digest_of(str(project.path))}-{purpose}")
-        move, stamp = Relocation(project.root, place / "tree"), place / "stamp"
-        cargo = CargoCopy(tree, move)
-        files = cargo.files()
-        old, new = _Stamp.pop(stamp), _Stamp.of(files, project.table.build)
-        if old.contents != new.contents:
-            for folder in (move.python_folder, move.install_folder):
-                write_tree({}, folder)
-            kept = cargo.intermediates() if old.vendored == new.vendored else set()
-            # If the last build changed a source, the restored file could pass for a fresh output.
-            is_intact = old.layout == new.layout and old == _Stamp.of(
-                _read_back(files, move.copy), project.table.build
-            )
-            _write_copy(files, move, kept, keeps_times=is_intact)
-        stamp.write_text(new.vendored, "utf-8")  # the rest holds only once the build has succeeded
-        (move.python_folder / "sitecustomize.py").write_text(move.sitecustomize(), "utf-8")
-        cargo.configure(cargo_settings)
-        environment = redirected_installs(move, tree, move.environment() | cargo.environment)
-        copy = _moved(project, move, environment)
-        confinement = Confinement(place, {Path(name).name for name in tree}, project.root)
-        if old.layout != new.layout and cargo.copy_dependencies():
-            with suppress(TargetError):  # a build script may refuse moved outputs, as CMake does
-                return build(lambda _: None)
-            _write_copy(files, move, set(), keeps_times=False)
-        return build(say)
+
+def _update_sources(tree: Tree, move: Relocation, build: str | None, old: _Stamp) -> _Stamp:
+    """Give the copy the files of ``tree``, and return their stamp. ``old`` is that of the copy's
+    last build, and ``build`` is the command that will build it."""
+    files = move.tree(tree)
+    new = _Stamp.of(files, build)
+    if old.contents == new.contents:
+        return new
+    for folder in (move.python_folder, move.install_folder):
+        write_tree({}, folder)
+    kept = intermediate_files(tree, move.copy) if old.vendored == new.vendored else set()
+    # If the last build changed a source, the restored file could pass for a fresh output.
+    is_intact = old.layout == new.layout and old == _Stamp.of(_read_back(files, move.copy), build)
+    _write_copy(files, move, kept, keeps_times=is_intact)
+    return new
 
 
 def _moved(project: Project, move: Relocation, environment: Mapping[str, str]) -> Project:

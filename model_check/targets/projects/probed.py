@@ -32,7 +32,7 @@ from model_check.targets.probes.python import PythonTracer
 from model_check.targets.probes.table import RUNTIMES, VARIABLE, ProbeTable, SourceProbe
 from model_check.targets.processes import run_tool
 from model_check.targets.projects.adapter_files import adapter_files, project_tree
-from model_check.targets.projects.cargo_copy import vendored_crates
+from model_check.targets.projects.cargo_outputs import vendored_crates
 from model_check.targets.projects.copies import built_copy
 from model_check.targets.projects.dependencies import (
     IgnoredDependencies,

@@ -13,7 +13,6 @@ from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import find_project
 from model_check.targets.projects.probed import WITH_LINE_NUMBERS
-from tests.integration.kits.conftest import set_up
 from tests.projects.test_project_base import printed
 from tests.support import projects
 from tests.support.projects import commit, project_file, write
@@ -115,8 +114,8 @@ def test_a_workspace_compiles_only_what_has_changed(place, tmp_path, monkeypatch
     edit("raft/src/lib.rs", '"1{', '"2{')
     before = state_of_user()
     base, copy = of_base(), of_work_tree()
-    assert outcome(base) == ("1111", own)
-    assert outcome(copy) == ("2111", own)
+    assert outcome(base) == ("1111", own | {"anyhow", "sibling"})
+    assert outcome(copy) == ("2111", own | {"anyhow", "sibling"})
     assert state_of_user() == before
     failing = os.environ | {"FAIL": "", "RUST_BACKTRACE": "1"}
     stack = subprocess.run(copy.command, env=failing, capture_output=True, text=True).stderr  # noqa: S603
@@ -135,11 +134,3 @@ def test_a_workspace_compiles_only_what_has_changed(place, tmp_path, monkeypatch
     projects.git("add", "--renormalize", ".")  # Git would overlook these edits
     commit({})
     assert outcome(of_base()) == ("1222", own)
-
-
-def test_the_template_shares_its_kit(repository, monkeypatch):
-    monkeypatch.setenv("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")
-    set_up("rust", repository)
-    edit("raft-ref.toml", "--target-dir target", "--target-dir target 2> ../log")
-    build_project(find_project(Path()), print)
-    assert compiled(of_work_tree()) == {"mine", "raft-ref-adapter"}
