@@ -21,10 +21,10 @@ from model_check.output.answer import Answer
 from model_check.output.details import DETAILS, SavedAnswer, save_answer
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import JUNIT
-from model_check.output.rows import label_column
+from model_check.output.rows import as_rows
 from model_check.output.shell import shell_path
 from model_check.output.text import answer_text
-from raft_ref.files.text import printable, shortened
+from raft_ref.files.text import shortened
 
 if TYPE_CHECKING:
     from model_check.output.report import Report
@@ -87,24 +87,27 @@ def _write_page(answer: Answer, path: Path) -> None:
 def _print(answer: Answer, *, to_stderr: bool) -> Path | None:
     """Print ``answer``, and return the directory of its saved details and runs, if there is one.
 
-    They are saved if the text refers to them, or the check has not passed.
+    They are saved if the text refers to them, or the check has not passed. ``--verbose`` saves
+    nothing.
     """
     is_error = answer.status in ("malformed", "adapter-failed") and not answer.causes
     is_capped = not (is_verbose() or is_error)
-    has_runs = any(replay.file for replay in answer.replays())
-    has_details = is_capped and (not answer.is_pass or answer_text(answer, is_capped=True).is_cut)
-    saved, details = _saved(answer) if has_runs or has_details else (None, "")
+    saved, details = _saved(answer) if is_capped and _needs_files(answer) else (None, "")
     directory = saved.directory if saved else None
     lines = answer_text(
-        saved.answer if saved and is_capped else answer,
+        saved.answer if saved else answer,
         is_capped=is_capped,
         directory=directory,
         is_coloured=not os.environ.get("NO_COLOR"),
     ).lines
-    if details and (is_capped or not saved):
-        lines.append(label_column("details") + printable(details))
+    lines += as_rows([("details", details)])
     click.echo("\n".join(lines).rstrip("\n"), err=to_stderr)
     return directory
+
+
+def _needs_files(answer: Answer) -> bool:
+    has_runs = any(replay.file for replay in answer.replays())
+    return has_runs or not answer.is_pass or answer_text(answer, is_capped=True).is_cut
 
 
 def _saved(answer: Answer) -> tuple[SavedAnswer | None, str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import partial
 
 from model_check.output.answer import Row
 from model_check.output.rows import count
@@ -41,22 +40,23 @@ def describe_servers(setup: Setup) -> str:
 
 
 def bounds_caveat(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> Row:
-    """Return the default output's row on the bounds: in plain words, and tersely."""
-    describe = partial(describe_bounds, setup, of_our_core=of_our_core, has_disk=has_disk)
-    return "bounds", describe(is_plain=True)
+    """Return the row on the bounds; see `describe_bounds`."""
+    return "bounds", describe_bounds(setup, of_our_core=of_our_core, has_disk=has_disk)
 
 
-def describe_bounds(
-    setup: Setup, *, of_our_core: bool = True, has_disk: bool = False, is_plain: bool = False
-) -> str:
-    """Return the bounds of an exploration as a list: "3 servers, terms to 2, logs to 1, ...".
+def describe_bounds(setup: Setup, *, of_our_core: bool = True, has_disk: bool = False) -> str:
+    """Return the bounds of an exploration as a list: "3 servers, terms up to 2, ...".
 
     ``of_our_core`` is false for another implementation, which decides by itself how it sends
-    entries; ``has_disk`` says that it reports asynchronous writes. ``is_plain`` chooses longer
-    words, for a reader who does not know the options.
+    entries; ``has_disk`` says that it reports asynchronous writes.
     """
     bounds = setup.bounds
-    parts = [count(bounds.servers, "server"), *_describe_sizes(bounds, is_plain=is_plain)]
+    parts = [
+        count(bounds.servers, "server"),
+        f"terms up to {bounds.max_term}",
+        f"logs of up to {count(bounds.max_log, 'entry', 'entries')}",
+        count(bounds.values, "distinct command"),
+    ]
     if of_our_core:
         parts.append(f"{count(bounds.max_entries, 'entry', 'entries')} a message")
         parts += [f"{bounds.max_size} characters a message"] if bounds.max_size else []
@@ -72,7 +72,7 @@ def describe_bounds(
     if not bounds.restarts or bounds.max_restarts is None:
         parts.append("any restarts" if bounds.restarts else "no restarts")
     if not bounds.heartbeats:
-        parts.append("no heartbeat timer" if is_plain else "no heartbeats")
+        parts.append("no heartbeat timer")
     if bounds.redirects:
         parts.append("redirects")
     if bounds.only_timeout:
@@ -83,25 +83,13 @@ def describe_bounds(
         if isinstance(limit, AtMost)
     ]
     if bounds.script:
-        script = map(_describe_scripted_event, bounds.script) if is_plain else bounds.script
+        script = map(_describe_scripted_event, bounds.script)
         parts.append(f"nothing but {', '.join(script)}, in this order")
-    parts.append(NETWORK_FAULTS[setup.network] if is_plain else f"{setup.network} network")
+    parts.append(NETWORK_FAULTS[setup.network])
     if setup.network == "fifo":
         parts.append(f"{count(setup.max_in_flight, 'message')} a link")
         parts.append("with loss" if setup.loss else "without loss")
     return ", ".join(parts)
-
-
-def _describe_sizes(bounds: Bounds, *, is_plain: bool) -> list[str]:
-    if is_plain:
-        entries = count(bounds.max_log, "entry", "entries")
-        commands = count(bounds.values, "distinct command")
-        return [f"terms up to {bounds.max_term}", f"logs of up to {entries}", commands]
-    return [
-        f"terms to {bounds.max_term}",
-        f"logs to {bounds.max_log}",
-        count(bounds.values, "value"),
-    ]
 
 
 def _describe_scripted_event(line: str) -> str:

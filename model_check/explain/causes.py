@@ -108,6 +108,12 @@ class ExplainedRun:
         return self.blamed.breach
 
     @property
+    def first_breach(self) -> RuleViolation | None:
+        """The earliest breach, which need not be the one to blame."""
+        breaches = filter(None, (self.breach, *self.blamed.candidates, *self.blamed.needless))
+        return min(breaches, key=lambda breach: breach.action, default=None)
+
+    @property
     def _violation(self) -> Violation:
         """The violation that ends the run; `TOTALITY` means that a server crashes or hangs."""
         assert self.run.violation is not None

@@ -94,7 +94,6 @@ class StepClause(NamedTuple):
     """For a clause that adds log entries: its text if these never reach the disk."""
 
 
-_HEARTBEAT = "a heartbeat"
 _NOUNS: Mapping[type, StepClause] = {
     RequestVote: StepClause("a vote request"),
     PreVote: StepClause("a pre-vote request", topics="prevote"),
@@ -116,9 +115,9 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
     effects = [effect for effect in effect_clauses(moment) if effect.weight or is_decisive]
     if isinstance(moment.action, Deliver):
         message = moment.action.message
-        noun = _message_noun(message)
-        if any(effect.if_not_durable for effect in effects):  # the adapter shows no entries
-            noun = noun._replace(text=noun.text.replace(_HEARTBEAT, "an AppendEntries", 1))
+        # A message that makes its receiver store entries has some, even if the adapter hides them.
+        has_entries = any(effect.if_not_durable for effect in effects)
+        noun = _message_noun(message, has_entries=has_entries)
         text = f"gets {noun.text} from {server_name(message.source)}{lateness.text}"
         trigger = noun._replace(text=text, weight=max(noun.weight, lateness.weight))
         is_implied = not trigger.weight
@@ -198,10 +197,12 @@ def send_clause(message: AnyMessage) -> StepClause:
     return StepClause(text, MAJOR, is_of_read=noun.is_of_read)
 
 
-def _message_noun(message: AnyMessage) -> StepClause:
+def _message_noun(message: AnyMessage, *, has_entries: bool = False) -> StepClause:
     """Return a message as a noun phrase, such as "an ack up to entry 4 (term 2)"."""
     known = understood(message) if isinstance(message, AdapterMessage) else message
     noun = _pulling_noun(known) if isinstance(known, PullMessage) else _pushing_noun(message)
+    if has_entries and isinstance(known, AppendEntries) and not known.entries:
+        noun = noun._replace(text=f"an AppendEntries (term {known.term})")
     return noun._replace(text=with_own_name(noun.text, message))
 
 
@@ -241,7 +242,7 @@ def _pushing_noun(message: AnyMessage) -> StepClause:
         case AppendEntries(prev_log_index=last, entries=entries) if entries:
             return StepClause(f"{_entry_range(last + 1, last + len(entries))} (term {known.term})")
         case AppendEntries():
-            noun = StepClause(_HEARTBEAT, topics="contact")
+            noun = StepClause("a heartbeat", topics="contact")
         case LastEntryReply(last_log_index=index):
             noun = StepClause(f"a reply that the log ends at entry {index}", topics="commit")
         case AppendEntriesReply(success=True, match_index=index):

@@ -28,7 +28,7 @@ def table_lines(table: Table) -> list[str]:
         justify: rich.console.JustifyMethod = "right" if is_numeric else "left"
         laid_out.add_column(Text(printable_lines(title)), justify=justify, overflow="fold")
     for row in table.rows:
-        laid_out.add_row(*(Text(printable_lines(cell)) for cell in row))
+        laid_out.add_row(*(Text(printable_lines(cell.expandtabs(4))) for cell in row))
     # Below this width, rich would drop columns.
     least_width = 12 * len(table.header)
     width = max(shutil.get_terminal_size((PIPE_WIDTH, 0)).columns, least_width)

@@ -17,7 +17,7 @@ from typing import NamedTuple
 import click
 
 from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section, Table
-from model_check.output.rows import INDENT, as_line, by_label, count, joined, label_column
+from model_check.output.rows import INDENT, as_line, as_rows, by_label, count, joined, label_column
 from model_check.output.shell import command_lines, shell_words
 from model_check.output.tables import table_lines
 from raft_ref.files.text import printable, printable_lines
@@ -26,10 +26,10 @@ WIDTH = 100
 MOST_CAUSES = 5
 """The causes that get a title or a summary. The others are counted."""
 MOST_STEPS = 10
-MOST_LIST_LINES = 4
-"""The lines for the rows with one label. The first is always shown; the rest may be counted."""
-MOST_TEXT_LINES = 6
-"""The lines for a single text."""
+MOST_ROW_LINES = 4
+"""The lines for a title, a step, or the rows of a finding that have one label."""
+MOST_CAVEAT_LINES = 8
+"""The lines for the caveats that have one label, and for any other row on the whole check."""
 
 _COLOURS = {
     "SAFETY BUG": "red",
@@ -112,11 +112,11 @@ class _Writer:
         self._add_replay(answer.replay)
         self._add_causes(answer.causes)
         sections = [it for it in answer.sections if it.is_shown or not self._is_capped]
-        self._add_rows([("checked", answer.checked)])
+        self._add_rows([("checked", answer.checked)], MOST_CAVEAT_LINES)
         for section in sections:
             if not section.title:
                 self._add_section(section)
-        self._add_rows([*answer.caveats, ("next", answer.advice)])
+        self._add_rows([*answer.caveats, ("next", answer.advice)], MOST_CAVEAT_LINES)
         for section in sections:
             if section.title:
                 self.lines += "", as_line(section.title)
@@ -168,25 +168,28 @@ class _Writer:
         self._add_replay(finding.replay)
 
     def _add_section(self, section: Section) -> None:
-        self._add_rows(section.rows)
+        self._add_rows(section.rows, MOST_CAVEAT_LINES)
         if section.table is not None:
             self.lines += table_lines(section.table)
         self._add_steps(section.steps)
-        self.lines += map(printable_lines, section.lines)
+        self.lines += (printable_lines(line.expandtabs(4)) for line in section.lines)
         self._add_replay(section.replay)
 
-    def _add_rows(self, rows: Iterable[Row]) -> None:
+    def _add_rows(self, rows: Iterable[Row], most_lines: int = MOST_ROW_LINES) -> None:
+        """Add each row, or if capped a list for each label, of as many whole texts as fit."""
         if not self._is_capped:
-            for label, text in rows:
-                if text:
-                    self._add_text(label_column(label), text)
+            self.lines += as_rows(rows)
             return
-        room = MOST_LIST_LINES * (WIDTH - INDENT)
+        room = most_lines * (WIDTH - INDENT)
         for label, texts in by_label(rows).items():
             kept = 1
             while kept < len(texts) and len(joined(texts[: kept + 1])) <= room:
                 kept += 1
-            self._add_text(label_column(label), joined(texts[:kept]))
+            prefix = label_column(label)
+            if kept == 1:
+                self._add_text(prefix, texts[0], most_lines=most_lines)
+            else:
+                self.lines += self._wrapped(prefix + as_line(joined(texts[:kept])), INDENT)
             if kept < len(texts):
                 self.lines.append(label_column("") + self._more(len(texts) - kept))
 
@@ -216,11 +219,13 @@ class _Writer:
         for index, line in enumerate(lines):
             self.lines.append(label_column("" if index else "replay") + printable(line))
 
-    def _add_text(self, prefix: str, text: str, indent: int = INDENT) -> None:
+    def _add_text(
+        self, prefix: str, text: str, indent: int = INDENT, most_lines: int = MOST_ROW_LINES
+    ) -> None:
         lines = self._wrapped(prefix + as_line(text), indent)
-        if len(lines) > MOST_TEXT_LINES:
-            kept = MOST_TEXT_LINES - 1
-            lines[kept:] = [f"{' ' * indent}... {self._more(len(lines) - kept, 'line')}"]
+        rest = len(lines) - most_lines
+        if rest > 1:  # a single line takes no more room than the remark on it
+            lines[most_lines:] = [f"{' ' * indent}... {self._more(rest, 'line')}"]
         self.lines += lines
 
     def _more(self, number: int, noun: str = "") -> str:

@@ -71,7 +71,7 @@ def test_a_complete_exploration_holds(capsys: pytest.CaptureFixture[str]) -> Non
     assert (outcome.code, outcome.err) == (0, "")
     assert outcome.out.startswith("holds: everything within the bounds was explored")
     assert "285 states, 2,374 transitions" in outcome.out
-    assert "2 servers, terms to 1, logs to 1, 2 values" in outcome.out
+    assert "2 servers, terms up to 1, logs of up to 1 entry, 2 distinct commands" in outcome.out
 
 
 def test_the_report_says_the_same_in_json(capsys: pytest.CaptureFixture[str]) -> None:

@@ -127,7 +127,7 @@ def test_a_script_restricts_the_environment(
     assert {"election", "commit"} <= reached
     assert "split_vote" not in reached
     assert run(["check", *script, "--servers", "2"]) == 0
-    assert "nothing but timeout 2, request 2, in this order" in capsys.readouterr().out
+    assert "nothing but timeout at S2, request at S2, in this order" in capsys.readouterr().out
 
 
 def test_a_script_ends_at_an_event_that_is_not_enabled() -> None:

@@ -98,7 +98,7 @@ def replayed(tmp_path_factory: pytest.TempPathFactory, played: Judgement) -> Jud
             PLAYED,
             [f"{len(SAMPLE)} mutants", "No violation found in the runs", "3, replayable"],
         ),
-        (EXPLORED, ["Everything within the bounds was explored", "3 servers, terms to 1"]),
+        (EXPLORED, ["Everything within the bounds was explored", "3 servers, terms up to 1"]),
     ],
     ids=["played", "explored"],
 )

@@ -22,7 +22,7 @@ def answer(monkeypatch, tmp_path, capsys):
     def answered(code, words, *more):
         assert run([*shlex.split(words), *map(str, more)]) == code
         text = capsys.readouterr().out
-        assert len(text.splitlines()) <= (40 if code or "\n[1] " in text else 10), text
+        assert len(text.splitlines()) <= (40 if code or "\n[1] " in text else 24), text
         assert max(map(len, text.replace(str(tmp_path), "~").splitlines())) <= 100, text
         assert not re.search(r"\b(ladder|rung|departure|promise)s?\b", text), text
         assert code != 4 or "\n  next " in text, text

@@ -14,7 +14,8 @@ from model_check.web.pages.environment import write_page
 def write_answer(answer: Answer, command: str, path: Path) -> None:
     """Write the page of the ``answer`` of a ``command`` to ``path``; see `write_page`."""
     drawn = [_drawn(finding) for cause in answer.causes for finding in cause.findings]
-    rules = {run.breach.rule.id: run.breach.rule for run in drawn if run and run.breach}
+    breaches = filter(None, (run.first_breach for run in drawn if run))
+    rules = {breach.rule.id: breach.rule for breach in breaches}
     write_page(
         path,
         "answer",

@@ -1,0 +1,1 @@
+"""The forms of an answer: text, JUnit, annotations, JSON and the page."""
