@@ -87,7 +87,7 @@ def _write_page(answer: Answer, path: Path) -> None:
 def _print(answer: Answer, *, to_stderr: bool) -> Path | None:
     """Print ``answer``, and return the directory of its saved details and runs, if there is one.
 
-    They are saved if the text refers to them, or the check has not passed. ``--verbose`` saves
+    They are saved unless the answer is a pass whose details add only figures. ``--verbose`` saves
     nothing.
     """
     is_error = answer.status in ("malformed", "adapter-failed") and not answer.causes
@@ -107,7 +107,8 @@ def _print(answer: Answer, *, to_stderr: bool) -> Path | None:
 
 def _needs_files(answer: Answer) -> bool:
     has_runs = any(replay.file for replay in answer.replays())
-    return has_runs or not answer.is_pass or answer_text(answer, is_capped=True).is_cut
+    has_more = any(section.title and not section.is_shown for section in answer.sections)
+    return has_runs or has_more or not answer.is_pass or answer_text(answer, is_capped=True).is_cut
 
 
 def _saved(answer: Answer) -> tuple[SavedAnswer | None, str]:

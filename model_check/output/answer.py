@@ -162,7 +162,8 @@ class Section:
     """A further part of an answer, which by default only ``--verbose`` and the page show."""
 
     title: str = ""
-    """If it is empty, the rows continue those on what was checked."""
+    """If it is empty, the rows continue those on what was checked, and a pass does not save its
+    details for them."""
     rows: Sequence[Row] = ()
     table: Table | None = None
     steps: Sequence[RunStep] = ()

@@ -246,13 +246,15 @@ def test_progress_is_not_shown_where_there_is_no_terminal(
 def test_a_counterexample_is_shown_as_a_table(capsys: pytest.CaptureFixture[str]) -> None:
     outcome = Outcome(SMALL, capsys)
     assert outcome.code == 1
-    assert outcome.out.startswith("violated: VoteOncePerTerm after 2 actions: S1 had voted for S1")
+    assert outcome.out.startswith("violated: VoteOncePerTerm after 2 actions: ")
+    assert "[1] BROKEN RULE: S1 had voted for S1" in outcome.out
     rows = [line for line in outcome.out.splitlines() if line.startswith("│")]
-    assert "S1 times out" in rows[0]
+    assert "S1 times out" in rows[1]
     assert "role: follower → candidate" in rows[0]
     assert "to S2: RequestVote(term=1" in rows[0]
-    assert "S1 crashes and restarts" in rows[3]
-    assert "voted_for: S1 → none" in rows[4]
+    restart = outcome.out.partition("│ 2 │")[2]
+    assert "S1 crashes and restarts" in restart
+    assert "voted_for: S1 → none" in restart
 
 
 @pytest.mark.expensive
@@ -331,7 +333,8 @@ def test_a_step_that_fails_is_a_counterexample(
     broken_cores.divide_by_zero_on_commit(monkeypatch)
     outcome = Outcome([*QUICK, "--network", "fifo"], capsys)
     assert outcome.code == 1
-    assert outcome.out.startswith("violated: a run of 9 actions crashes a server: ZeroDivision")
+    assert outcome.out.startswith("violated: a run of 9 actions crashes a server\n")
+    assert "[1] CRASH: ZeroDivisionError" in outcome.out
     assert "fails: ZeroDivisionError" in outcome.out
 
 
@@ -531,7 +534,7 @@ def test_a_usage_error_is_one_line(
             DEEP,
             "nested more than 100 levels",
         ),  # how deep the parser gets depends on the version of Python
-        (b"\xff", "it is not valid JSON"),
+        (b"\xff", "it is not UTF-8"),
         (b"[]", "Expected `object`, got `array`"),
         (b"{}", "missing required field"),
         (b'{"schema_version": 2}', "Invalid enum value 2 - at `$.schema_version`"),
