@@ -6,14 +6,12 @@ story may point to another: a log that a restart has changed, a snapshot, or an 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence, Set
 from math import inf, nextafter
 
 from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.world.effects import LOST_WRITE
-from model_check.recorded.threaded.world.remarks import COMES_BACK
 from model_check.recorded.threaded.world.story import StoryEvent
 from model_check.targets.locating.ranking import WeightedRun
 from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
@@ -49,24 +47,25 @@ def weighted_run(
     """Return the ``steps`` of a run with these ``events``, weighted for ``finding``."""
     topic = topic_of(finding.rule, finding.signature.key)
     words = [topic.words, *(it for need, it in _WORDS_OF_CONDITION.items() if need in needs)]
-    *earlier, last = (Span(it.server or _subject(it.text), it.time) for it in finding.moments)
+    *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
     events, previous = [it for it in events if it.time <= finding.time], (earlier or [last])[-1]
-    texts, effects = "\n".join(it.text for it in events), topic.effects
+    effects = topic.effects
+    own_events = [it for it in events if last.server in (None, it.server)]
     # After a change of leaders, these findings mostly show that two logs differ.
     elections = [it.time for it in events if it.kind == "election"]
     if finding.signature.key == "skipped" and len(elections) > 1:
         effects = [*topic_of("StateMachineSafety").effects, *effects]
     elif finding.signature.key == LOST_WRITE and max(elections, default=0) > previous.until:
         effects = [*topic_of("LeaderCompleteness").effects, *effects]
-    if changes := [it.time for it in finding.moments if COMES_BACK in it.text]:
+    if changes := [it.time for it in finding.moments if it.what == "changed-log"]:
         effects = topic_of("RESTART-LOG").effects
         events = [it for it in events if it.time <= changes[0]]
     elif finding.rule.startswith(_OF_STATE_MACHINE) and SHORTENED in needs:
-        if f"{last.server or ''} restores a snapshot" in texts:
+        if any(it.what == "restore" for it in own_events):
             effects = [INSTALLS, TAKES[0], *effects]
-        elif f"calls snapshot at server {last.server or ''}" in texts:
+        elif any((it.what, it.key) == ("call", "snapshot") for it in own_events):
             effects = [*TAKES, *effects]
-    restarts = (it.time for it in events if it.text == f"server {last.server} restarts")
+    restarts = (it.time for it in events if (it.what, it.server) == ("restart", last.server))
     restart = max(restarts, default=inf)
     since = min((it.until for it in earlier if it.server == last.server), default=inf)
     weights = [ANY_STEP * (step.t <= finding.time) for step in steps]
@@ -75,7 +74,7 @@ def weighted_run(
     ]
     if finding.rule == PROGRESS:
         heavy = [(number, 1) for number in range(len(steps))[-STALLED_STEPS:]]
-        words += ["elect|campaign"] * any("is a candidate" in it.text for it in finding.moments)
+        words += ["elect|campaign"] * any(it.what == "candidate" for it in finding.moments)
         # A server that lags since its restart may have forgotten entries that it had acknowledged.
         effects = [SYNCS] * (finding.signature.key == "behind" and restart < inf)
     elif changes or finding.rule.startswith(("RESTART-", "StateMachine")):
@@ -86,8 +85,3 @@ def weighted_run(
     spectra, description = [step.blocks for step in steps], f"{finding.rule} {finding.summary}"
     run = Slice(effects, steps, windows(last, previous, since, restart))
     return WeightedRun(spectra, weights, description, words, LEAST_SHARE, run)
-
-
-def _subject(text: str) -> int | None:
-    """Return the server with which the text of an event begins, if any."""
-    return int(found[1]) if (found := re.match(r"server (\d+) ", text)) else None

@@ -38,6 +38,7 @@ from model_check.conform.outcome import (
     CheckVerdict,
 )
 from model_check.conform.thread_locations import can_locate, thread_locations
+from model_check.findings.advice import Advice
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
@@ -68,7 +69,7 @@ from model_check.recorded.threaded.search import (
 )
 from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
-from model_check.recorded.threaded.world.notes import LeftOut
+from model_check.recorded.threaded.world.notes import Omission
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
 from model_check.targets.errors import TargetError
@@ -278,25 +279,22 @@ class ThreadedCheck:
         except KeyboardInterrupt as interrupt:
             stop = deadline.interrupted(interrupt)
             return replace(result, inconclusive_reasons=[f"stopped by {stop}"], stopped_by=stop)
-        remedy = "fix that, or set Config.IgnoreMessages if their fields mean something else"
+        remedy = harness.worded(Advice("decide-on-messages"))
         doubts = [f"the messages were not judged in full, since {doubt}; {remedy}"] * bool(doubt)
         reasons = [*doubts, *result.inconclusive_reasons, *why_inconclusive(controls)]
         is_tested = result.search.is_calm or result.reached.get("runs with snapshots")
         if result.scope.has_fixed_threshold and not is_tested:
-            reasons.append(
-                "the program seems to take snapshots, but no run shows one: give the Raft "
-                "s.SnapshotThreshold(), or add Snapshots to Config.Without if it takes none"
-            )
+            problem = "the Raft may take snapshots, but no run shows one"
+            reasons.append(harness.kit.with_advice(problem, Advice("decide-on-snapshots")))
         return replace(result, controls=controls, inconclusive_reasons=reasons)
 
-    def _without_upgrades(self, base: BuiltBase | None) -> LeftOut | None:
+    def _without_upgrades(self, base: BuiltBase | None) -> Omission | None:
         """Return why a check may lack upgrades; None if the user can expect none."""
         if not self.target.has_rolling_upgrades:
-            how = "if versions may mix, set rolling_upgrades = true in raft-ref.toml"
-            return LeftOut(what="upgrades", how=how) if base else None
+            return Omission(what="upgrades", advice=Advice("allow-upgrades")) if base else None
         if base:
-            return LeftOut(what="upgrades", why="each such run has ended before its first")
-        return LeftOut(what="upgrades", how="add --against REVISION")
+            return Omission(what="upgrades", why="each such run has ended before its first")
+        return Omission(what="upgrades", advice=Advice("give-base"))
 
     def _show_finding(self, search: ThreadedSearch, group: SimilarViolations, number: int) -> None:
         """Show and save the first run of ``group``, the search's run of this ``number``."""
@@ -388,7 +386,7 @@ class ThreadedCheck:
         may be old."""
         search = result.search
         before = search.baseline[: len(self.options.baseline.entries)]
-        reasons = [*map(search.harness.worded, result.inconclusive_reasons)]
+        reasons = [*result.inconclusive_reasons]
         verdict: CheckVerdict = "inconclusive" if reasons else "conforms"
         is_complete = result.runs == search.runs
         failing = [cause for cause in result.causes if cause.fails] or result.causes

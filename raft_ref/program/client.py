@@ -21,7 +21,7 @@ from typing import Any, NoReturn
 
 from raft_ref.program import Program, State, values
 from raft_ref.program.settings import defines, description, harmless_calls, load_program
-from raft_ref.program.values import AdapterMistake, plain, require
+from raft_ref.program.values import STATE_RAISES, AdapterMistake, plain, require
 
 _SUPERVISOR = 3
 _DIR = "/raft-ref/data"
@@ -259,4 +259,4 @@ def _sample(adapter: Program) -> None:
             report({"role": "other"})  # the last role may be long over
         elif error and not known and error not in errors and len(errors) < _SHOWN_ERRORS:
             errors.add(error)
-            os.write(2, f"the adapter's state raises {error}\n".encode())
+            os.write(2, f"{STATE_RAISES} {error}\n".encode())

@@ -9,6 +9,9 @@ from typing import Any
 
 _ROLES = {"pre": "pre-candidate", "cand": "candidate", "lead": "leader", "follow": "follower"}
 
+STATE_RAISES = "the adapter's state raises"
+"""The mark by which the checker finds that error among the output of a server."""
+
 
 class AdapterMistake(Exception):
     """The adapter is wrong. The message says what to do."""

@@ -35,16 +35,16 @@ STEPS = [
     ProbedStep(t=10, server=1, blocks=frozenset({1, 3, 4, 8})),
     ProbedStep(t=30, server=1, blocks=frozenset({5, 6, 9, 10})),
 ]
-RESTART = StoryEvent(20, "fault", "server 1 restarts")
+RESTART = StoryEvent(20, "fault", "server 1 restarts", what="restart", server=1)
 ELECTION = StoryEvent(20, "election", "server 2 becomes leader")
-SNAPSHOT = StoryEvent(9, "fault", "an operator calls snapshot at server 1")
+SNAPSHOT = StoryEvent(9, "fault", "a snapshot is asked for", what="call", key="snapshot", server=1)
 
 
-def names(rule, key="", events=(), needs=frozenset(), earlier="a"):
+def names(rule, key="", events=(), needs=frozenset(), earlier=""):
     finding = observed_finding(
         rule,
         key,
-        Moment(time=10, line=0, server=1, text=earlier),
+        Moment(time=10, line=0, server=1, text="a", what=earlier),
         Moment(time=30, line=0, server=1, text="b"),
     )
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
@@ -70,8 +70,8 @@ def test_a_snapshot_counts_only_in_a_shortened_run(needs, first):
 
 
 def test_a_log_that_a_restart_has_changed_points_to_the_store():
-    restart = StoryEvent(10.5, "fault", "server 1 restarts")
-    assert names("LogMatching", "", [restart], earlier="server 1 comes back with")[0] == "truncate"
+    restart = StoryEvent(10.5, "fault", "server 1 restarts", what="restart", server=1)
+    assert names("LogMatching", "", [restart], earlier="changed-log")[0] == "truncate"
 
 
 def test_a_function_that_only_measures_is_not_suspicious():
@@ -86,4 +86,4 @@ def test_a_server_that_lags_since_its_restart_points_to_its_sync():
 
 def test_a_stalled_candidate_points_to_elections():
     assert names("Progress", "no-commit")[0] != "campaign"
-    assert names("Progress", "no-commit", earlier="server 1 is a candidate")[0] == "campaign"
+    assert names("Progress", "no-commit", earlier="candidate")[0] == "campaign"

@@ -47,6 +47,11 @@ class WorldNotes:
     def item(self, kind: str, text: str, **fields: object) -> WorldNotes:
         return self.note("item", at=(len(self.notes) + 1) * 10**6, kind=kind, text=text, **fields)
 
+    def event(
+        self, kind: str, text: str, server: int | None = None, **fields: object
+    ) -> WorldNotes:
+        return self.note("event", what={"kind": kind}, text=text, server=server, **fields)
+
     def restart(self, server: int, kind: str = "kill") -> WorldNotes:
         self.item(kind, f"server {server} crashes")._of_life("life", server, event=kind)
         self._lives[server] = self._lives.get(server, 1) + 1
@@ -60,7 +65,7 @@ class WorldNotes:
         return self
 
     def read(self, server: int, result: str | None) -> WorldNotes:
-        self.item("read", f"a client reads x at server {server}")
+        self.item("read", f"a client reads x at server {server}", servers=[server])
         return self._operation("get", server, result=result)
 
     def answer(self, kind: str, server: int, **fields: object) -> WorldNotes:

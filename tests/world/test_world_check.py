@@ -86,12 +86,13 @@ def two_votes():
 
 
 def test_a_pass_names_its_judges_and_what_was_left_out(world, answer, report):
-    fault = {"what": "restarts", "why": "no file is written", "how": "set Restarts"}
-    world(other=healthy().given(left_out=[fault]))
+    fault = {"what": "restarts", "why": "no file is written"}
+    world(other=healthy().given(left_out=[fault | {"advice": {"key": "set-spares"}}]))
+    fault["how"] = "set Config.Spares"
     text = flat(answer(0, CONFORM))
     assert "clients (reads, acknowledged writes); states (Figure 3, applied entries)" in text
     assert "not judged messages (only those of net/rpc" in text
-    assert "restarts (no file is written; set Restarts)" in text
+    assert "restarts (no file is written; set Config.Spares)" in text
     scope = report(0)["scope"]
     assert "only those of net/rpc" in scope["checks_left_out"][0]["why"]
     assert (scope["faults_left_out"][0], scope["repeated"], scope["differences"]) == (fault, 1, [])
@@ -210,7 +211,10 @@ def test_the_adapter_is_tested_without_faults(answer):
 @pytest.mark.parametrize(
     ("given", "error"),
     [
-        (GivenRun(Script(0), [("refused", '"main.go:7 opens\\na real socket"')]), "a real socket"),
+        (
+            GivenRun(Script(0), [("refused", {"problem": "main.go:7 opens\na real socket"})]),
+            "a real socket",
+        ),
         (GivenRun(Script(0), [], "fatal error: out of memory"), "check the free memory"),
     ],
 )
@@ -297,12 +301,12 @@ def test_the_blocked_goroutines_of_a_stall_are_no_stack(world, answer):
     assert "blocked in tick (raft.go:1), vote (raft.go:2)" in flat(answer(1, CONFORM))
 
 
-@pytest.mark.parametrize("why", ["", "the adapter switches them off"])
-def test_an_unsynced_write_is_told_only_if_power_losses_are_on(why, world, answer):
-    notes = healthy().note("event", server=1, text="server 1 had not synced its last write to log")
+@pytest.mark.parametrize("advice", [None, {"key": "allow-power-losses"}])
+def test_an_unsynced_write_is_told_only_if_power_losses_are_on(advice, world, answer):
+    notes = healthy().event("unsynced", "server 1 had not synced its last write to log", 1)
     notes.restart(1).state(1, term=2, role="leader", log="")
-    world(notes.given(left_out=[{"what": "power losses", "why": why}]))
-    assert ("had not synced" in answer(1, CONFORM)) == (not why)
+    world(notes.given(left_out=[{"what": "power losses", "advice": advice}]))
+    assert ("had not synced" in answer(1, CONFORM)) == (not advice)
 
 
 def test_a_long_story_of_a_double_vote_keeps_both_votes(world, answer):
@@ -311,10 +315,10 @@ def test_a_long_story_of_a_double_vote_keeps_both_votes(world, answer):
     notes = healthy(script)
     for number in range(30):
         server = number % 3 + 1
-        notes.note("event", server=server, text=f"server {server} loses byte {number} of log")
+        notes.event("loss", f"server {server} loses byte {number} of log", server)
         notes.state(server, term=number + 2, role="leader").state(server, role="follower")
-    for server, does in product((1, 2), ("is killed", "had lost a link", "restarts")):
-        notes.note("event", server=server, text=f"server {server} {does}")
+    for server, kind in product((1, 2), ("stop", "unsynced", "restart")):
+        notes.event(kind, f"server {server}: {kind}", server)
     world(notes.given("".join(f"[50.000 ms server 2] [WRN] {it}\n" for it in "abc")))
     assert flat(answer(1, CONFORM)).count("it votes for") == 2
 
@@ -437,7 +441,7 @@ def test_a_rule_that_seems_broken_without_faults_is_in_doubt(world, answer, repo
     assert "set Config.IgnoreMessages" in text
     world(other=healthy(two_votes()).given(ignores_messages=True))
     left_out = {it["what"]: it["why"] for it in report(0)["scope"]["checks_left_out"]}
-    assert left_out["messages"] == "the adapter sets Config.IgnoreMessages"
+    assert left_out["messages"] == "the adapter switches their check off"
 
 
 def shortest_of(first, shows, most_runs=120):

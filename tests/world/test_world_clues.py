@@ -15,7 +15,8 @@ from model_check.recorded.threaded.world.notes import StallNote
 from model_check.targets.assertions import failing_functions
 
 FINDING = observed_finding("RESTART-LOG", "", Moment(time=100, line=0, server=1, text=""))
-LOST = "loses 9 unsynced bytes of log"
+LOST = {"file": "log", "bytes": 9}
+REMOVAL = {"file": "a", "change": "remove"}
 WROTE = "wrote the 9 bytes of log that were lost"
 
 
@@ -24,7 +25,10 @@ def noted(calls, event):
         kind, file, earlier, *_ = *words.split(), "", ""
         fields = {"kind": kind, "file": file, "earlier": earlier, "stack": str(time)}
         yield "file_call", json.dumps({"t": time, "server": "1", **fields})
-    yield "event", json.dumps({"t": 50, "server": 1, "text": f"server 1 {event}"})
+    if "error" in event:
+        yield "event", json.dumps({"t": 50, "server": 1, "text": "it fails", "what": event})
+    else:
+        yield "loss", json.dumps({"t": 50, "server": 1, "at": 0, "form": "", **event})
 
 
 @pytest.mark.parametrize(
@@ -35,20 +39,20 @@ def noted(calls, event):
         ("write /d/new, move /d/log /d/new, sync /d", LOST, [("0", WROTE)]),
         (
             "write /d/a.tmp/log, move /d/a /d/a.tmp",
-            LOST.replace("log", "a/log"),
+            LOST | {"file": "a/log"},
             [("0", WROTE.replace("log", "a/log"))],
         ),
         ("write /d/log, sync /d/log", LOST, []),
         ("write /d/catalog", LOST, []),
-        ("remove /d/a, sync /d", "loses the removal of a (its directory was not synced)", []),
+        ("remove /d/a, sync /d", REMOVAL, []),
         (
             "remove /d/a, sync /e",
-            "loses the removal of a (its directory was not synced)",
+            REMOVAL,
             [("0", "removed a without a sync of its directory")],
         ),
         (
             "error",
-            "gets EIO from a sync of log, which drops",
+            {"error": "EIO from a sync of log"},
             [("0", "got EIO from a sync of log")],
         ),
     ],

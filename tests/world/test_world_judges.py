@@ -341,7 +341,8 @@ def test_a_read_is_not_blamed_for_a_write_that_nobody_has_committed(tmp_path):
 
 
 def test_a_story_folds_a_series_of_elections_and_keeps_a_change_of_the_members(tmp_path):
-    run = WorldNotes().note("event", t=1, text="server 4 has been added")
+    added = {"kind": "added", "member": 4}
+    run = WorldNotes().note("event", t=1, what=added, text="server 4 has been added")
     for term in range(1, 40):
         run.state(2, t=term, term=term, role="candidate").state(2, t=term, vote=2, role="leader")
     judged = run.note("stall", key="behind", text="it lags").judged(tmp_path)
@@ -408,7 +409,7 @@ def test_a_story_has_a_reply_before_the_crash_that_is_aimed_at_it(tmp_path):
 def test_a_story_has_an_acknowledgement_before_a_read_of_the_same_instant(tmp_path):
     run = WorldNotes().write(1, "v0001", is_acknowledged=False)
     run.note("acknowledged", t=5, server=1, key="x", value="v0001")
-    run.note("event", t=5, value="v0001", text="server 1 acknowledges x=v0001")
+    run.event("answer", "server 1 acknowledges x=v0001", 1, t=5, value="v0001")
     run._operation("set", 1, value="v0001", result="OK")
     run.item("read", "a client reads x at server 2", t=5)._operation("get", 2, result=None, t=6)
     judged = run.read(1, "v0001").judged(tmp_path)
@@ -566,8 +567,10 @@ def test_a_story_of_a_deposed_leader_has_its_election_and_no_old_vote(tmp_path):
 
 def test_a_story_keeps_the_last_crash_of_a_server_at_fault(tmp_path):
     run = leading()
-    for text in "1 is killed", "1 loses power", "1 restarts", "3 is killed", "1 stands still":
-        run.item("kill", f"server {text}")
+    run.item("kill", "server 1 is killed", servers=[1])
+    run.item("power", "server 1 loses power", servers=[1]).event("restart", "server 1 restarts", 1)
+    run.item("kill", "server 3 is killed", servers=[3])
+    run.item("freeze", "server 1 stands still", servers=[1])
     judged = run.restart(1).state(1, term=2, role="leader", log="").judged(tmp_path)
     story = story_of(judged.found[0], judged.world.events)
     kept = [event.text for event in story if event.is_decisive and event.kind == "fault"]
@@ -575,9 +578,9 @@ def test_a_story_keeps_the_last_crash_of_a_server_at_fault(tmp_path):
 
 
 def test_a_story_does_not_list_every_failed_start(tmp_path):
-    run = healthy().item("kill", "server 1 is killed")
-    for text in ("server 1 restarts", "server 1 ends: no log") * 12:
-        run.note("event", text=text)
+    run = healthy().item("kill", "server 1 is killed", servers=[1])
+    for _ in range(12):
+        run.event("restart", "server 1 restarts", 1).event("exit", "server 1 ends: no log", 1)
     judged = run.note("failure", server=1, kind="start").judged(tmp_path)
     texts = [event.text for event in story_of(judged.found[0], judged.world.events)]
     assert (texts.count("server 1 is killed"), texts.count("server 1 ends: no log")) == (1, 1)

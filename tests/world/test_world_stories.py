@@ -27,7 +27,7 @@ def cut_power(notes, server, *files, step=""):
     for file in files:
         text = f"9 unsynced bytes of {file}"
         notes.note("loss", server=server, at=0, file=file, form=file, text=text, **now)
-    notes.note("event", server=server, text=f"server {server} loses all that", **now)
+    notes.event("loss", f"server {server} loses all that", server, **now)
     return now["t"]
 
 

@@ -19,7 +19,7 @@ rare, and identify races; see `model_check.findings.races`.
 
 - `search`: the entry point, which has `planning` make the runs and `batch` collect them.
 - `harness`: the program of a run. `world` checks those of a user's own Raft.
-- `program_terms`: rewrites the world's texts for the user of a Linux program.
+- `kits`: the words in which the user of each kit reads advice.
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
 - `sources`: turns each record into findings.
 - `tally`: counts the findings of all runs by kind, and compares them with the baseline.

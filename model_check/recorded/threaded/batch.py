@@ -10,6 +10,7 @@ from copy import copy
 from dataclasses import replace
 from pathlib import Path
 
+from model_check.findings.advice import Advice
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
@@ -46,7 +47,7 @@ class Batch:
         self._search, self._directory, self._deadline = search, directory, deadline
         self._progress, self._on_progress = RunProgress(planned=search.runs), on_progress
         self.tally = FindingTally(search.baseline, search.unusual)
-        self.reached, self.scope = Counter[str](), CheckScope()
+        self.reached, self.scope = Counter[str](), CheckScope(kit=search.harness.kit)
         self.milestones: set[str] = set()
         self.comparison: FrequencyComparison | None = None
         self.limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
@@ -207,10 +208,8 @@ class Batch:
         if self._search.harness.is_world and not (self.stopped_by or unjudged):
             yield from self.scope.obstacles(self.reached)
         if self._long_value_doubt:
-            yield (
-                f"a long value does not come back ({self._long_value_doubt}): fix that, or add "
-                "LargeCommands to Config.Without if the adapter takes only short values"
-            )
+            problem = f"a long value does not come back ({self._long_value_doubt})"
+            yield self._search.harness.kit.with_advice(problem, Advice("decide-on-long-values"))
 
 
 def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, HarnessRun]]) -> None:

@@ -24,6 +24,7 @@ from model_check.recorded.threaded.sources import STALE_READ, Crash, RunFinding
 from model_check.recorded.threaded.world.judges import JudgedRun, judge_run
 from model_check.recorded.threaded.world.messages import doubted_rules
 from model_check.recorded.threaded.world.notes import StateNote, notes_of, read_notes
+from raft_ref.program.values import STATE_RAISES
 
 CALM_RUNS = 4
 _ANSWERS = CLIENT_ANSWERS, STALE_READ
@@ -88,21 +89,21 @@ def long_value_doubt(harness: Harness, options: Mapping[str, str], directory: Pa
     try:
         run = _calm_run(harness, options, directory, control="long-value")
     except RefusedSettings as refusal:
-        return str(refusal).partition(": ")[0]
+        return refusal.problem or str(refusal)
     if not (found := _failures(run)) or not run.world.schedule:
         return None
-    if all(map(_is_of_short_glue, found)):
+    if all(_is_of_short_glue(finding, run) for finding in found):
         return ""
     value = next((it["value"] for it in run.world.schedule.items if it.get("size")), None)
     own = [it for it in found if it.rule in _ANSWERS and value and value in str(it.moments)]
     return own[0].summary if own == found else None
 
 
-def _is_of_short_glue(finding: RunFinding) -> bool:
+def _is_of_short_glue(finding: RunFinding, run: JudgedRun) -> bool:
     """Return whether a value is only cut, or the adapter's function panics before it calls any."""
     if isinstance(crash := finding.evidence, Crash):
         return len(crash.stack) == 1 and _CALL_OF_ADAPTER in crash.traceback.partition("\n\n")[0]
-    return finding.rule in _ANSWERS and " cut to " in finding.summary
+    return finding.rule in _ANSWERS and run.world.has_cut_value
 
 
 def _calm_run(
@@ -113,13 +114,13 @@ def _calm_run(
     run = judge_run(ended, harness, directory / "history")
     if harness.is_program and not (control or run.reached.get("committed entries")):
         # A wrong flag or port explains this far more often than a bug of the Raft.
-        for stall in (harness.worded(it.summary) for it in run.found if it.rule == PROGRESS):
+        for stall in (it.summary for it in run.found if it.rule == PROGRESS):
             advice = (
                 "Check the adapter's command and its write, and whether it needs set_up_cluster"
             )
             raise with_last_lines(RefusedSettings, f"no write succeeds: {stall}. {advice}", ended)
     if harness.is_program and not (control or any(notes_of(StateNote, read_notes(ended.noted)))):
-        for failure in re.findall("the adapter's state raises .*", ended.output())[-1:]:
+        for failure in re.findall(f"{STATE_RAISES} .*", ended.output())[-1:]:
             raise RefusedSettings(f"{failure}, and never returns: correct or delete that method")
     return run
 

@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 
 from msgspec.structs import replace
 
+from model_check.findings.advice import Advice
 from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
@@ -34,12 +35,9 @@ _SIGNS = {
 }
 """The rules or keys of the findings that show each damage."""
 _REMEDIES = {
-    Control.LOST_ENTRY: (
-        "give the adapter Write and Read, or call s.ApplyAt, or give a State with the running "
-        "server's Log and Commit"
-    ),
-    Control.FORGOTTEN_VOTE: ("give the adapter a State with the running server's Term and Role"),
-    Control.STALE_READ: "let Read return the Value of the last committed Command with that Key",
+    Control.LOST_ENTRY: Advice("show-lost-entry"),
+    Control.FORGOTTEN_VOTE: Advice("show-leaders"),
+    Control.STALE_READ: Advice("show-stale-read"),
 }
 
 

@@ -7,7 +7,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Literal
 
-from model_check.recorded.threaded.program_terms import in_program_terms
+from model_check.findings.advice import Advice
+from model_check.recorded.threaded.kits import GO_KIT, PROGRAM_KIT, Kit
 from model_check.recorded.wire.checks import REASONS, RECOGNISED_DEVIATIONS
 from model_check.targets.base import BuiltBase
 from spec.monitor.fallbacks import fallbacks_for
@@ -90,9 +91,14 @@ class Harness:
         adapter = base.command[base.command.index("--") + 1 :]
         return replace(self, base_adapter=adapter, base_revision=base.revision)
 
-    def worded(self, text: str) -> str:
-        """Return a text of the world or a judge with the names that the user's adapter has."""
-        return in_program_terms(text) if self.is_program else text
+    @property
+    def kit(self) -> Kit:
+        """The kit with which the user has written the adapter."""
+        return PROGRAM_KIT if self.is_program else GO_KIT
+
+    def worded(self, advice: Advice) -> str:
+        """Return ``advice`` with the names that the user's adapter has."""
+        return self.kit.worded(advice)
 
     def upgrades(self, seed: int) -> bool:
         """Return whether the run of ``seed`` has two versions."""

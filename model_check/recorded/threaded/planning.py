@@ -24,7 +24,7 @@ from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_ch
 from model_check.recorded.threaded.scenes import HASTY, patient_seed, scene_seeds
 from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.upgrades import with_upgrades
-from model_check.recorded.threaded.world.notes import LeftOut
+from model_check.recorded.threaded.world.notes import Omission
 
 _ResultT = TypeVar("_ResultT")
 
@@ -79,7 +79,7 @@ class ThreadedSearch:
     """The number of the first ``runs`` that are the world's scenes."""
     is_calm: bool = False
     """Whether the world makes its runs without faults, and each twice."""
-    without_upgrades: LeftOut | None = None
+    without_upgrades: Omission | None = None
     """The words for a check in which no run has had an upgrade."""
     on_finding: Callable[[SimilarViolations, int], None] = lambda *_: None
     """Is called at the first sight of each group, with the number of its run."""

@@ -33,7 +33,7 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
     Raises:
         TargetError: if the world cannot run the adapter.
     """
-    manner, scope = RunManner(saved.schedule, is_detailed=True), CheckScope()
+    manner, scope = RunManner(saved.schedule, is_detailed=True), CheckScope(kit=search.harness.kit)
     with TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
 
         def play(variation: int) -> HarnessRun:

@@ -32,7 +32,7 @@ from model_check.linearizability.judging import JudgedHistory, verdict_of, witho
 from model_check.recorded.runner.process import ClusterProgram, EndedRun, RunSpec, run_once
 from model_check.recorded.runner.series import event_counts
 from model_check.recorded.threaded.harness import UPGRADE, Harness
-from model_check.recorded.threaded.program_terms import NOT_LISTENED
+from model_check.recorded.threaded.kits import FINISH_START
 from model_check.recorded.threaded.sources import (
     STALE_READ,
     FindingSource,
@@ -47,7 +47,7 @@ from model_check.recorded.threaded.sources import (
 from model_check.recorded.threaded.steps import broken_steps
 from model_check.recorded.threaded.world.dependency_bugs import with_dependency_bug
 from model_check.recorded.threaded.world.judges import WorldRun, excused_refusal, judge_run
-from model_check.recorded.threaded.world.notes import RunSchedule
+from model_check.recorded.threaded.world.notes import RunSchedule, read_refusal
 from model_check.recorded.threaded.world.records import first_difference, records_of
 from model_check.recorded.wire.files import check_wire_file
 from model_check.recorded.wire.report import WireVerdict
@@ -61,8 +61,6 @@ _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 _FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """The rules that a request breaks if it misstates its sender's log or commit index. From such a
 request on, the wire suggests a consequence that may not exist."""
-_WORDED = "item", "aim", "event", "world"
-"""The kinds of notes whose texts the user reads, other than in a finding."""
 _OUTPUT_LINE = re.compile(r"(?m)^\[[\d.]+ ms server (?P<server>\d+)\] .*\S.*")
 _LAST_LINES = 5
 _SETTINGS_BITS = 40
@@ -71,6 +69,9 @@ _SETTINGS_BITS = 40
 
 class RefusedSettings(TargetError):
     """The harness does not take the options of a run, or the world cannot run the adapter."""
+
+    problem = ""
+    """The world's message without its advice and details."""
 
 
 class BadSchedule(RefusedSettings):
@@ -180,23 +181,29 @@ def start_run(
     file.unlink(missing_ok=True)
     for text in ended.notes.get("bad_item", ()):
         raise BadSchedule(msgspec.json.decode(text))
-    if excused_refusal(ended):
+    if excused_refusal(ended, harness.kit):
         return ended
     for text in ended.notes.get("refused", ()):
-        reason = harness.worded(msgspec.json.decode(text) if text.startswith('"') else text)
-        if NOT_LISTENED in reason:
-            raise with_last_lines(RefusedSettings, reason, ended)
-        raise RefusedSettings(reason)
+        raise _refused(text, harness, ended)
     for text in ended.notes.get("set_up_failed", ()):
         if variables.get("OUTPUT") == 0:  # the same run fails again, and keeps the output
             start_run(harness, spec, work_directory, options, schedule, variables | {"OUTPUT": 1})
         problem = printable(" ".join(msgspec.json.decode(text).split()))
         reason = f"with seed {spec.seed}, the adapter's set_up_cluster {abridged(problem, 800)}"
         raise with_last_lines(AdapterError, reason, ended)
-    if harness.is_program:
-        noted = [(kind, harness.worded(it) if kind in _WORDED else it) for kind, it in ended.noted]
-        return replace(ended, noted=noted)
     return ended
+
+
+def _refused(note: str, harness: Harness, ended: EndedRun) -> TargetError:
+    """Return the error for a ``note`` of the kind ``refused``."""
+    if not harness.is_world:
+        return RefusedSettings(msgspec.json.decode(note) if note.startswith('"') else note)
+    refusal = read_refusal(note)
+    if harness.is_program and refusal.advice == FINISH_START:  # it has no stack that could tell why
+        return with_last_lines(RefusedSettings, refusal.worded(harness.kit), ended)
+    error = RefusedSettings(refusal.worded(harness.kit))
+    error.problem = refusal.problem
+    return error
 
 
 def with_last_lines(kind: type[TargetError], reason: str, ended: EndedRun) -> TargetError:
@@ -208,11 +215,6 @@ def with_last_lines(kind: type[TargetError], reason: str, ended: EndedRun) -> Ta
     for text in shown or ["none"]:
         error.add_note(f"  {abridged(printable(text), 300)}")
     return error
-
-
-def _worded(finding: RunFinding, harness: Harness) -> RunFinding:
-    moments = tuple(it._replace(text=harness.worded(it.text)) for it in finding.moments)
-    return replace(finding, summary=harness.worded(finding.summary), moments=moments)
 
 
 def run_and_check(
@@ -243,7 +245,6 @@ def run_and_check(
         found, reasons, reached, world = judged
         milestones = judged.world.milestones
         found = [with_dependency_bug(it, ended.printed, harness.program) for it in found]
-        found = [_worded(it, harness) for it in found]
         if first is not None and not ended.stopped_by:
             difference = first_difference(seed, first, records_of(ended))
             world = replace(world, is_repeated=True, difference=difference)

@@ -61,7 +61,13 @@ class Moment(NamedTuple):
     time: float
     line: int
     server: int | None
+    """The server that takes this step; None for a remark on the cluster."""
     text: str
+    subject: int | None = None
+    """The server that a remark is about."""
+    what: Literal["", "changed-log", "candidate"] = ""
+    """Marks the remarks that point to code: a restart has changed a log, or a server is still a
+    candidate."""
 
 
 class _NotedStep(msgspec.Struct):
@@ -118,6 +124,8 @@ class RunFinding:
     """The events that prove it. The last one is the violation itself."""
     harm: RunFinding | None = None
     """The finding that is its `consequence`."""
+    client_harm: str = ""
+    """The harm to a client's write in words, such as "an acknowledged write is lost"."""
     later_rules: frozenset[str] = frozenset()
     """The rules and properties that the run goes on to violate."""
 
@@ -151,15 +159,15 @@ def observed_finding(
     rule: str, key: str, *moments: Moment, judge: FindingSource = "harness"
 ) -> RunFinding:
     """Return a violation that the notes of the world prove. The last moment describes it."""
-    time, line, server, summary = moments[-1]
+    last = moments[-1]
     return RunFinding(
-        signature=Signature(rule, key, detail=without_numbers(summary)),
+        signature=Signature(rule, key, detail=without_numbers(last.text)),
         judge=judge,
-        line=line,
-        summary=summary,
+        line=last.line,
+        summary=last.text,
         evidence=None,
-        time=time,
-        server=server,
+        time=last.time,
+        server=last.server,
         moments=moments,
     )
 

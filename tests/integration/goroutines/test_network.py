@@ -100,7 +100,7 @@ def test_a_guessed_reply_is_no_evidence_against_its_sender(probe, protocol):
     [
         ("http-status", "/RequestVote cannot be read"),
         ("tls", "TLS"),
-        ("union", "/raft is not known: name its types in Config.MessageTypes"),
+        ("union", "/raft is not known"),
         ("port-0", "of their own"),
     ],
 )

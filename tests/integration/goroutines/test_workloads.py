@@ -121,7 +121,7 @@ def test_a_pass_names_the_faults_that_are_off(check):
     assert {it.what: it.why for it in result.scope.unreached if it.why} == {
         "clock jumps": "the adapter switches them off",
         "dead connections": "the adapter switches them off",
-        "large commands": "the adapter fails on a Value of 300 bytes",
+        "large commands": "the adapter fails on a value of 300 bytes",
     }
 
 

@@ -235,8 +235,8 @@ def test_the_world_finds(run, crashing_seed, case, rule, words):
         "no-timeout": "Config.ElectionTimeout is 0s",
         "one-address": '"localhost:80" for two servers',
         "few-addresses": "Config.Address panics for server 3",
-        "five-servers": "asks for 3 servers, but the adapter's Config.Servers is 5",
-        "no-main": "ends before it calls goroutines.Main.*no licence",
+        "five-servers": "asks for 3 servers, but the adapter for 5: .* Config.Servers",
+        "no-main": "ends before it has loaded.*no licence.*call goroutines.Main",
         "start-error": "although there is no fault.*no such bucket.*opening the store",
         "start-panics": r"does not start.*not configured.*adapter.go:\d+",
         "start-blocks": r"has not returned.*call it in a goroutine.*adapter.go:\d+",
@@ -245,7 +245,7 @@ def test_the_world_finds(run, crashing_seed, case, rule, words):
         "role-number": "State.Role is 2.*give a bool",
         "no-first-index": "set State.FirstIndex",
         "no-field": r'no field "currentTerm", but id, peers.*adapter.go:\d+',
-        "read-text": 'Raft.Read returns "not found"',
+        "read-text": 'a read returns "not found".*the Value of a Command',
     }.items(),
 )
 def test_a_mistake_in_the_adapter_is_explained(run, case, message):

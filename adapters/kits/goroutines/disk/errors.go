@@ -55,8 +55,8 @@ type armed struct {
 type Failure struct {
 	Calls  Calls
 	Number int
-	// Text is such as "EIO from a sync of raft.log".
-	Text string
+	// Error is such as "EIO from a sync of raft.log". Text may also have its effect.
+	Error, Text string
 }
 
 // Arm replaces the fault of a class of calls, and returns the function that ends it. The processes are
@@ -147,15 +147,21 @@ func strikes(calls Calls) *strike {
 	return count(calls)
 }
 
-// report tells the world of the error, and returns it.
-func (s *strike) report(format string, values ...any) syscall.Errno {
+// report tells the world of the error of a call, and returns it. Both texts are for the user, and
+// the effect may be empty.
+func (s *strike) report(call, effect string) syscall.Errno {
 	errno, name := syscall.EIO, "EIO"
 	if s.IsFull && s.calls != Reads {
 		errno, name = syscall.ENOSPC, "ENOSPC"
 	}
 	if s.isFirst {
 		reportCall("error", "", "")
-		data, _ := json.Marshal(Failure{s.calls, s.Number, name + " from " + fmt.Sprintf(format, values...)})
+		failure := Failure{Calls: s.calls, Number: s.Number, Error: name + " from " + call}
+		failure.Text = failure.Error
+		if effect != "" {
+			failure.Text += ", " + effect
+		}
+		data, _ := json.Marshal(failure)
 		link.Send(link.Disk, append([]byte{failedMark}, data...))
 	}
 	return errno
@@ -165,7 +171,7 @@ func (s *strike) report(format string, values ...any) syscall.Errno {
 // clock, and so never see the disk recover.
 func (s *strike) fail(format string, values ...any) syscall.Errno {
 	wait(settings.Sync)
-	return s.report(format, values...)
+	return s.report(fmt.Sprintf(format, values...), "")
 }
 
 // failure returns the error of a call that has no effect, or 0 if it succeeds.
@@ -209,7 +215,7 @@ func (d *descriptor) failTransfer(c *wall.Call, calls Calls, what string, bytes 
 	}
 	done := 1 + random.Int64N(bytes-1)
 	c.Args[countAt] = uintptr(done)
-	d.nextErrors[calls] = s.report("%s %s, after %d of %d bytes", what, d.path, done, bytes)
+	d.nextErrors[calls] = s.report(what+" "+d.path, fmt.Sprintf("after %d of %d bytes", done, bytes))
 	return 0
 }
 

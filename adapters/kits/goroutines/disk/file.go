@@ -186,10 +186,10 @@ func (f *file) sync(d *descriptor, pages span) syscall.Errno {
 	var errno syscall.Errno
 	switch {
 	case s != nil && (s.Effect == AllEffect || len(f.unsynced) == 0):
-		errno = s.report("a sync of %s, which drops nothing", d.path)
+		errno = s.report("a sync of "+d.path, "which drops nothing")
 	case s != nil:
 		f.drop()
-		errno = s.report("a sync of %s, which drops the unsynced data", d.path)
+		errno = s.report("a sync of "+d.path, "which drops the unsynced data")
 	case f.failedAt > known:
 		errno = syscall.EIO
 	}

@@ -262,7 +262,7 @@ func (d *Disk) loseNames(random *rand.Rand, isSpared func(string) bool) (losses 
 		d.undo(c)
 		// The earliest loss of each kind and name stands for the later ones.
 		what := map[Kind]string{Create: "creation of", Rename: "rename to", Remove: "removal of"}[c.Kind]
-		loss := Loss{File: d.shortened(c.Names[0]), Change: what, NeedsBarePOSIX: !slices.Contains(commonlyLost, c)}
+		loss := Loss{File: d.shortened(c.Names[0]), Change: what, Call: callNames[c.Kind], NeedsBarePOSIX: !slices.Contains(commonlyLost, c)}
 		losses = slices.Insert(slices.DeleteFunc(losses, func(other Loss) bool { return other.File == loss.File && other.Change == what }), 0, loss)
 	}
 	return losses

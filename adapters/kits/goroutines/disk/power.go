@@ -20,6 +20,8 @@ type Loss struct {
 	IsTorn bool
 	// Change, unless empty, says that a change of the file's name is lost instead, such as "creation of".
 	Change string
+	// Call names the call of that change, as the reports of calls do.
+	Call string
 	// NeedsBarePOSIX says that ext4 and XFS would have kept the change.
 	NeedsBarePOSIX bool
 	// WasInMemory says that the whole file is lost, since its file system has no disk.

@@ -173,35 +173,32 @@ func (o object) methodOfFields() string {
 // asRequest returns whether a message is a request of Raft, and that request under a name that shows its
 // kind. If it may be one whose kind is unclear, it says so: a vote that is read as an AppendEntries
 // would show a second leader.
-func (m message) asRequest() (request message, isRaft bool, problem string) {
+func (m message) asRequest() (request message, isRaft bool, problem gap) {
 	o, _ := m.value.(object)
 	kind := kindOfName(m.name)
 	_, hasFlag := o.flag()
 	isNamed := surelyRaftMethod.matches(m.name) || leaderMethod.matches(m.name) || kind == Snapshot
-	unclear := "the kind of a message " + strings.TrimSpace(m.name+" is not known")
-	if o.has(ownTypeField) {
-		unclear += ": name its types in Config.MessageTypes"
-	}
+	unclear := gap{reason: "the kind of a message " + strings.TrimSpace(m.name+" is not known"), lacksTypes: o.has(ownTypeField)}
 	switch {
 	case signalMethod.matches(m.name) || m.isEtcd() && strings.HasPrefix(m.name, "Msg"):
-		return m, true, ""
+		return m, true, gap{}
 	case !o.hasTerm():
 		if surelyRaftMethod.matches(m.name) || kind == Snapshot && len(o) > 0 || carriesLog(m.value) {
-			problem = "no term is found in a request " + m.name
+			problem.reason = "no term is found in a request " + m.name
 		}
 		return m, false, problem
 	case isNamed:
-		return m, true, ""
+		return m, true, gap{}
 	case m.isEtcd() || o.has(appendField) && (hasFlag || o.has(candidateField)): // one struct for all kinds
 		return m, false, unclear
 	case kind == Other && o.methodOfFields() != "":
-		return message{o.methodOfFields(), o.withTag(m.name)}, true, ""
+		return message{o.methodOfFields(), o.withTag(m.name)}, true, gap{}
 	case kind == Vote || o.has(raftField) || o.has(appendField) || carriesLog(o):
-		return m, true, ""
+		return m, true, gap{}
 	case m.name == "" || o.has(typeField):
 		return m, false, unclear
 	}
-	return m, false, "" // such as a command that a follower forwards with its term
+	return m, false, gap{} // such as a command that a follower forwards with its term
 }
 
 // withTag adds a field for what else has told the receiver the kind of a message. The checker then

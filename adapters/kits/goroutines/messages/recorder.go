@@ -54,7 +54,7 @@ type Recorder struct {
 	// emptyVote is the method of a vote request whose call has returned nothing readable.
 	emptyVote string
 	group     string
-	gap       string
+	gap       gap
 	bytes     int
 }
 
@@ -84,11 +84,14 @@ func (r *Recorder) Describe(services []byte) {
 
 // Undecoded returns why the wire lacks messages, or "" if it has all.
 func (r *Recorder) Undecoded() string {
-	if r.gap == "" && r.lastID == 0 {
+	if r.gap.reason == "" && r.lastID == 0 {
 		return "no message between the servers has a field for the term"
 	}
-	return r.gap
+	return r.gap.reason
 }
+
+// LacksTypes reports whether the wire might have all messages if Types named their kinds.
+func (r *Recorder) LacksTypes() bool { return r.gap.lacksTypes }
 
 // TakeBytes returns the number of bytes that servers have sent each other since the last call.
 func (r *Recorder) TakeBytes() (bytes int) {
@@ -104,11 +107,25 @@ func (r *Recorder) Open(dialer, acceptor int) network.Stream {
 }
 
 // miss notes that from now on the wire may lack messages.
-func (r *Recorder) miss(reason string) {
-	if r.gap == "" {
-		r.gap = reason
-		r.Record("gap", `"reason":`+string(appendString(nil, reason)))
+func (r *Recorder) miss(reason string) { r.noteGap(gap{reason: reason}) }
+
+// A gap is the reason why the wire may lack messages.
+type gap struct {
+	reason string
+	// lacksTypes says that a message has a field for its type, whose values are not known.
+	lacksTypes bool
+}
+
+func (r *Recorder) noteGap(found gap) {
+	if r.gap.reason != "" {
+		return
 	}
+	r.gap = found
+	recorded := found.reason
+	if found.lacksTypes { // saved runs have checksums of these words
+		recorded += ": name its types in Config.MessageTypes"
+	}
+	r.Record("gap", `"reason":`+string(appendString(nil, recorded)))
 }
 
 func (r *Recorder) pass(m Message) {
@@ -131,8 +148,8 @@ func (w *side) send(m message) *call {
 	c := &call{Message: Message{From: w.from, To: w.to, Kind: kindOfName(m.name)}, method: m.name, isEtcd: m.isEtcd()}
 	m, isRaft, problem := m.asRequest()
 	o, _ := m.value.(object)
-	if problem != "" {
-		w.miss(problem)
+	if problem.reason != "" {
+		w.noteGap(problem)
 	}
 	if !isRaft || w.isOfAnotherGroup(o) {
 		return c

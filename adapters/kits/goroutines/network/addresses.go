@@ -124,8 +124,7 @@ func (n *Network) route(from *host, to address) *host {
 		case len(found) > 1 && (to.protocol == unix || to.ip == loopback):
 			return from
 		case len(found) > 1:
-			n.Refuse(from.server, fmt.Sprintf("it connects to %s, which may be server %d or server %d. "+
-				"Set Config.Address to the host and port at which its peers reach each server",
+			n.Refuse(from.server, fmt.Sprintf("it connects to %s, which may be server %d or server %d",
 				to, found[0].server, found[1].server))
 			return nil
 		}

@@ -141,8 +141,7 @@ func (k *kernel) refusalOf(remote address) []byte {
 	if at := slices.IndexFunc(stack, scheduler.Frame.IsUsers); at >= 0 {
 		target += fmt.Sprintf(" (%s:%d)", stack[at].File, stack[at].Line)
 	}
-	return fmt.Appendf(nil, "it connects to %s, which is outside the cluster, and no real socket is opened. "+
-		"If that is a server, return its address from Config.Address; if not, turn that connection off", target)
+	return fmt.Appendf(nil, "it connects to %s, which is outside the cluster, and no real socket is opened", target)
 }
 
 func (s *socket) Addresses() (local, remote syscall.Sockaddr) {

@@ -30,7 +30,7 @@ type Config struct {
 	Tap Tap
 	// Failed, if not nil, is called when a socket of a running life gets an error or an end of file.
 	Failed func(server int)
-	// Refuse ends the run because of a mistake in its setup.
+	// Refuse ends the run because a server connects to an address that belongs to no single server.
 	Refuse func(server int, text string)
 }
 

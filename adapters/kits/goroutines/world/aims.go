@@ -265,9 +265,6 @@ func (p *planner) crashAmidWrites(s *server, mostChanges float64) {
 }
 
 func (p *planner) afterFileChange(s *server, change disk.Change) {
-	if change.Kind == disk.Paused {
-		noteEvent(object{"server": s.id}, "server %d has a goroutine paused %s", s.id, change.File)
-	}
 	if p != nil && p.onWatched != nil {
 		p.onWatched(s, change)
 	}

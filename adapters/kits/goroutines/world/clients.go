@@ -62,6 +62,9 @@ func (op *operation) isAcknowledged() bool {
 
 // clients has the calls of a run. A call's ID is its index.
 type clients struct {
+	// hasCutValue says that a read has returned a value with only a part of its padding.
+	hasCutValue bool
+
 	operations []*operation
 	submitted  map[string]*item // by value
 	lastMoment int64
@@ -176,24 +179,24 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 	case op.isAcknowledged():
 		w.hasCommitted = true
 		note("acknowledged", object{"server": s.id, "key": op.Key, "value": op.Value})
-		noteEvent(object{"server": s.id, "value": op.Value}, "server %d acknowledges %s=%s", s.id, op.Key, op.Value)
+		noteEvent(meaning{Kind: "answer"}, object{"server": s.id, "value": op.Value}, "server %d acknowledges %s=%s", s.id, op.Key, op.Value)
 		w.seeCommitted(op.Value, "acknowledges")
 	case op.Kind == protocol.CompareAndSet:
-		noteEvent(object{"server": s.id, "value": op.Value}, "server %d answers that the comparison for %s=%s has failed", s.id, op.Key, op.Value)
+		noteEvent(meaning{Kind: "answer"}, object{"server": s.id, "value": op.Value}, "server %d answers that the comparison for %s=%s has failed", s.id, op.Key, op.Value)
 	case op.Kind == protocol.Delete:
-		noteEvent(object{"server": s.id}, "server %d answers that %s is deleted", s.id, op.Key)
+		noteEvent(meaning{Kind: "answer"}, object{"server": s.id}, "server %d answers that %s is deleted", s.id, op.Key)
 	case op.Kind == protocol.ReadAll:
 		answer.Value = w.submittedOf(answer.Value)
 	case op.Kind == protocol.Read:
-		answer.Value = w.valueIn(w.withOldAnswer(op), "Raft.Read", op)
+		answer.Value = w.valueIn(w.withOldAnswer(op), "a read", op)
 		w.hasCommitted = w.hasCommitted || answer.Value != ""
 		if answer.Value == "" {
-			noteEvent(object{"server": s.id}, "server %d answers that %s has no value", s.id, op.Key)
+			noteEvent(meaning{Kind: "answer"}, object{"server": s.id}, "server %d answers that %s has no value", s.id, op.Key)
 		} else {
-			noteEvent(object{"server": s.id, "value": answer.Value}, "server %d answers %s=%s", s.id, op.Key, answer.Value)
+			noteEvent(meaning{Kind: "answer"}, object{"server": s.id, "value": answer.Value}, "server %d answers %s=%s", s.id, op.Key, answer.Value)
 		}
 	case op.Kind == protocol.Local:
-		answer.Value = w.valueIn(answer.Value, "Raft.Local", op)
+		answer.Value = w.valueIn(answer.Value, "a local read", op)
 		w.hasCommitted = w.hasCommitted || answer.Value != ""
 	case op.Kind == protocol.Add || op.Kind == protocol.Remove:
 		w.completeChange(op.item)
@@ -206,17 +209,19 @@ func (w *world) answered(s *server, answer *protocol.Answer) {
 }
 
 // valueIn returns the value in the result of a read, which may have quotes or a line break, too.
-func (w *world) valueIn(result, function string, op *operation) string {
+func (w *world) valueIn(result, call string, op *operation) string {
 	value := inspect.Values(result)
 	if value == "" && result != "" && (w.isAnyDamaged() || w.seed&isUpgrade != 0) { // the judges report it
 		return strconv.Quote(result[:min(len(result), 80)])
 	}
 	if value == "" && result != "" || strings.Contains(value, ",") {
-		w.refuse("%s returns %s for the key %q at %s, which no client has written: return the Value of a Command, or \"\" for a key without one",
-			function, strconv.Quote(result[:min(len(result), 80)]), op.Key, serverNames(op.Servers))
+		returned := strconv.Quote(result[:min(len(result), 80)])
+		problem := fmt.Sprintf("%s returns %s for the key %q at %s, which no client has written", call, returned, op.Key, serverNames(op.Servers))
+		w.refuseWith(refusal{Problem: problem, Advice: advise("return-written-value")})
 	}
 	// An adapter may also drop all the padding.
 	if kept := len(value) + strings.Count(result, padding); len(value) < kept && kept < len(w.padded(value)) {
+		w.hasCutValue = true
 		return fmt.Sprintf("%s cut to %d bytes", value, kept)
 	}
 	return value

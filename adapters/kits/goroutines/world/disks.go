@@ -86,7 +86,7 @@ func (w *world) prepareError(it *item) (text string, inject func()) {
 // failed takes the first error of a fault.
 func (w *world) failed(s *server, failure disk.Failure) {
 	w.noteDiskFault(errorKinds[failure.Calls])
-	noteEvent(object{"server": s.id}, "server %d gets %s", s.id, failure.Text)
+	noteEvent(meaning{Kind: "disk-error", Error: failure.Error}, object{"server": s.id}, "server %d gets %s", s.id, failure.Text)
 	w.markError(s)
 	w.planner.afterError(s)
 }
@@ -144,7 +144,7 @@ func (w *world) prepareDamage(it *item) (text string, inject func()) {
 			}
 			if words != "" {
 				w.markDamaged(s, badRecord)
-				noteEvent(object{"server": s.id}, "server %d gets %s", s.id, words)
+				noteEvent(meaning{Kind: "damage"}, object{"server": s.id}, "server %d gets %s", s.id, words)
 			}
 		}
 		w.startAfter(s, it.Lasts)
@@ -162,7 +162,7 @@ func (w *world) takeOwnDamage(s *server) {
 		w.refuse("Server.MarkDamaged is called at server %d: damage only a fixed minority, and only if the members do not change", s.id)
 	}
 	if !s.isDamaged {
-		noteEvent(object{"server": s.id}, "server %d gets damage from the adapter's own fault", s.id)
+		noteEvent(meaning{Kind: "damage"}, object{"server": s.id}, "server %d gets damage from the adapter's own fault", s.id)
 		recordDiskError(s.life.number, damaged)
 	}
 	w.markDamaged(s, badRecord)
@@ -178,7 +178,7 @@ func (w *world) stopped(s *server, ending link.Ending) {
 		w.fail(s, "start", ending)
 	}
 	reason, _, _ := strings.Cut(strings.ReplaceAll(ending.Message, disk.Dir+"/", ""), "\n")
-	noteEvent(object{"server": s.id}, "server %d stops: %.200s", s.id, reason)
+	noteEvent(meaning{Kind: "stop"}, object{"server": s.id}, "server %d stops: %.200s", s.id, reason)
 	w.stop(s, "stop")
 	switch {
 	case w.haveEnded && s.isLost:
@@ -202,7 +202,7 @@ func (w *world) repair(s *server) {
 	if s.isLost && !goesOn {
 		w.retire(s)
 	} else if s.isUp() && !goesOn && w.mayRestart() {
-		noteEvent(object{"server": s.id}, "an operator stops server %d, whose disk works again", s.id)
+		noteEvent(meaning{Kind: "operator"}, object{"server": s.id}, "an operator stops server %d, whose disk works again", s.id)
 		w.stop(s, kill)
 	}
 }

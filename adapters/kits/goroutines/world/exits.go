@@ -4,6 +4,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 
@@ -54,7 +55,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 		w.fail(s, kind, ending)
 	}
 	w.stop(s, "exit")
-	noteEvent(object{"server": s.id}, "server %d ends: %s", s.id, ending.Message)
+	noteEvent(meaning{Kind: "exit"}, object{"server": s.id}, "server %d ends: %s", s.id, ending.Message)
 	if s.status < leaving && kind == "exit" {
 		w.warn("exit", "a server exits at an error of the network, and is restarted: %s", ending.Message)
 	} else if s.status < leaving && w.hasInjected {
@@ -68,7 +69,7 @@ func (w *world) exited(s *server, ending link.Ending) {
 	case (w.hasCommitted || w.hasInjected) && kind == "exit" && !w.storesState(): // it would come back without its log
 		s.lastExit = &ending
 	case s.exits >= mostExits && !w.hasInjected:
-		w.refuse("server %d has ended %d times, although there is no fault: %s", s.id, s.exits, endingText(ending))
+		w.refuseEnding(fmt.Sprintf("server %d has ended %d times", s.id, s.exits), ending)
 	case s.exits >= mostExits && w.haveEnded:
 		w.fail(s, kind, ending)
 	default:

@@ -66,9 +66,9 @@ func (w *world) prepareFault(it *item) (text string, inject func()) {
 	case delays:
 		text = "some packets are late"
 	case pauses:
-		text = "goroutines pause at random"
+		text = w.thread() + "s pause at random"
 		if it.Pauses.Site != 0 {
-			text = fmt.Sprintf("a goroutine of %s may pause at one lock for %v", names, rounded(it.Pauses.Longest))
+			text = fmt.Sprintf("a %s of %s may pause at one lock for %v", w.thread(), names, rounded(it.Pauses.Longest))
 		} else if it.Pauses.ReportsSites {
 			text = "the locks of " + names + " are listed"
 		}
@@ -110,11 +110,11 @@ func (w *world) prepareOutage(it *item) (text string, inject func()) {
 		w.noteCondition("restart")
 		// The writes survive, but the kill may have come between two that belong together.
 		if files, _ := s.disk.Unsynced(); it.Kind == kill && len(files) > 0 {
-			text, hasData := fmt.Sprintf("server %d had not synced its last write to %s", s.id, strings.Join(files[:min(len(files), 2)], " and ")), false
-			noteEvent(object{"server": s.id}, "%s", text) // the checksums of saved runs include it
-			if s.disk.Read(func(name, data string) { hasData = hasData || data != "" && slices.Contains(files, name) }) == nil && !hasData {
-				note("allocation", object{"text": text})
-			}
+			hasData := false
+			err := s.disk.Read(func(name, data string) { hasData = hasData || data != "" && slices.Contains(files, name) })
+			kind := ifElse(err == nil && !hasData, "allocation", "unsynced")
+			named := strings.Join(files[:min(len(files), 2)], " and ")
+			noteEvent(meaning{Kind: kind}, object{"server": s.id}, "server %d had not synced its last write to %s", s.id, named)
 		}
 		w.stop(s, it.Kind)
 		w.startAfter(s, it.Lasts)
@@ -165,9 +165,9 @@ func (w *world) unblock(it *item) {
 	}
 	w.barriers, w.troubledAt = slices.Delete(w.barriers, index, index+1), max(w.troubledAt, now())
 	if it.Kind == partition {
-		noteEvent(object{}, "the partition of %s ends", serverNames(it.Servers))
+		noteEvent(meaning{Kind: "fault-ends"}, object{}, "the partition of %s ends", serverNames(it.Servers))
 	} else {
-		noteEvent(object{}, "packets pass again %s", cutLinks(it))
+		noteEvent(meaning{Kind: "fault-ends"}, object{}, "packets pass again %s", cutLinks(it))
 	}
 	w.network.Changed()
 	w.planner.afterReturn(it.Servers)

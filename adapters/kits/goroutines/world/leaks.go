@@ -44,6 +44,6 @@ func (r *recovery) awaitSteadySockets() bool {
 	}
 	const format = "server %d has ever more open connections, without any fault: %d after %v, and %d after %v"
 	summary := fmt.Sprintf(format, s.id, earlier, idleTimeouts, later, 2*idleTimeouts)
-	note("finding", object{"rule": "Totality", "key": "leaked-connections", "summary": summary})
+	note("finding", object{"rule": "Totality", "key": "leaked-connections", "summary": summary, "subject": s.id})
 	return false
 }

@@ -157,19 +157,20 @@ func (w *world) describe(count int) {
 	options.Receive[link.Network] = func([]byte) {}
 	options.Ended = func(ending link.Ending) {
 		if ending.Kind == link.Refused {
-			w.refuse("%s", refusalText(ending))
+			w.refuseWith(refusal{Problem: refusalText(ending), IsMistake: true})
 		} else if ending.Kind == link.Unsupported {
 			w.Members = []int{}
 			w.fail(s, string(ending.Kind), ending)
 		}
-		w.refuse("the adapter ends before it calls goroutines.Main: %s", endingText(ending))
+		problem := "the adapter ends before it has loaded: " + refusalText(ending)
+		w.refuseWith(refusal{Problem: problem, Advice: advise("call-main"), Details: printedText(ending)})
 	}
 	s.life = &life{process: w.launch(options, protocol.Setup{Describe: count})}
 	select {
 	case description := <-described:
 		w.Description = *description
 	case <-time.After(time.Minute):
-		w.refuse("the adapter does not call goroutines.Main: call it before anything that blocks\n%s", s.life.process.Stacks())
+		w.refuseWith(refusal{Problem: "the adapter never loads", Advice: advise("call-main"), Details: "\n" + s.life.process.Stacks()})
 	}
 	s.life.process.Kill()
 	s.disk.Remove()
@@ -195,7 +196,7 @@ func (w *world) start(s *server) {
 		},
 		Ended: func(ending link.Ending) { w.ended(s, ending) },
 		Busy: func(frame scheduler.Frame) {
-			w.warn("busy", "a goroutine spins in %s. raft-ref has let time pass meanwhile", frameText(frame))
+			w.warn("busy", "a %s spins in %s. raft-ref has let time pass meanwhile", w.thread(), frameText(frame))
 		},
 	}
 	if w.spectra != nil {
@@ -220,7 +221,7 @@ func (w *world) start(s *server) {
 	}
 	w.noteLife(s, "start")
 	if s.lives > 1 {
-		noteEvent(object{"server": s.id}, "server %d restarts", s.id)
+		noteEvent(meaning{Kind: "restart"}, object{"server": s.id}, "server %d restarts", s.id)
 	}
 	w.network.Start(s.id, w.starts)
 	options.Start[link.Network] = w.network.Settings(s.id)
@@ -284,11 +285,12 @@ func (w *world) stop(s *server, event string) {
 	for _, loss := range losses {
 		note("loss", object{
 			"server": s.id, "life": s.lives, "at": now(), "file": loss.File, "form": formOf(loss.File), "text": disk.Losses{loss}.String(),
+			"bytes": ifElse(loss.WasInMemory, 0, loss.Bytes), "change": loss.Call,
 		})
 	}
 	if len(losses) > 0 {
 		w.noteCondition("lost write")
-		noteEvent(object{"server": s.id}, "server %d loses %s", s.id, losses)
+		noteEvent(meaning{Kind: "loss"}, object{"server": s.id}, "server %d loses %s", s.id, losses)
 	}
 }
 
@@ -296,7 +298,7 @@ func (w *world) stop(s *server, event string) {
 func (w *world) ended(s *server, ending link.Ending) {
 	switch {
 	case ending.Kind == link.Refused:
-		w.refuse("%s", refusalText(ending))
+		w.refuseWith(refusal{Problem: refusalText(ending), IsMistake: true})
 	case (ending.Kind == link.Panic || ending.Kind == link.Fatal) && slices.ContainsFunc(ending.Stack, isOfSupervisor):
 		panic("the supervisor has crashed:\n" + ending.Output)
 	case (s.life.hasDiskError || s.isDamaged) && slices.Contains([]link.Kind{link.Exit, link.Panic, link.Fatal}, ending.Kind):
@@ -306,7 +308,7 @@ func (w *world) ended(s *server, ending link.Ending) {
 	case ending.Kind == link.Unsure, ending.Kind == link.Unsupported:
 		w.fail(s, string(ending.Kind), ending)
 	case !s.life.isStarted && !w.hasInjected:
-		w.refuse("server %d does not start, although there is no fault: %s", s.id, endingText(ending))
+		w.refuseEnding(fmt.Sprintf("server %d does not start", s.id), ending)
 	case ending.Kind == link.Spin:
 		w.fail(s, "spin", ending)
 	case ending.Kind == link.Memory:
@@ -359,7 +361,8 @@ func lastOutput(ending link.Ending) string {
 func refusalText(ending link.Ending) string {
 	var calls []string
 	for _, frame := range ending.Stack {
-		if frame.IsUsers() && len(calls) < 4 {
+		isSupervisorsMain := strings.HasSuffix(frame.File, "/supervisor/main/main.go")
+		if frame.IsUsers() && !isSupervisorsMain && len(calls) < 4 {
 			calls = append(calls, frameText(frame))
 		}
 	}
@@ -373,9 +376,19 @@ func frameText(frame scheduler.Frame) string {
 	return fmt.Sprintf("%s (%s:%d)", path.Base(frame.Function), path.Base(frame.File), frame.Line)
 }
 
-func endingText(ending link.Ending) string {
+// printedText returns the last output of a process, as the details of a refusal.
+func printedText(ending link.Ending) string {
 	if printed := lastOutput(ending); printed != "" {
-		return refusalText(ending) + "\nIts last output:\n  " + strings.ReplaceAll(printed, "\n", "\n  ")
+		return "\nIts last output:\n  " + strings.ReplaceAll(printed, "\n", "\n  ")
 	}
-	return refusalText(ending)
+	return ""
+}
+
+// refuseEnding ends a run in which a server has ended without any fault.
+func (w *world) refuseEnding(problem string, ending link.Ending) {
+	r := refusal{Problem: problem + ", although there is no fault: " + refusalText(ending), Details: printedText(ending)}
+	if ending.Kind == link.Exit && ending.Code == 0 {
+		r.Advice = advise("stay-in-foreground")
+	}
+	w.refuseWith(r)
 }

@@ -61,7 +61,7 @@ func (w *world) loadNext(l *loading, key string) {
 	if l.sent < l.Unique {
 		it.Key = fmt.Sprint("u", l.First+l.sent)
 	}
-	noteEvent(object{"server": l.Servers[0], "value": it.Value}, "%s", callText(it))
+	noteEvent(meaningOf(it), object{"server": l.Servers[0], "value": it.Value}, "%s", callText(it))
 	l.sent++
 	w.loaded++
 	op := w.call(it)

@@ -46,6 +46,9 @@ func (w *world) seeFileChange(s *server, change disk.Change) {
 	} else if change.File == s.emptyFile && change.Kind < disk.Sync || change.Kind == disk.Rename {
 		s.emptyFile = ""
 	}
+	if change.Kind == disk.Paused {
+		noteEvent(meaning{Kind: "pause"}, object{"server": s.id}, "server %d has a %s paused %s", s.id, w.thread(), change.File)
+	}
 	w.planner.afterFileChange(s, change)
 }
 

@@ -44,7 +44,7 @@
 //	disks.go     errors, damage and stops; diskaims.go, diskscenes.go and windows.go plan them
 //	recovery.go  the fault-free phase, with reads.go, gone.go and leaks.go; traffic.go ends a costly one early
 //	work.go      the limits on work; activity.go tells what a long run is doing
-//	notes.go     the notes, with reach.go; output.go has the servers' output, and spectra.go their executed code
+//	notes.go     the notes, with reach.go and advice.go; output.go has the servers' output, and spectra.go their executed code
 package main
 
 import (
@@ -162,7 +162,8 @@ func (w *world) startCluster() {
 	w.recorder = messages.NewRecorder(messages.Config{Record: steering.Record, Passed: w.observeMessage})
 	w.describe(count)
 	if wanted != 0 && wanted != len(w.Members) {
-		w.refuse("the project asks for %d servers, but the adapter's Config.Servers is %d: remove one of the two", wanted, len(w.Members))
+		problem := fmt.Sprintf("the project asks for %d servers, but the adapter for %d", wanted, len(w.Members))
+		w.refuseWith(refusal{Problem: problem, Advice: advise("give-one-size")})
 	}
 	if isHello() {
 		w.exit(0)
@@ -174,7 +175,9 @@ func (w *world) startCluster() {
 		After: w.after, Now: now, Blocked: w.isBlocked, Delay: w.delay, Tap: w.recorder,
 		Input:  func(id int, data []byte) { w.server(id).life.process.Deliver(link.Network, data) },
 		Failed: func(id int) { w.server(id).life.failedAt = now() },
-		Refuse: func(id int, text string) { w.refuse("server %d: %s", id, text) },
+		Refuse: func(id int, text string) {
+			w.refuseWith(refusal{Problem: fmt.Sprintf("server %d: %s", id, text), Advice: advise("give-address")})
+		},
 	})
 	for _, id := range w.Members {
 		w.servers = append(w.servers, w.newServer(id, member))
@@ -197,21 +200,6 @@ func (w *world) finish() {
 	w.noteWorld()
 	w.noteHistory()
 	steering.Note("done", "")
-	w.exit(0)
-}
-
-// refuse ends a run because of a mistake in its setup.
-func (w *world) refuse(format string, values ...any) {
-	text := fmt.Sprintf(format, values...)
-	if isHello() {
-		fmt.Fprintln(os.Stderr, text)
-		w.exit(1)
-	}
-	if w.scene != nil && w.scene.servers == len(w.Members) && len(w.Members)%2 == 0 && !w.hasInjected {
-		w.warn("size", "a cluster of even size is not tested: %s", text) // a Raft may insist on an odd size
-		w.finish()
-	}
-	steering.Note("refused", asJSON(text+w.choicesInWords()))
 	w.exit(0)
 }
 

@@ -91,7 +91,7 @@ func (w *world) awaitMajority() bool {
 		}
 	}
 	w.runFor(w.unit / 2)
-	noteEvent(object{}, "the fault of %s ends", serverNames(ids(lost...)))
+	noteEvent(meaning{Kind: "fault-ends"}, object{}, "the fault of %s ends", serverNames(ids(lost...)))
 	w.minority, w.firstProbe = minority{}, w.firstProbe+len(r.probes)
 	for _, s := range w.servers {
 		if s.isUp() && s.loss == freeze {

@@ -54,17 +54,17 @@ func (w *world) completeChange(it *item) {
 	switch target := w.server(it.Member); {
 	case it.Kind == protocol.Add && target.status == joining:
 		w.pendingChange, target.status = nil, member
-		noteEvent(object{"server": target.id}, "server %d has been added", target.id)
+		noteEvent(meaning{Kind: "added", Member: &target.id}, object{"server": target.id}, "server %d has been added", target.id)
 	case it.Kind == protocol.Remove && target.status == leaving:
 		w.pendingChange, target.status = nil, removed
-		noteEvent(object{"server": target.id}, "server %d has been removed", target.id)
+		noteEvent(meaning{Kind: "removed", Member: &target.id}, object{"server": target.id}, "server %d has been removed", target.id)
 	}
 }
 
 // retire stops a removed server for good.
 func (w *world) retire(s *server) {
 	if s.status = retired; s.isUp() {
-		noteEvent(object{"server": s.id}, "an operator stops server %d", s.id)
+		noteEvent(meaning{Kind: "operator"}, object{"server": s.id}, "an operator stops server %d", s.id)
 		w.stop(s, kill)
 	}
 }

@@ -4,7 +4,7 @@
 //
 //	item, faults_end  the schedule; see schedule.go
 //	aim, loss         the circumstances of an item; a crash takes unsynced changes of a file
-//	event             a consequence of an item, or a step of the fault-free phase, in words; allocation hides it
+//	event             a consequence of an item, or a step of the fault-free phase, in words and as data
 //	life              a server starts, or ends
 //	set_up            the adapter's step has formed the cluster; set_up_failed has the reason why not, as a JSON string
 //	disk_error        the first error of a life's storage
@@ -18,7 +18,7 @@
 //	finding           another violation
 //	condition         the first fault of a kind that helps to tell bugs apart
 //	cut               the reason why the run cannot be judged in full, as a plain text
-//	refused           a mistake in the setup, as a JSON string; bad_item is one in the schedule
+//	refused           a mistake in the setup; see advice.go. bad_item is one in the schedule, as a JSON string
 //	recovered, world, done  the end of the run
 
 package main
@@ -70,7 +70,28 @@ func releaseNotes() {
 	heldNotes = nil
 }
 
-func noteEvent(fields object, format string, values ...any) {
+// A meaning has the content of an event as data, so that no reader has to parse its text.
+type meaning struct {
+	// Kind is that of an item, for a call. The checker's class EventMeaning lists the others.
+	Kind string `json:"kind"`
+	// Member is the server that is added or removed.
+	Member *int `json:"member,omitempty"`
+	// Error is such as "EIO from a sync of raft.log".
+	Error string `json:"error,omitempty"`
+}
+
+// meaningOf returns the meaning of a call that is no item of the schedule.
+func meaningOf(call *item) meaning {
+	if call.Kind == protocol.Add || call.Kind == protocol.Remove {
+		return meaning{Kind: call.Kind, Member: &call.Member}
+	}
+	return meaning{Kind: call.Kind}
+}
+
+// noteEvent writes a note of the kind event. Saved runs have checksums of its text and its fields, so
+// neither may change. The checksums leave out "what", which sorts last.
+func noteEvent(what meaning, fields object, format string, values ...any) {
+	fields["what"] = what
 	fields["text"] = fmt.Sprintf(format, values...)
 	note("event", fields)
 }
@@ -103,7 +124,12 @@ func (w *world) noteWorld() {
 	if w.has[protocol.Call] {
 		has = append(has, "calls")
 	}
+	var typesAdvice *advice
+	if w.recorder.LacksTypes() {
+		typesAdvice = advise("name-message-types")
+	}
 	note("world", object{
+		"undecoded_advice": typesAdvice, "has_cut_value": w.hasCutValue,
 		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
 		"has": has, "left_out": w.unreached(), "lacks": w.lacks(), "undecoded": w.recorder.Undecoded(), "warnings": w.warnings,
 		"work": w.lateWork(), "loaded": w.loaded, "disk_faults": w.diskFaultNames(),

@@ -24,9 +24,9 @@ const (
 
 // An omission is a fault, a command or a situation that a run has gone without.
 type omission struct {
-	What string `json:"what"`
-	Why  string `json:"why"`
-	How  string `json:"how"`
+	What   string  `json:"what"`
+	Why    string  `json:"why"`
+	Advice *advice `json:"advice,omitempty"`
 }
 
 // A goal is an entry of the list. It counts as reached with any of its keys.
@@ -51,78 +51,80 @@ func (w *world) isTooSmallFor(key string) bool {
 // goals returns the list, with the reasons that this run knows for each gap.
 func (w *world) goals() []goal {
 	var goals []goal
-	add := func(what, why, how string, keys ...string) {
+	add := func(what, why string, how *advice, keys ...string) {
 		if len(keys) > 0 && w.isTooSmallFor(keys[0]) { // its item may have been made, without an effect
-			why, how, keys = ifElse(len(w.Members) == 1, "the cluster has one server", "two servers cannot do without one"), "use 3 servers", nil
+			why = ifElse(len(w.Members) == 1, "the cluster has one server", "two servers cannot do without one")
+			how = advise("use-three-servers")
+			keys = nil
 		}
-		goals = append(goals, goal{keys, omission{What: what, Why: why, How: how}})
+		goals = append(goals, goal{keys, omission{What: what, Why: why, Advice: how}})
 	}
-	switchable := func(what string, fault protocol.Faults, name string, keys ...string) {
+	switchable := func(what string, fault protocol.Faults, allow *advice, keys ...string) {
 		if !w.allows(fault) {
-			add(what, "the adapter switches them off", "remove "+name+" from Config.Without")
+			add(what, "the adapter switches them off", allow)
 		} else {
-			add(what, "", "", keys...)
+			add(what, "", nil, keys...)
 		}
 	}
 	if w.isTooSmallFor(partition) {
-		add("replication and contested elections", "", "", partition)
+		add("replication and contested elections", "", nil, partition)
 	}
-	add("partitions", "", "", partition)
-	add("one-way cuts", "", "", cut)
-	add("late packets", "", "", delays)
-	add("pauses of goroutines", "", "", pauses)
-	switchable("restarts", protocol.Restarts, "Restarts", kill, power)
+	add("partitions", "", nil, partition)
+	add("one-way cuts", "", nil, cut)
+	add("late packets", "", nil, delays)
+	add("pauses of "+w.thread()+"s", "", nil, pauses)
+	switchable("restarts", protocol.Restarts, advise("allow-restarts"), kill, power)
 	if w.allows(protocol.Restarts) {
-		switchable("power losses", protocol.PowerLosses, "PowerLosses", power)
-		add("a blackout", "", "", blackout)
-		add("commits while a minority is down", "", "", downMinority)
+		switchable("power losses", protocol.PowerLosses, advise("allow-power-losses"), power)
+		add("a blackout", "", nil, blackout)
+		add("commits while a minority is down", "", nil, downMinority)
 	}
-	switchable("resets of connections", protocol.Resets, "Resets", reset)
-	switchable("long pauses", protocol.LongPauses, "LongPauses", freeze)
-	add("commits while a minority is silent", "", "", silentMinority)
+	switchable("resets of connections", protocol.Resets, advise("allow-resets"), reset)
+	switchable("long pauses", protocol.LongPauses, advise("allow-long-pauses"), freeze)
+	add("commits while a minority is silent", "", nil, silentMinority)
 	if w.allows(protocol.LongPauses) {
-		add("commits while a minority accepts and never answers", "", "", frozenMinority)
+		add("commits while a minority accepts and never answers", "", nil, frozenMinority)
 	}
 	if w.storesState() {
-		add("commits while a minority has a slow disk", "", "", slowMinority)
+		add("commits while a minority has a slow disk", "", nil, slowMinority)
 	}
 	if w.allows(protocol.Resets) {
-		switchable("dead connections", protocol.DeadConnections, "DeadConnections", deadConnections)
+		switchable("dead connections", protocol.DeadConnections, advise("allow-dead-connections"), deadConnections)
 	}
-	switchable("clock jumps", protocol.ClockJumps, "ClockJumps", clockJump)
-	switchable("other orders of a directory", protocol.DirectoryOrder, "DirectoryOrder", directoryOrder)
-	switchable("small buffers of sockets", protocol.SmallBuffers, "SmallBuffers", socketBuffers)
-	switchable("short reads", protocol.ShortReads, "ShortReads", shortReads)
+	switchable("clock jumps", protocol.ClockJumps, advise("allow-clock-jumps"), clockJump)
+	switchable("other orders of a directory", protocol.DirectoryOrder, advise("allow-directory-order"), directoryOrder)
+	switchable("small buffers of sockets", protocol.SmallBuffers, advise("allow-small-buffers"), socketBuffers)
+	switchable("short reads", protocol.ShortReads, advise("allow-short-reads"), shortReads)
 	if w.has[protocol.Read] { // only a lease relies on the rate of a clock
-		add("clock drift", "", "set Config.ClockDrift", clockDrift)
+		add("clock drift", "", advise("set-clock-drift"), clockDrift)
 	}
 	if w.mayPad() || !w.allows(protocol.LargeCommands) {
-		switchable("large commands", protocol.LargeCommands, "LargeCommands", largeCommand)
+		switchable("large commands", protocol.LargeCommands, advise("allow-large-commands"), largeCommand)
 	} else {
-		add("large commands", fmt.Sprintf("the adapter fails on a Value of %d bytes", longValueSize), "pass on the whole Value")
+		add("large commands", fmt.Sprintf("the adapter fails on a value of %d bytes", longValueSize), advise("pass-whole-value"))
 	}
 	if w.AtLeastOnce {
-		add("repeated writes, deletes and compare-and-set", "the adapter sets Config.AtLeastOnce", "")
+		add("repeated writes, deletes and compare-and-set", "the adapter lets a write take effect twice", nil)
 	} else {
-		add("deletes", "", "set Raft.Delete", protocol.Delete)
-		add("compare-and-set", "", "set Raft.CompareAndSet", protocol.CompareAndSet)
+		add("deletes", "", advise("define-delete"), protocol.Delete)
+		add("compare-and-set", "", advise("define-compare-and-set"), protocol.CompareAndSet)
 	}
-	add("long logs", "", "", load)
+	add("long logs", "", nil, load)
 	if w.has[protocol.Read] {
-		add("a read at a leader's election", "", "", readAtNewLeader)
+		add("a read at a leader's election", "", nil, readAtNewLeader)
 	}
 	if w.has[protocol.Add] && len(w.Spares) == 0 {
-		add("additions of servers", "the cluster has no spares", "set Config.Spares")
+		add("additions of servers", "the cluster has no spares", advise("set-spares"))
 	} else {
-		add("additions of servers", "", "set Raft.AddServer", protocol.Add)
+		add("additions of servers", "", advise("define-add-server"), protocol.Add)
 	}
-	add("removals of servers", "", "set Raft.RemoveServer", protocol.Remove)
+	add("removals of servers", "", advise("define-remove-server"), protocol.Remove)
 	if w.has[protocol.Add] && w.has[protocol.Remove] {
-		add("the return of a removed server", "the kit never uses its id again", "")
+		add("the return of a removed server", "the kit never uses its id again", nil)
 	}
 	if w.mayTakeSnapshots() {
-		add("different snapshot thresholds", "", "use s.SnapshotThreshold()", variedThreshold)
-		add("a snapshot that arrives after newer entries", "", "", outdatedSnapshot)
+		add("different snapshot thresholds", "", advise("use-snapshot-threshold"), variedThreshold)
+		add("a snapshot that arrives after newer entries", "", nil, outdatedSnapshot)
 	}
 	return goals
 }
@@ -145,11 +147,11 @@ func (w *world) lacks() []omission {
 	if w.allows(protocol.Restarts) && !w.storesState() && w.hasCommitted {
 		omissions = append(omissions, omission{
 			What: "restarts", Why: "the servers seem to store nothing",
-			How: "if they are meant to survive a crash, set Config.ForceRestarts; if not, add Restarts to Config.Without",
+			Advice: advise("decide-on-restarts"),
 		})
 	}
 	if w.isProgressHidden {
-		omissions = append(omissions, omission{"progress", "the adapter shows no commit", "set Raft.Write or State.Commit, or call s.Apply"})
+		omissions = append(omissions, omission{"progress", "the adapter shows no commit", advise("show-progress")})
 	}
 	return omissions
 }

@@ -145,7 +145,7 @@ func (r *recovery) compareMachines() bool {
 			"summary": fmt.Sprintf(format, a.Servers[0], a.Key, a.answer.Value, b.Servers[0], b.Key, b.answer.Value),
 		})
 	} else {
-		r.stall("no-read", r.those((*server).isUp), "Raft.Local has not returned")
+		r.stall("no-read", r.those((*server).isUp), "a local read has not returned")
 	}
 	return false
 }
@@ -179,11 +179,11 @@ func (r *recovery) readAll() bool {
 	isComplete := r.persist(r.patience(), ask, areComplete, nil)
 	for _, s := range holders {
 		if isIncomplete(s) && !r.hasProbe(held[s.id]) { // it lacks the later writes, too
-			r.stall("behind", []*server{s}, "the cluster commits, but Raft.ReadAll at server %d shows no new write%s", s.id, r.lastErrors(protocol.ReadAll))
+			r.stall("behind", []*server{s}, "the cluster commits, but the state machine of server %d shows no new write%s", s.id, r.lastErrors(protocol.ReadAll))
 			return false
 		}
 		if isIncomplete(s) && !r.hasInjected && !r.conditions[largeCommand] && r.hasOneValueForEachKey(held[s.id]) {
-			r.refuse("Raft.ReadAll returns only the last value of each key: set it only for a state machine that keeps every write, and else set Raft.Local")
+			r.refuseWith(refusal{Problem: "a read of all values returns only the last one of each key", Advice: advise("use-local-read")})
 		}
 		note("held", object{"server": s.id, "life": s.lives, "values": held[s.id], "until": milliseconds(asked)})
 	}

@@ -86,8 +86,8 @@ func (r *recovery) awaitStarts() {
 	}
 	late := r.those(isLate)
 	if !r.hasInjected || len(r.has) == 0 {
-		r.refuse("the adapter's start function has not returned at %s after %v: if the Raft's start blocks for good, call it in a goroutine%s",
-			serverNames(ids(late...)), r.patience(), blockedStart(late[0]))
+		problem := fmt.Sprintf("the start of %s has not ended after %v", serverNames(ids(late...)), r.patience())
+		r.refuseWith(refusal{Problem: problem, Advice: advise("finish-start"), Details: blockedStart(late[0])})
 	}
 	r.stall("no-start", late, "%s has not started", serverNames(ids(late[0])))
 	r.finish()
@@ -193,7 +193,7 @@ func (r *recovery) ask(s *server, it item) *operation {
 		if it.Value != "" {
 			fields["value"] = it.Value
 		}
-		noteEvent(fields, "%s", callText(&it))
+		noteEvent(meaningOf(&it), fields, "%s", callText(&it))
 	}
 	return r.call(&it)
 }
@@ -334,8 +334,10 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 	}
 	// A cluster that commits on all its members has the connections that it needs.
 	mayLackLinks := !strings.HasSuffix(key, "-read") && r.retries == "" && len(r.lasting) == 0
+	var remedy *advice
 	if unreached := r.network.Unreached(); mayLackLinks && len(unreached) > 0 {
-		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
+		text += "; no server has ever listened on " + strings.Join(unreached, ", ")
+		remedy = advise("see-addresses")
 	}
 	if id, peer, keepsDead := r.network.KeptDead(); keepsDead {
 		text += fmt.Sprintf("; server %d keeps a dead connection to server %d, although a new one would work: "+
@@ -351,7 +353,7 @@ func (r *recovery) stall(key string, concerned []*server, format string, values 
 			stacks[s.id] = s.life.process.Stacks()
 		}
 	}
-	note("stall", object{"key": key, "text": text, "servers": append([]int{}, ids(concerned...)...), "stacks": stacks})
+	note("stall", object{"key": key, "text": text, "advice": remedy, "servers": append([]int{}, ids(concerned...)...), "stacks": stacks})
 }
 
 // largestCommand returns the largest padded command of the run, or nil.

@@ -71,12 +71,12 @@ func (w *world) receive(s *server, report protocol.Report) {
 		noteDeclined(s, report.Declined)
 	case report.UsesThreshold:
 		if !w.reached[variedThreshold] {
-			noteEvent(object{}, "the snapshot threshold is %d entries", w.snapshotThreshold())
+			noteEvent(meaning{Kind: "setting"}, object{}, "the snapshot threshold is %d entries", w.snapshotThreshold())
 		}
 		w.reach(variedThreshold)
 	case report.HasDiskError:
 		if !s.life.hasDiskError {
-			noteEvent(object{"server": s.id}, "server %d gets an error from the adapter's own fault", s.id)
+			noteEvent(meaning{Kind: "disk-error"}, object{"server": s.id}, "server %d gets an error from the adapter's own fault", s.id)
 		}
 		w.markError(s)
 	case report.Stops:

@@ -32,7 +32,7 @@ func (w *world) setUpCluster() {
 	if w.await(w.fullPatience(), func() bool { return len(w.those(isAwaited)) == 0 }) && w.has[protocol.SetUp] {
 		w.awaitSetUp(first)
 		note("set_up", object{"server": first.id})
-		noteEvent(object{}, "the adapter has set up the cluster")
+		noteEvent(meaning{Kind: "setting"}, object{}, "the adapter has set up the cluster")
 		for _, s := range w.servers {
 			s.exits = 0
 		}

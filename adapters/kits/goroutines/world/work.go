@@ -61,7 +61,7 @@ func (k *work) share() float64 {
 }
 
 func (k *work) String() string {
-	return fmt.Sprintf("%d packets, %d MiB and %d steps of goroutines", k.packets, k.bytes>>20, k.steps)
+	return fmt.Sprintf("%d packets, %d MiB and %d steps of the servers", k.packets, k.bytes>>20, k.steps)
 }
 
 // lateWork returns the work of the recovery and of faults that reached their limit, as a number of packets.

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from model_check.conform.threads import ThreadedOutcome
 from model_check.explain.allowed import ALLOWED
+from model_check.findings.advice import Advice
 from model_check.findings.conditions import BARE_POSIX
 from model_check.findings.controls import describe_noticed
 from model_check.output.rows import count
@@ -38,11 +39,10 @@ def checks_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     """Yield the checks that have not applied, or only in part."""
     harness = outcome.result.search.harness
     if scope := outcome.result.scope:
-        for it in scope.checks_left_out:
-            yield LeftOut(what=it.what, why=harness.worded(it.why), how=harness.worded(it.how))
+        yield from scope.checks_left_out
     is_full = _is_full(outcome)
     if is_full and harness.may_snapshot and not outcome.result.reached.get("runs with snapshots"):
-        how = harness.worded("call Restore when the Raft loads a snapshot")
+        how = harness.worded(Advice("report-restores"))
         yield LeftOut(what="snapshots", why="no run shows one", how=how)
     if harness.doubted:
         why = "they seem to be broken even without faults"
@@ -61,7 +61,7 @@ def faults_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
     yield from (it for it in scope.unreached if _is_full(outcome) or it.why)
     if missing := [it for it in DISK_FAULTS if it not in {*scope.disk_faults, _REORDERED[1]}]:
         phrases = disk_phrases(missing if scope.disk_faults else DISK_FAULTS)
-        yield LeftOut(what=", ".join(phrases), how=worded("see Config.DiskFaults"))
+        yield LeftOut(what=", ".join(phrases), how=worded(Advice("see-disk-faults")))
     unseen = [
         name
         for name in DISK_FAULTS
@@ -69,7 +69,7 @@ def faults_left_out(outcome: ThreadedOutcome) -> Iterator[LeftOut]:
         and not outcome.result.reached.get(f"runs with {name[:-1].replace('_', ' ')}")
     ]
     if unseen and _is_full(outcome):
-        how = worded("store the state in files, or call TryWrite, TrySync and TryRead")
+        how = worded(Advice("store-in-files"))
         yield LeftOut(what=", ".join(disk_phrases(unseen)), why="no run shows one", how=how)
 
 
@@ -127,7 +127,8 @@ def _assumptions(outcome: ThreadedOutcome) -> Iterator[Caveat]:
     """Yield a row if the run of a cause has a loss that common file systems do not have."""
     if any(BARE_POSIX in cause.worst.finding.signature.needs for cause in outcome.causes):
         lost = "bare POSIX: a synced file has lost its name"
-        yield "assumes", f"{lost}, which ext4 and XFS keep; see Config.BarePOSIX", lost
+        advice = outcome.result.search.harness.worded(Advice("see-bare-posix"))
+        yield "assumes", f"{lost}, which ext4 and XFS keep; {advice}", lost
 
 
 def _wordings(left_out: LeftOut) -> tuple[str, ...]:

@@ -15,7 +15,7 @@ from model_check.conform.output.views.printed import (
 )
 from model_check.explain.severity import risk_of, rule_row
 from model_check.explain.statements import STATEMENTS
-from model_check.findings.consequence import CONSEQUENCES, client_harm
+from model_check.findings.consequence import CONSEQUENCES
 from model_check.findings.grouping import ViolationGroup
 from model_check.findings.promises import is_promise
 from model_check.findings.severity import severity_of
@@ -68,7 +68,7 @@ def harm_words(finding: RunFinding) -> str:
     harm = finding.harm or finding
     for each in harm, finding:
         if each.signature.key in (LOST_WRITE, REPEATED_WRITE):
-            words = f"{client_harm(each.summary)} ({each.rule})"
+            words = f"{each.client_harm} ({each.rule})"
             return words if each is finding else f"{words}, after a run breaks {finding.rule}"
     if is_promise(rule):
         return "a run breaks a documented promise"

@@ -21,8 +21,6 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.notes import AcknowledgedNote, DeclinedNote, Note, notes_of
 
-_MISTAKE = "the adapter is wrong"
-
 
 class DeclinedCalls:
     """The declined calls of one run, each at its first time."""
@@ -53,9 +51,10 @@ class DeclinedCalls:
                 yield self._reason(cause, finding.summary)
         yield from map(self._reason, self._unknown[:1])
 
-    def reason_for_refusal(self, refusal: str) -> str:
-        """Return why a run that the world has refused has no verdict, if a call may explain it."""
-        causes = [*self._unknown, *(() if refusal.startswith(_MISTAKE) else self._maybe_needed)]
+    def reason_for_refusal(self, refusal: str, *, is_mistake: bool) -> str:
+        """Return why a run that the world has refused has no verdict, if a call may explain it.
+        No optional call explains a mistake of the adapter."""
+        causes = [*self._unknown, *(() if is_mistake else self._maybe_needed)]
         return self._reason(causes[0], " ".join(refusal.split())) if causes else ""
 
     def warnings(self) -> dict[str, str]:

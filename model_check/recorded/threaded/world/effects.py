@@ -7,9 +7,12 @@ that they hold in the end. `clients` finds the same harm in the answers to reads
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from model_check.findings.advice import Advice
 from model_check.findings.consequence import CLIENT_ANSWERS
+from model_check.recorded.threaded.kits import Kit
 from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
 from model_check.recorded.threaded.world.notes import (
     AcknowledgedNote,
@@ -38,14 +41,26 @@ def loss(
     """Return the finding that ``count`` writes are lost, of which ``proof`` shows the first."""
     harm = f"{count} acknowledged writes are lost" if count > 1 else "an acknowledged write is lost"
     last = proof._replace(text=f"{harm}: {proof.text}")
-    return observed_finding(CLIENT_ANSWERS, LOST_WRITE, *fate, acknowledgement(write), last)
+    finding = observed_finding(CLIENT_ANSWERS, LOST_WRITE, *fate, acknowledgement(write), last)
+    return replace(finding, client_harm=harm)
 
 
 def repetition(proof: Moment, *earlier: Moment) -> RunFinding:
     """Return the finding that a write takes effect twice."""
-    advice = "skip a repeated command; only if the Raft promises no more, set Config.AtLeastOnce"
-    last = proof._replace(text=f"a write takes effect twice: {proof.text} ({advice})")
-    return observed_finding(CLIENT_ANSWERS, REPEATED_WRITE, *earlier, last)
+    harm = "a write takes effect twice"
+    last = proof._replace(text=f"{harm}: {proof.text}")
+    finding = observed_finding(CLIENT_ANSWERS, REPEATED_WRITE, *earlier, last)
+    return replace(finding, client_harm=harm)
+
+
+def with_advice(finding: RunFinding, kit: Kit) -> RunFinding:
+    """Return ``finding``; if a write takes effect twice, with what the user can do about that."""
+    if finding.signature.key != REPEATED_WRITE:
+        return finding
+    *earlier, last = finding.moments
+    advice = kit.worded(Advice("skip-repetitions"))
+    summary = f"{finding.summary} ({advice})"
+    return replace(finding, summary=summary, moments=(*earlier, last._replace(text=summary)))
 
 
 def held_findings(notes: Sequence[Note]) -> Iterator[RunFinding]:

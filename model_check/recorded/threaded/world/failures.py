@@ -10,6 +10,7 @@ from dataclasses import replace
 from model_check.findings.location import Clue
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
+from model_check.recorded.threaded.kits import GO_KIT, Kit
 from model_check.recorded.threaded.sources import (
     MOST_FRAMES,
     Crash,
@@ -43,14 +44,6 @@ _SPINNING = re.compile(r"goroutine \d+ [^\[\n]*\[preempted")
 """Matches the head of a goroutine in a loop that changes nothing."""
 LIMITS = "spin", "memory", "unsure"
 """The kinds of failures at which the kit stops a server."""
-_WORDS = {
-    "panic": "panics",
-    "recovered": "panics, and recovers",
-    "exit": "exits",
-    "start": "cannot start again",
-    "spin": "has a goroutine that runs without end",
-    "memory": "uses ever more memory",
-}
 
 
 def own_frames(traceback: str) -> list[StackFrame]:
@@ -77,15 +70,15 @@ def _function_name(symbol: str) -> str:
     )[2]
 
 
-def failure_findings(notes: Iterable[Note]) -> Iterator[RunFinding]:
+def failure_findings(notes: Iterable[Note], kit: Kit = GO_KIT) -> Iterator[RunFinding]:
     """Yield a finding for each failure and stall, and each violation that the world has seen."""
     for note in notes:
         if type(note) is FailureNote and note.kind not in ("unsure", "unsupported"):
-            yield _failure(note)
+            yield _failure(note, kit)
         elif type(note) is StallNote:
-            yield _stall(note)
+            yield _stall(note, kit)
         elif type(note) is FindingNote:
-            moment = Moment(note.t, note.line, None, note.summary)
+            moment = Moment(note.t, note.line, None, note.summary, subject=note.subject)
             yield observed_finding(note.rule, note.key, moment)
 
 
@@ -103,9 +96,17 @@ def obstacles_of_kit(notes: Iterable[Note]) -> Iterator[str]:
             )
 
 
-def _failure(note: FailureNote) -> RunFinding:
+def _failure(note: FailureNote, kit: Kit) -> RunFinding:
+    verbs = {
+        "panic": kit.panics,
+        "recovered": "panics, and recovers",
+        "exit": "exits",
+        "start": "cannot start again",
+        "spin": f"has a {kit.thread} that runs without end",
+        "memory": "uses ever more memory",
+    }
     frames, key = own_frames(note.stack), str(note.kind)
-    summary = f"server {note.server} {_WORDS[note.kind]}"
+    summary = f"server {note.server} {verbs[note.kind]}"
     # A limit interrupts a loop anywhere, so its message and its stack identify nothing.
     if note.kind not in LIMITS:
         message = abridged(note.message.partition("\n")[0].removeprefix("panic: "), 200)
@@ -117,11 +118,13 @@ def _failure(note: FailureNote) -> RunFinding:
     return replace(finding, evidence=Crash(frames, note.stack), stack=functions)
 
 
-def _stall(note: StallNote) -> RunFinding:
+def _stall(note: StallNote, kit: Kit) -> RunFinding:
     """Return a stall. Its frames are no stack, but the places at which the goroutines of one server
     spin, hold a lock that others wait for, or wait for a lock or a receiver."""
     server, blocked = next(iter(note.servers or ()), None), dict[tuple[str, str], str]()
     text, clues = note.text, list[Clue]()
+    if note.advice:
+        text += f" ({kit.worded(note.advice)})"
     for name, dump in (note.stacks or {}).items():
         stacks = [stack.strip() for stack in dump.split("\n\n")]
         spinning = [*filter(_SPINNING.match, stacks)]
@@ -132,7 +135,7 @@ def _stall(note: StallNote) -> RunFinding:
             for frame in own_frames(stack)[:1]:
                 blocked.setdefault((frame.function, frame.place), stack)
         for frame in own_frames("\n\n".join(spinning))[:1]:
-            text += f"; a goroutine of server {name} spins in {frame.function}"
+            text += f"; a {kit.thread} of server {name} spins in {frame.function}"
         if blocked:
             server = int(name)
             break

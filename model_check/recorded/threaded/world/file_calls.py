@@ -5,7 +5,7 @@ With `REPORTING`, the servers of a run report each call on a file with its stack
 
 from __future__ import annotations
 
-import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from pathlib import PurePosixPath
 from posixpath import dirname
@@ -16,11 +16,11 @@ from msgspec import json
 from model_check.findings.location import Clue
 from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import RunFinding
+from model_check.recorded.threaded.world.notes import EventNote, LossNote
 
 REPORTING = "env", "RAFT_REF_FILE_CALLS=1"
 DISK_CONDITIONS = frozenset({"lost write", "write error", "sync error", "read error"})
-_LOSS = re.compile(r"(\d+) unsynced bytes? of (\S+)|the (creat|remov|renam)\w+ (?:of|to) (\S+)")
-_ERROR = re.compile(r"gets (E[A-Z]+ from [^,]*)")
+_CHANGE_WORDS = {"create": "created", "rename": "renamed a file to", "remove": "removed"}
 _TIME_TO_SYNC = 0.01
 """The milliseconds after a change within which a crash may merely have preceded its sync."""
 
@@ -30,32 +30,42 @@ def file_clues(
 ) -> list[Clue]:
     """Return the calls behind the errors and losses that ``finding`` ``needs``, of ``only`` some
     files if any are given. Errors lead, then its own server, the latest event, and lost data."""
-    lives, found = dict[str, list[Mapping[str, Any]]](), list[tuple[Any, Clue]]()
+    calls_of_life = defaultdict[str, list[Mapping[str, Any]]](list)
+    found: list[tuple[Any, Clue]] = []
     # An interrupted write is mostly the loader's to repair. But these findings show no faulty step.
     is_only_clue = bool(only) and (finding.rule == PROGRESS or finding.server is None)
-    for kind, note in ((k, json.decode(it)) for k, it in noted if k in ("file_call", "event")):
-        calls, text = lives.setdefault(str(note.get("server")), []), note.get("text", "")
-        order = note.get("server") != finding.server, -note["t"]
+    for kind, text in noted:
         if kind == "file_call":
-            calls.append(note)
-        elif text.endswith(" restarts") or note["t"] > finding.time:
-            calls.clear()
-        elif calls and (error := _ERROR.search(text)) and needs & DISK_CONDITIONS - {"lost write"}:
-            found.append(((0, order), Clue(calls[-1]["stack"], f"got {error[1]}", True)))
-        for size, file, change, name in _LOSS.findall(text) if "lost write" in needs else ():
-            for call, did in _unsynced(calls, file or name, size, change):
-                is_left = call["kind"] == "close" or note["t"] - call["t"] > _TIME_TO_SYNC
-                if (is_left or is_only_clue) and (not only or (file or name) in only):
-                    age = call["t"] if change else 0
-                    found.append(((1, order, age), Clue(call["stack"], did)))
+            call = json.decode(text)
+            calls_of_life[call["server"]].append(call)
+        elif kind == "event":
+            event = json.decode(text, type=EventNote)
+            calls = calls_of_life[str(event.server)]
+            if event.what.kind == "restart" or event.t > finding.time:
+                calls.clear()
+            elif calls and event.what.error and needs & DISK_CONDITIONS - {"lost write"}:
+                clue = Clue(calls[-1]["stack"], f"got {event.what.error}", is_of_error=True)
+                found.append(((0, event.server != finding.server, -event.t), clue))
+        elif kind == "loss" and "lost write" in needs:
+            loss = json.decode(text, type=LossNote)
+            if loss.t > finding.time or (only and loss.file not in only):
+                continue
+            for call, did in _unsynced(calls_of_life[str(loss.server)], loss):
+                is_left = call["kind"] == "close" or loss.t - call["t"] > _TIME_TO_SYNC
+                if is_left or is_only_clue:
+                    age = call["t"] if loss.change else 0
+                    order = 1, loss.server != finding.server, -loss.t, age
+                    found.append((order, Clue(call["stack"], did)))
     return [clue for _, clue in sorted(found, key=lambda pair: pair[0])]
 
 
 def _unsynced(
-    calls: Sequence[Mapping[str, Any]], name: str, size: str, change: str
+    calls: Sequence[Mapping[str, Any]], loss: LossNote
 ) -> Iterator[tuple[Mapping[str, Any], str]]:
-    """Yield the last close and the first write of a file that has lost ``size`` bytes, or the call
-    for its lost ``change``, each with what it did; but no call after which a sync has begun."""
+    """Yield the last close and the first write of a file that has lost bytes, or the call for a
+    lost change of its name, each with what it did; but no call after which a sync has begun."""
+    name = loss.file
+    change = loss.change
     # No call has the present name of a file whose directory was renamed since.
     parts = name, *map(str, PurePosixPath(name).parents)
     known = (
@@ -74,11 +84,11 @@ def _unsynced(
             since[kind] = call
         if kind == "move" and not change and f"{path}/".startswith(f"{file}/"):
             path = call["earlier"] + path[len(file) :]
-    if call_of_change := since.get(f"{change}e"):
-        did = "renamed a file to" if change == "renam" else f"{change}ed"
-        yield call_of_change, f"{did} {name} without a sync of its directory"
-    elif size and "write" in since:
+    if call_of_change := since.get(change):
+        yield call_of_change, f"{_CHANGE_WORDS[change]} {name} without a sync of its directory"
+    elif loss.size and "write" in since:
         if "close" in since:
             yield since["close"], f"closed {name} without a sync"
-        lost = f"byte of {name} that was" if size == "1" else f"{size} bytes of {name} that were"
+        size = loss.size
+        lost = f"byte of {name} that was" if size == 1 else f"{size} bytes of {name} that were"
         yield since["write"], f"wrote the {lost} lost"

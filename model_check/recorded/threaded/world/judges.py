@@ -17,7 +17,7 @@ from model_check.linearizability.judging import verdict_of
 from model_check.linearizability.vacuity import history_milestones
 from model_check.recorded.runner.process import EndedRun
 from model_check.recorded.threaded.harness import Harness
-from model_check.recorded.threaded.program_terms import in_program_terms
+from model_check.recorded.threaded.kits import Kit
 from model_check.recorded.threaded.sources import Crash, Moment, RunFinding, checked_history
 from model_check.recorded.threaded.world.applied import AppliedJudge
 from model_check.recorded.threaded.world.clients import ClientJudge, ValueOrder, with_repetitions
@@ -28,6 +28,7 @@ from model_check.recorded.threaded.world.effects import (
     held_findings,
     repeated_applications,
     skips_repetitions,
+    with_advice,
 )
 from model_check.recorded.threaded.world.failures import LIMITS, failure_findings, obstacles_of_kit
 from model_check.recorded.threaded.world.messages import UNELECTED, JudgedMessages, judge_messages
@@ -39,16 +40,17 @@ from model_check.recorded.threaded.world.notes import (
     FailureNote,
     HeldNote,
     ItemNote,
-    LeftOut,
     LifeNote,
     LossNote,
     Note,
+    Omission,
     RunSchedule,
     SetUpNote,
     StallNote,
     WorldNote,
     notes_of,
     read_notes,
+    read_refusal,
 )
 from model_check.recorded.threaded.world.records import Difference, Record, records_of
 from model_check.recorded.threaded.world.remarks import with_remarks
@@ -76,6 +78,8 @@ _KILLED = -9
 """The exit code after SIGKILL, which the kernel sends if it lacks memory."""
 _MOST_WORDS = 8_000
 """The number of characters that are shown of the world's crash."""
+_DAMAGE = frozenset({"torn record", "bad record"})
+"""The conditions of a run in which a file has been damaged."""
 _CHECKS_BY_KEY = {
     "wrong-value": "reads",
     "state": "ElectionSafety",
@@ -95,8 +99,8 @@ class WorldRun:
     """The names of the judges' parts that have applied; see `check_of`."""
     has: frozenset[str] = frozenset()
     """The optional functions that the adapter has."""
-    left_out: Sequence[LeftOut] = ()
-    lacks: Sequence[LeftOut] = ()
+    left_out: Sequence[Omission] = ()
+    lacks: Sequence[Omission] = ()
     scenes: int = 0
     disk_faults: frozenset[str] = frozenset()
     """The names of the faults that the adapter has switched on."""
@@ -106,6 +110,8 @@ class WorldRun:
     deviations: frozenset[str] = frozenset()
     doubted: Sequence[RunFinding] = ()
     """The violations that are no findings, since they rest on samples which may be inexact."""
+    has_cut_value: bool = False
+    """Whether a read has returned a value with only a part of its padding."""
     has_unjudged_gap: bool = False
     skips_repetitions: bool = False
     """Whether the adapter has reported a repeated command that has had no effect."""
@@ -143,7 +149,7 @@ def judge_run(
         TargetError: if the machine has failed the world.
         RuntimeError: if the world has failed by itself, which is a bug of raft-ref.
     """
-    if reason := excused_refusal(ended):
+    if reason := excused_refusal(ended, harness.kit):
         return JudgedRun([], [reason], {}, WorldRun(checks=frozenset(), cost=_COST_OF_LIMIT))
     if "done" in ended.notes:
         return _Judges(ended, harness, history_file).verdict(is_detailed=is_detailed)
@@ -165,12 +171,15 @@ def _failure_of_world(ended: EndedRun) -> Exception:
     return RuntimeError(f"{what}:\n{words[:_MOST_WORDS]}")
 
 
-def excused_refusal(ended: EndedRun) -> str:
+def excused_refusal(ended: EndedRun, kit: Kit) -> str:
     """Return why a run has no verdict, if the world has refused it after a declined call."""
-    if "declined" in ended.notes:
-        for text in (*ended.notes.get("refused", ()), *ended.notes.get("set_up_failed", ())):
-            refusal = in_program_terms(_decoded(text))
-            return DeclinedCalls(read_notes(ended.noted)).reason_for_refusal(refusal)
+    if "declined" not in ended.notes:
+        return ""
+    declined = DeclinedCalls(read_notes(ended.noted))
+    for refusal in map(read_refusal, ended.notes.get("refused", ())):
+        return declined.reason_for_refusal(refusal.worded(kit), is_mistake=refusal.is_mistake)
+    for problem in map(_decoded, ended.notes.get("set_up_failed", ())):
+        return declined.reason_for_refusal(problem, is_mistake=False)
     return ""
 
 
@@ -179,14 +188,18 @@ class _Judges:
 
     def __init__(self, ended: EndedRun, harness: Harness, history_file: Path) -> None:
         self._ended = ended
+        self._kit = harness.kit
         self._notes = notes = read_notes(ended.noted)
         self._world = world = next(notes_of(WorldNote, notes), WorldNote())
         items = [*notes_of(ItemNote, notes)]
         formed = next((it.line for it in notes_of(SetUpNote, notes)), 0)
+        undecoded = self._kit.with_advice(world.undecoded, world.undecoded_advice)
         self._messages = (
-            JudgedMessages(obstacle="the adapter sets Config.IgnoreMessages")
+            JudgedMessages(obstacle="the adapter switches their check off")
             if world.ignores_messages
-            else judge_messages(ended.wire, items, harness.allowed, harness.unchecked, formed)
+            else judge_messages(
+                ended.wire, items, harness.allowed, harness.unchecked, formed, undecoded
+            )
         )
         self._states = states = StateJudge(notes, has_disk_faults=bool(world.disk_faults))
         may_send_snapshots = self._messages.may_have_snapshots or bool(world.undecoded)
@@ -242,6 +255,7 @@ class _Judges:
             wire_obstacle=self._messages.obstacle,
             deviations=self._messages.deviations,
             doubted=self._doubted,
+            has_cut_value=world.has_cut_value,
             has_unjudged_gap=self._applied.has_unjudged_gap,
             skips_repetitions=self._skips_repetitions,
             milestones=self._milestones(),
@@ -279,13 +293,15 @@ class _Judges:
         if self._world.at_least_once:
             effects = [it for it in effects if it.signature.key != REPEATED_WRITE or it is answer]
         effects += () if self._world.doubts_states else self._restart_findings()
+        effects = [with_advice(it, self._kit) for it in effects]
         latest_first = sorted(effects, key=lambda finding: -finding.time)
         yield from {(it.rule, it.signature.key): it for it in latest_first}.values()
-        yield from failure_findings(self._notes)
+        yield from failure_findings(self._notes, self._kit)
 
     def _restart_findings(self) -> Iterator[RunFinding]:
         # After damage, a server may have lost what it had stored.
-        if not any(" record" in text for text in self._ended.notes.get("condition", ())):
+        conditions = {_decoded(text)["name"] for text in self._ended.notes.get("condition", ())}
+        if conditions.isdisjoint(_DAMAGE):
             by_messages = {it.rule for it in self._messages.findings}
             restarts = restart_findings(self._notes, self._states.elections)
             yield from (it for it in restarts if it.rule not in by_messages)
@@ -404,5 +420,4 @@ def _events(
     for term, note in states.elections.items():
         text = f"server {note.server} becomes leader of term {term}"
         moments[term] = Moment(note.t, note.line, note.server, text)
-    untold = {(it["t"], it["text"]) for it in map(_decoded, ended.notes.get("allocation", ()))}
-    return [it for it in events_of(notes, moments) if (it.time, it.text) not in untold]
+    return [*events_of(notes, moments)]

@@ -63,9 +63,11 @@ def judge_messages(
     allowed: frozenset[str],
     unchecked: Collection[str],
     formed: int = 0,
+    undecoded: str = "",
 ) -> JudgedMessages:
     """Check the file ``wire``, with the ``allowed`` deviations and without the ``unchecked``
-    rules. Up to the line ``formed``, the adapter may have been joining the voters."""
+    rules. Up to the line ``formed``, the adapter may have been joining the voters.
+    ``undecoded`` has the words for a gap in the file."""
     text = wire.read_bytes().lower()
     if not re.search(rb'"e": ?"(?:send|gap)"', text):
         return JudgedMessages(obstacle=NO_MESSAGES)
@@ -73,7 +75,7 @@ def judge_messages(
     recording, verdict = read_and_check_wire(wire, allowance=allowance)
     problems = [reason for reason in verdict.reasons if reason not in verdict.withheld]
     if recording and recording.gap and not verdict.reading:
-        return JudgedMessages(obstacle=recording.gap[1])
+        return JudgedMessages(obstacle=undecoded or recording.gap[1])
     if problems or recording is None:
         # This command has no option that corrects the reading.
         problem = re.sub(r"[;:] [^;:]*--fields.*|^line \d+, ", "", problems[0])
@@ -95,7 +97,7 @@ def judge_messages(
         leaders.setdefault(request.term, (request.line, str(request.sender)))
     kinds = {reading.kind for reading in verdict.reading}
     return JudgedMessages(
-        obstacle=recording.gap[1] if recording.gap else "",
+        obstacle=(undecoded or recording.gap[1]) if recording.gap else "",
         findings=findings,
         leaders=leaders,
         reached=dict(verdict.reached),

@@ -8,6 +8,8 @@ from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
+from model_check.findings.advice import Advice
+from model_check.recorded.threaded.kits import Kit
 from model_check.targets.errors import TargetError
 
 COMMANDS = frozenset({"write", "propose", "read", "delete", "cas", "load"})
@@ -40,6 +42,33 @@ class LeftOut(Struct, frozen=True, kw_only=True):
     """The change of the adapter that would add it."""
 
 
+class Omission(Struct, frozen=True, kw_only=True):
+    """A `LeftOut` as the world notes it, before a kit has worded its advice."""
+
+    what: str
+    why: str = ""
+    advice: Advice | None = None
+
+    def worded(self, kit: Kit) -> LeftOut:
+        """Return it in the terms of ``kit``."""
+        return LeftOut(what=self.what, why=self.why, how=kit.worded(self.advice))
+
+
+class Refusal(Struct, frozen=True, kw_only=True):
+    """The reason why a harness cannot make a run."""
+
+    problem: str
+    advice: Advice | None = None
+    details: str = ""
+    """Further lines, such as a stack. Each begins with a line break."""
+    is_mistake: bool = False
+    """Whether the kit itself has found a mistake in the adapter."""
+
+    def worded(self, kit: Kit) -> str:
+        """Return the whole message in the terms of ``kit``."""
+        return kit.with_advice(self.problem, self.advice) + self.details
+
+
 class WorldNote(Note, kw_only=True):
     """The cluster, and the functions that the adapter ``has``."""
 
@@ -47,9 +76,9 @@ class WorldNote(Note, kw_only=True):
     election_timeout_ms: float = 0
     spares: list[int] | None = None
     has: list[str] | None = None
-    left_out: list[LeftOut] | None = None
+    left_out: list[Omission] | None = None
     """The faults, commands and situations of the kit's list that this run has not reached."""
-    lacks: list[LeftOut] | None = None
+    lacks: list[Omission] | None = None
     """The parts of the adapter without which there is no pass."""
     scenes: int = 0
     ignores_messages: bool = False
@@ -59,6 +88,9 @@ class WorldNote(Note, kw_only=True):
     """Whether the adapter allows a write to take effect several times."""
     undecoded: str = ""
     """The reason why some connections were not recorded."""
+    undecoded_advice: Advice | None = None
+    has_cut_value: bool = False
+    """Whether a read has returned a value with only a part of its padding."""
     warnings: dict[str, str] = {}
     """By kind, an oddity that is no violation, such as a busy loop."""
     work: int = 0
@@ -76,6 +108,8 @@ class ItemNote(Note, kw_only=True):
     kind: str
     text: str
     servers: list[int] = []
+    member: int = 0
+    """The server that a change of the members adds or removes."""
     key: str = ""
     value: str = ""
     skipped: bool = False
@@ -90,10 +124,31 @@ class AimNote(Note, kw_only=True):
     file: str = ""
 
 
+class EventMeaning(Struct, frozen=True, kw_only=True):
+    """What the text of an `EventNote` says, as data."""
+
+    kind: str = ""
+    """For a call, the kind that its item would have. Otherwise one of these:
+
+    - ``answer``: a server answers a client.
+    - ``added``, ``removed``: a change of the members has taken effect.
+    - ``restart``, ``exit``: a server starts again, or ends by itself.
+    - ``stop``, ``operator``: a server stops after an error of its disk, or an operator stops it.
+    - ``unsynced``, ``allocation``: a killed server had not synced some data, or only empty space.
+    - ``loss``, ``disk-error``, ``damage``: a disk loses data, returns an error, or has bad bytes.
+    - ``pause``, ``fault-ends``, ``setting``: a thread pauses, a fault ends, or something is set up.
+    """
+    member: int | None = None
+    """The server that is added or removed."""
+    error: str = ""
+    """An error of a disk, such as "EIO from a sync of raft.log"."""
+
+
 class EventNote(Note, kw_only=True):
     """The effect of an item, or a command of the fault-free phase."""
 
     text: str
+    what: EventMeaning = EventMeaning()
     server: int | None = None
     value: str = ""
 
@@ -132,6 +187,10 @@ class LossNote(ServerNote, kw_only=True):
     file: str
     form: str
     text: str = ""
+    size: int = msgspec.field(name="bytes", default=0)
+    """The number of unsynced bytes that are lost."""
+    change: Literal["", "create", "rename", "remove"] = ""
+    """The call on the file's name that is undone instead."""
 
 
 class LogChange(Struct, gc=False):
@@ -219,6 +278,8 @@ class FindingNote(Note, kw_only=True):
     rule: str
     key: str
     summary: str
+    subject: int | None = None
+    """The server that the summary is about, if it is about one."""
 
 
 class StallNote(Note, kw_only=True):
@@ -226,6 +287,7 @@ class StallNote(Note, kw_only=True):
 
     key: str
     text: str
+    advice: Advice | None = None
     servers: list[int] | None = None
     stacks: dict[str, str] | None = None
 
@@ -288,6 +350,11 @@ def read_notes(lines: Iterable[tuple[str, str]]) -> list[Note]:
             f"the kit has written a note that cannot be read ({error}): check the free disk "
             "space, and run the command again"
         ) from None
+
+
+def read_refusal(text: str) -> Refusal:
+    """Return the note ``refused`` of the world."""
+    return msgspec.json.decode(text, type=Refusal)
 
 
 def notes_of(type_: type[_NoteT], notes: Iterable[Note]) -> Iterator[_NoteT]:

@@ -19,6 +19,8 @@ from raft_ref.files.text import shortened
 
 _EVENTS = frozenset({"item", "event", "life", "state", "applied", "acknowledged"})
 _TIME = re.compile(r'"t": ?([\d.e+]+)')
+_MEANING = re.compile(r',"what":\{.*\}(?=\}$)')
+"""Matches the last field of an event, which the checksums in saved runs do not include."""
 _SHOWN = 70
 """The number of characters of a record that are shown around a difference."""
 
@@ -45,7 +47,7 @@ class Difference(Struct, frozen=True, kw_only=True):
 
 def records_of(ended: EndedRun) -> list[Record]:
     """Return the records of a run, in the order of time."""
-    notes = (f"{kind} {text}" for kind, text in ended.noted if kind in _EVENTS)
+    notes = (f"{kind} {_MEANING.sub('', text)}" for kind, text in ended.noted if kind in _EVENTS)
     lines = [*ended.wire.read_text("utf-8", "replace").splitlines(), *notes]
     return sorted(map(_record, lines), key=lambda record: record.time)
 

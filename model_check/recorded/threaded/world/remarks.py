@@ -5,14 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
+from typing import Literal, NamedTuple
 
 from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import Moment, RunFinding
-from model_check.recorded.threaded.world.notes import AppliedNote, LifeId, Note, StateNote, notes_of
+from model_check.recorded.threaded.world.notes import (
+    AppliedNote,
+    LifeId,
+    Note,
+    ServerNote,
+    StateNote,
+    notes_of,
+)
 from model_check.recorded.threaded.world.states import ReportedLife, StateJudge, entry_text
 
-COMES_BACK = "comes back with"
-"""The words of a remark on a log that a restart has changed."""
 _OF_LOGS = "LogMatching", "StateMachineSafety", "LeaderCompleteness", "RESTART-LOG"
 
 
@@ -20,36 +26,49 @@ def with_remarks(finding: RunFinding, states: StateJudge, notes: Sequence[Note])
     """Return ``finding`` with the remarks as its first moments."""
     remarks: list[Moment] = []
     if finding.rule == PROGRESS:
-        texts = _last_states(states, finding.server)
-        remarks += (Moment(finding.time, finding.line, None, text) for text in texts)
+        remarks += _last_states(states, finding)
     elif finding.rule in _OF_LOGS:
         remarks += [*_changes_by_restarts(states, notes, finding)][-1:]
     return replace(finding, moments=(*remarks, *finding.moments))
 
 
-def state_changes(notes: Sequence[Note]) -> Iterator[tuple[Note, str]]:
-    """Yield each restored snapshot, each compaction and each state after a restart, in words."""
+class StateChange(NamedTuple):
+    """A restored snapshot, a compaction, or the first state after a restart."""
+
+    note: ServerNote
+    what: Literal["restore", "compaction", "first-state"]
+    text: str
+
+
+def state_changes(notes: Sequence[Note]) -> Iterator[StateChange]:
+    """Yield the changes of the servers' states that may be part of a story."""
     for it in notes_of(AppliedNote, notes):
         if it.restore and it.index != 0:  # a first start may restore an empty state
             end = f" up to index {it.index}" if it.index else ""
-            yield it, f"server {it.server} restores a snapshot{end}"
+            yield StateChange(it, "restore", f"server {it.server} restores a snapshot{end}")
     starts: dict[LifeId, int] = {}
     for note in notes_of(StateNote, notes):
         start, log = starts.get(note.life_id), note.log or None
         if start is None and note.life > 1 and isinstance(note.term, int):
             end = f" and a log to index {log.start + len(log.add) - 1}" if log and log.add else ""
-            yield note, f"server {note.server} first reports term {note.term}{end}"
+            text = f"server {note.server} first reports term {note.term}{end}"
+            yield StateChange(note, "first-state", text)
         elif log and start is not None and log.first > max(start, 1):
-            yield note, f"server {note.server} compacts its log before index {log.first}"
+            text = f"server {note.server} compacts its log before index {log.first}"
+            yield StateChange(note, "compaction", text)
         starts[note.life_id] = log.first if log else start or 0
 
 
-def _last_states(states: StateJudge, stalled: int | None) -> Iterator[str]:
-    """Yield the states of a stalled server and of the leaders, in words."""
+def _last_states(states: StateJudge, stall: RunFinding) -> Iterator[Moment]:
+    """Yield remarks on the states of a stalled server and of the leaders."""
     lives = [life for _, life in sorted(states.running.items()) if life.role]
-    yield from (_state_text(it) for it in lives if it.server == stalled or it.role == "leader")
+    for life in lives:
+        if life.server == stall.server or life.role == "leader":
+            remark = Moment(stall.time, stall.line, None, _state_text(life), subject=life.server)
+            yield remark._replace(what="candidate") if life.role == "candidate" else remark
     if lives and all(life.role == "follower" for life in lives):
-        yield "all servers are followers: none stands for election"
+        text = "all servers are followers: none stands for election"
+        yield Moment(stall.time, stall.line, None, text)
 
 
 def _state_text(life: ReportedLife) -> str:
@@ -81,5 +100,7 @@ def _changes_by_restarts(
         # An entry of a later term may have come from a leader before the first sample.
         if index is not None and loaded.get(index, (0,))[0] <= before.log[index][0]:
             now, then = entry_text(loaded.get(index)), entry_text(before.log[index])
-            text = f"server {note.server} {COMES_BACK} {now} at index {index}, where it had {then}"
-            yield Moment(note.t, note.line, note.server, text)
+            text = (
+                f"server {note.server} comes back with {now} at index {index}, where it had {then}"
+            )
+            yield Moment(note.t, note.line, note.server, text, what="changed-log")

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from model_check.findings.advice import Advice
+from model_check.recorded.threaded.kits import GO_KIT, USE_SNAPSHOT_THRESHOLD, Kit
 from model_check.recorded.threaded.world.judges import WorldRun
-from model_check.recorded.threaded.world.notes import LeftOut
+from model_check.recorded.threaded.world.notes import LeftOut, Omission
 from model_check.recorded.threaded.world.records import Difference
 from raft_ref.files.text import listed
 
@@ -26,6 +28,8 @@ FIGURE_3 = frozenset(_STATE_PARTS)
 class CheckScope:
     """The checks and faults of all runs so far."""
 
+    kit: Kit = GO_KIT
+    """The kit in whose terms it gives advice."""
     runs: int = 0
     checks: Counter[str] = field(default_factory=Counter)
     """The number of runs to which each check has applied."""
@@ -39,8 +43,8 @@ class CheckScope:
     differences: list[Difference] = field(default_factory=list)
     warnings: dict[str, tuple[str, int]] = field(default_factory=dict)
     """By kind, the first text of a warning, and the number of runs that have one."""
-    _left_out: dict[str, LeftOut] | None = None
-    _lacks: Counter[LeftOut] = field(default_factory=Counter)
+    _left_out: dict[str, Omission] | None = None
+    _lacks: Counter[Omission] = field(default_factory=Counter)
     _wire_obstacles: Counter[str] = field(default_factory=Counter)
     _unjudged_gaps: int = 0
     _skips_repetitions: bool = False
@@ -72,19 +76,18 @@ class CheckScope:
         """Yield the reasons why these runs, which have ``reached`` such events, justify no pass."""
         if not self.checks:
             whys = (f" (messages: {why})" for why, _ in self._wire_obstacles.most_common(1))
-            advice = "give the adapter a State, Applied, or Write and Read"
+            advice = self.kit.worded(Advice("show-anything"))
             if {"read", "write"} <= self.has:
                 advice = "no run has answered a client"
             yield f"no judge applies: {advice}{next(whys, '')}"
         elif not reached.get("committed entries"):
-            yield (
-                "no run shows a committed command: if the Raft commits, give the adapter Write, "
-                "Applied, or a State with Log and Commit"
-            )
+            yield self.kit.with_advice("no run shows a committed command", Advice("show-commits"))
         else:
             # A run that ends early may lack anything.
             lacks = (lack for lack, runs in self._lacks.items() if 2 * runs > self.runs)
-            yield from (f"no run tests {it.what}, since {it.why}: {it.how}" for it in lacks)
+            for lack in lacks:
+                problem = f"no run tests {lack.what}, since {lack.why}"
+                yield self.kit.with_advice(problem, lack.advice)
 
     @property
     def mostly_judges_messages(self) -> bool:
@@ -94,42 +97,53 @@ class CheckScope:
     @property
     def has_fixed_threshold(self) -> bool:
         """Whether the Raft may take snapshots, and has never asked the world when to do so."""
-        return "different snapshot thresholds" in (self._left_out or ())
+        return any(it.advice == USE_SNAPSHOT_THRESHOLD for it in (self._left_out or {}).values())
 
     @property
     def unreached(self) -> list[LeftOut]:
         """The faults, commands and situations that no run has reached."""
-        return [*(self._left_out or {}).values()]
+        return [it.worded(self.kit) for it in (self._left_out or {}).values()]
 
     @property
     def checks_left_out(self) -> Iterator[LeftOut]:
         """The checks that have not applied, or only in part."""
+        return (omission.worded(self.kit) for omission in self._omitted_checks())
+
+    def _omitted_checks(self) -> Iterator[Omission]:
         if not self.checks:  # advice would be a guess, since the servers may not have started
-            yield LeftOut(what="anything", why="no run has shown an answer, a state or a message")
+            yield Omission(what="anything", why="no run has shown an answer, a state or a message")
             return
-        if not self.checks["reads"]:
-            why = "no read was answered" if "read" in self.has else ""
-            yield LeftOut(what="reads", why=why, how="" if why else "give Read")
+        if not self.checks["reads"] and "read" in self.has:
+            yield Omission(what="reads", why="no read was answered")
+        elif not self.checks["reads"]:
+            yield Omission(what="reads", advice=Advice("define-read"))
         if not self.checks["acknowledged writes"]:
-            how = "give Read or Applied" if "write" in self.has else "give Write"
-            yield LeftOut(what="acknowledged writes", how=how)
+            advice = Advice("show-writes") if "write" in self.has else Advice("define-write")
+            yield Omission(what="acknowledged writes", advice=advice)
         if missing := [name for name in _STATE_PARTS if not self.checks[name]]:
-            known = {it for name in FIGURE_3 - {*missing} for it in _STATE_PARTS[name]}
-            parts = {it: None for name in missing for it in _STATE_PARTS[name] if it not in known}
             what = "states" if len(missing) == len(_STATE_PARTS) else listed(missing, 4)
-            yield LeftOut(what=what, how=f"give a State with {', '.join(parts) or 'all parts'}")
+            yield Omission(what=what, advice=_advice_on_state(missing))
         if not self.checks["applied entries"]:
-            yield LeftOut(what="applied entries", how="give Applied, or call Apply")
+            yield Omission(what="applied entries", advice=Advice("report-applied"))
         elif self._unjudged_gaps:
             why = f"a snapshot may explain them in {self._unjudged_gaps:,} runs"
-            yield LeftOut(what="skipped entries", why=why, how="call Restore, or report the Log")
+            yield Omission(what="skipped entries", why=why, advice=Advice("report-restores-or-log"))
         if self._skips_repetitions:
-            why, how = (
-                "Apply also gets skipped retries",
-                "call Apply only if a command takes effect",
+            yield Omission(
+                what="commands applied twice",
+                why="skipped retries are reported as applied",
+                advice=Advice("report-only-effects"),
             )
-            yield LeftOut(what="commands applied twice", why=why, how=how)
         lacking = self._wire_obstacles.total()
         if lacking and not self.mostly_judges_messages:
             what = f"messages of {lacking:,} runs" if self.checks["messages"] else "messages"
-            yield LeftOut(what=what, why=self._wire_obstacles.most_common(1)[0][0])
+            yield Omission(what=what, why=self._wire_obstacles.most_common(1)[0][0])
+
+
+def _advice_on_state(unchecked: Sequence[str]) -> Advice:
+    """Return which parts of its state a server must show for the ``unchecked`` properties."""
+    shown = {part for name in FIGURE_3 - {*unchecked} for part in _STATE_PARTS[name]}
+    needed = dict.fromkeys(part for name in unchecked for part in _STATE_PARTS[name])
+    lacking = [part for part in needed if part not in shown]
+    parts = (", ".join(lacking) or "all parts",)
+    return Advice("report-role", parts) if "Role" in lacking else Advice("report-log", parts)

@@ -8,9 +8,11 @@ from itertools import groupby, pairwise
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.kernel.monitor import TOTALITY
+from model_check.recorded.threaded.kits import ALLOW_POWER_LOSSES
 from model_check.recorded.threaded.sources import Moment, RunFinding
 from model_check.recorded.threaded.world.messages import UNELECTED
 from model_check.recorded.threaded.world.notes import (
+    CHANGES,
     CHOICES,
     COMMANDS,
     AimNote,
@@ -28,20 +30,17 @@ EventKind: TypeAlias = Literal[
 ]
 """The part that an event has in a story. An ``ending`` is that of a fault, which has named its
 length already."""
-_OF_CLIENT = re.compile(r"a client reads |server \d+ answers ")
-_ENDING = re.compile(r" ends$| pass again ")
-_CRASHING = "kill", "power", "torn-record"
+_CRASHING = frozenset({"kill", "power", "torn-record"})
 """The kinds of items that may interrupt a step on a file, or lose data."""
-_CRASH = re.compile(r" (?:is killed|loses power)(?:$| when |, and loses )| stops: ")
-_LOSS = re.compile(r"server \d+ loses (?!power)")
-_DISK_FAULT = re.compile(
-    r"server \d+ (gets (E[A-Z]+ from|bad bytes|an error|damage)|loses (?!pow))"
-)
+_CRASHES = _CRASHING | {"bad-record", "stop"}
+_OF_OUTAGE = _CRASHES | {"unsynced", "loss", "exit", "restart", "first-state"}
+"""The events from a server's crash until it works again."""
+_CALLS = COMMANDS - {"load"} | {"call"}
+_DISK_FAULTS = frozenset({"disk-error", "damage", "loss"})
 _MOST_DISK_FAULTS = 3
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
 _MOST_PROBES, _MOST_ELECTIONS, _MOST_CHANGES = 3, 5, 3
-_CHANGE = re.compile(r"to (?:add|remove) server (\d+)$|^server (\d+) has been (?:added|removed)$")
 _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
 _OF_LOAD = re.compile(r"\bk\d+\b")
@@ -67,6 +66,14 @@ class StoryEvent(NamedTuple):
     """The files on which a crash has interrupted a step, or of which it has taken changes."""
     losses: tuple[str, ...] = ()
     """The unsynced changes that it has taken, in words."""
+    what: str = ""
+    """The kind of its item, of its `EventMeaning` or of its `StateChange`."""
+    server: int | None = None
+    """The server at which it happens."""
+    member: int | None = None
+    """The server that is added or removed."""
+    key: str = ""
+    """The key of an item's command, or the name of an operator's call."""
 
 
 def time_text(milliseconds: float) -> str:
@@ -81,37 +88,73 @@ def time_text(milliseconds: float) -> str:
 def events_of(notes: Sequence[Note], leaders: Mapping[int, Moment]) -> Iterator[StoryEvent]:
     """Yield all faults, commands, states and elections. ``leaders`` has each term's election."""
     left_out = (it for world in notes_of(WorldNote, notes) for it in world.left_out or ())
-    needs_no_sync = any(it.what == "power losses" and it.why for it in left_out)
-    yield from (StoryEvent(it.t, "state", text, line=it.line) for it, text in state_changes(notes))
+    needs_no_sync = any(it.advice == ALLOW_POWER_LOSSES for it in left_out)
+    untold = {"allocation", "unsynced"} if needs_no_sync else {"allocation"}
+    for changed, what, text in state_changes(notes):
+        yield StoryEvent(
+            changed.t, "state", text, line=changed.line, what=what, server=changed.server
+        )
     # The story chooses among the losses of a crash, so it needs them one by one.
     lossy = {(it.t, it.server) for it in notes_of(LossNote, notes)}
     for note, following in pairwise([*notes, None]):
         if type(note) is ItemNote and not note.skipped:
             yield _item_event(note, following if type(following) is AimNote else None)
         elif type(note) is LossNote:
-            text = f"server {note.server} loses {note.text}"
-            event = StoryEvent(note.t, "fault", text, line=note.line, crashed=note.server)
-            yield event._replace(files=(note.file,), losses=(note.text,))
+            yield _loss_event(note)
         elif type(note) is EventNote and note.text:
-            if needs_no_sync and " had not synced " in note.text:
-                continue
-            if (note.t, note.server) in lossy and _LOSS.match(note.text):
-                continue
-            is_of_client = note.value or _OF_CLIENT.match(note.text)
-            effect: EventKind = "ending" if _ENDING.search(note.text) else "fault"
-            yield StoryEvent(
-                note.t, "command" if is_of_client else effect, note.text, line=note.line
-            )
+            sums_up_losses = note.what.kind == "loss" and (note.t, note.server) in lossy
+            if not (sums_up_losses or note.what.kind in untold):
+                yield _noted_event(note)
     yield from (
         StoryEvent(it.time, "election", it.text, leader=it.server, line=it.line)
         for it in leaders.values()
     )
 
 
+def _loss_event(loss: LossNote) -> StoryEvent:
+    return StoryEvent(
+        loss.t,
+        "fault",
+        f"server {loss.server} loses {loss.text}",
+        line=loss.line,
+        crashed=loss.server,
+        files=(loss.file,),
+        losses=(loss.text,),
+        what="loss",
+        server=loss.server,
+    )
+
+
+def _noted_event(note: EventNote) -> StoryEvent:
+    what = note.what.kind
+    kind: EventKind = "fault"
+    if what == "answer" or what in COMMANDS:
+        kind = "command"
+    elif what == "fault-ends":
+        kind = "ending"
+    return StoryEvent(
+        note.t,
+        kind,
+        note.text,
+        line=note.line,
+        what=what,
+        server=note.server,
+        member=note.what.member,
+    )
+
+
 def _item_event(item: ItemNote, aim: AimNote | None) -> StoryEvent:
     if item.kind in CHOICES:
         return StoryEvent(item.t, "evidence", item.text, is_decisive=True, line=item.line)
-    event = StoryEvent(item.t, "command" if item.kind in COMMANDS else "fault", item.text)
+    event = StoryEvent(
+        item.t,
+        "command" if item.kind in COMMANDS else "fault",
+        item.text,
+        what=item.kind,
+        server=item.servers[0] if item.servers else None,
+        member=item.member if item.kind in CHANGES else None,
+        key=item.key,
+    )
     if aim and aim.text:
         event = event._replace(text=f"{item.text} when it {aim.text}", files=(aim.file,))
     is_crash = item.kind in _CRASHING and item.servers
@@ -137,7 +180,7 @@ def story_of(
         if event.time <= end and event.text not in texts and not _repeats(event, finding)
     ]
     story = [it for it in story if it.kind != "command" or not _OF_LOAD.search(it.text)]
-    last_states = {tuple(it.text.split()[:3]): it for it in story if it.kind == "state"}.values()
+    last_states = {(it.server, it.what): it for it in story if it.kind == "state"}.values()
     story = [it for it in story if it.kind != "state" or it in last_states]
     story = _with_last_changes(_with_last_elections([*_folded(story)], told))
     if finding.rule == TOTALITY:
@@ -204,8 +247,8 @@ def _folded(story: Iterable[StoryEvent]) -> Iterator[StoryEvent]:
 
 def _with_last_changes(story: list[StoryEvent]) -> list[StoryEvent]:
     """Return ``story`` with the last changes of the members as decisive, by their last events."""
-    last = {match[1] or match[2]: it for it in story if (match := _CHANGE.search(it.text))}
-    decisive = sorted(last.values())[-_MOST_CHANGES:]
+    last = {it.member: it for it in story if it.member is not None}
+    decisive = sorted(last.values(), key=_order)[-_MOST_CHANGES:]
     return [it._replace(is_decisive=True) if it in decisive else it for it in story]
 
 
@@ -227,24 +270,24 @@ def _with_last_elections(story: list[StoryEvent], told: Sequence[RunFinding]) ->
 
 def _with_last_call(story: list[StoryEvent], crash: RunFinding) -> list[StoryEvent]:
     """Return ``story`` with the last call at a crashed server as evidence, if it is recent."""
-    calls = [it for it in story if it.text.endswith(f" at server {crash.server}")]
+    calls = [it for it in story if it.server == crash.server and it.what in _CALLS]
     recent = [it for it in calls[-1:] if crash.time - it.time < _RECENT and it.kind == "command"]
     return [it._replace(kind="evidence") if it in recent else it for it in story]
 
 
 def _with_last_disk_faults(story: list[StoryEvent]) -> list[StoryEvent]:
     """Return ``story`` with its last errors, damage and losses of data as evidence."""
-    last = [it for it in story if _DISK_FAULT.match(it.text)][-_MOST_DISK_FAULTS:]
+    last = [it for it in story if it.what in _DISK_FAULTS][-_MOST_DISK_FAULTS:]
     return [it._replace(kind="evidence", is_decisive=True) if it in last else it for it in story]
 
 
 def _with_last_crash(story: list[StoryEvent], server: int | None) -> list[StoryEvent]:
     """Return ``story`` with the last crash of ``server`` as decisive, and without the further
     attempts to start it after that crash."""
-    outage = re.compile(rf"server {server} (?:is killed|had|loses|restarts|first rep|ends|stops)")
-    own = [it for it in story if it.kind in ("fault", "state") and outage.match(it.text)]
-    crashes = [at for at, event in enumerate(own) if _CRASH.search(event.text)]
+    outage = (it for it in story if it.server == server and it.what in _OF_OUTAGE)
+    own = [it for it in outage if it.kind in ("fault", "state")]
+    crashes = [at for at, event in enumerate(own) if event.what in _CRASHES]
     since = own[crashes[-1] :] if crashes else own
-    kept = {tuple(it.text.split()[:4]): it for it in reversed(since)}.values()
+    kept = {it.what: it for it in reversed(since)}.values()  # the first event of each kind
     story = [it for it in story if it in kept or it.files or it not in since]
     return [it._replace(is_decisive=True) if it in kept else it for it in story]
