@@ -47,20 +47,6 @@ to the violation:
 `model_check.kernel.node` describes nodes, `spec.property_forms` the forms of properties, and
 `model_check.kernel.engine.explorer.explore` is a compiled engine for large systems.
 
-*A step of a Raft server.* Check it against the rules of `spec.rules`. Server 1 has voted for server
-2 and now votes for server 3 in the same term:
-
->>> from model_check import Step, rule_violations
->>> from raft_ref import NodeState, PersistentState, Receive, RequestVote
->>> before = NodeState(PersistentState(current_term=1, voted_for=2))
->>> after = NodeState(PersistentState(current_term=1, voted_for=3))
->>> request = RequestVote(source=3, destination=1, term=1, last_log_index=0, last_log_term=0)
->>> step = Step(node=1, before=before, event=Receive(request), after=after, outputs=())
->>> [each.rule.id for each in rule_violations((before, NodeState(), NodeState()), [step])]
-['VOTE-ONCE']
-
-Some rules depend on the messages that arrived earlier. To check these, give all steps of a run.
-
 *The core within bounds.* This is what ``raft-ref check`` does, which also explores a core or a
 mutant of your own (see `model_check.raft.own_core`):
 
@@ -105,7 +91,6 @@ if TYPE_CHECKING:
     from model_check.raft.setup import Setup as Setup
     from model_check.stateful.adapter_machine import adapter_machine as adapter_machine
     from model_check.stateful.machines import step_machine as step_machine
-    from spec.monitor.run import rule_violations as rule_violations
     from spec.property_forms import GlobalProperty as GlobalProperty
     from spec.property_forms import HistoryProperty as HistoryProperty
     from spec.property_forms import PairProperty as PairProperty
@@ -124,7 +109,6 @@ else:
         "model_check.kernel.means": "Means",
         "model_check.raft.check": "check",
         "model_check.raft.setup": "Setup",
-        "spec.monitor.run": "rule_violations",
         "spec.property_forms": "GlobalProperty HistoryProperty PairProperty Step StepProperty",
     }
 

@@ -150,23 +150,20 @@ def parse(text: str) -> JSON:
         raise CodecError(f"not usable JSON: {error}") from None
 
 
-def _decoder(value_type: object) -> Callable[[JSON], Any]:
+def decoder_of(value_type: object) -> Callable[[JSON], Any]:
+    """The function that turns JSON data into a value of this type, or raises `CodecError`."""
     shape = shape_of(value_type)
     return lambda data: _decode(shape, data, "$")
 
 
 # Each takes data from `json.loads`, and raises `CodecError`.
-decode_config: Callable[[JSON], Config] = _decoder(Config)
-decode_entry: Callable[[JSON], Entry] = _decoder(Entry)
-decode_log: Callable[[JSON], Log] = _decoder(Log)
-decode_index_map: Callable[[JSON], IndexMap] = _decoder(IndexMap)
-decode_role: Callable[[JSON], Role] = _decoder(Role)
-decode_persistent_state: Callable[[JSON], PersistentState] = _decoder(PersistentState)
-decode_state: Callable[[JSON], NodeState] = _decoder(NodeState)
-decode_message: Callable[[JSON], Message] = _decoder(Message)
-decode_event: Callable[[JSON], Event] = _decoder(Event)
-decode_output: Callable[[JSON], Output] = _decoder(Output)
-decode_transition: Callable[[JSON], Transition] = _decoder(Transition)
+decode_config: Callable[[JSON], Config] = decoder_of(Config)
+decode_entry: Callable[[JSON], Entry] = decoder_of(Entry)
+decode_persistent_state: Callable[[JSON], PersistentState] = decoder_of(PersistentState)
+decode_state: Callable[[JSON], NodeState] = decoder_of(NodeState)
+decode_message: Callable[[JSON], Message] = decoder_of(Message)
+decode_event: Callable[[JSON], Event] = decoder_of(Event)
+decode_transition: Callable[[JSON], Transition] = decoder_of(Transition)
 
 
 def _encode(value: object) -> JSON:

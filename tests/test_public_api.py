@@ -1,43 +1,61 @@
-"""``public-api.toml`` decides which Python names a release promises."""
+"""The public surface is what the manual shows: its Python names, and its options."""
 
 import ast
-import pkgutil
 import re
-import tomllib
 from importlib import import_module
 
+import click
+import pytest
+
+from docs.site.api import PAGE, public_names
+from model_check.cli.main import cli
+from raft_ref.cluster.io.limits import LIMIT_HELP
 from tests.support.markdown import DOCS
 from tests.support.paths import ROOT
 
-API = tomllib.loads((ROOT / "public-api.toml").read_text("utf-8"))
-PUBLIC = {module: names for topic in API["names"].values() for module, names in topic.items()}
+PUBLIC = public_names((ROOT / f"{PAGE}.md").read_text("utf-8"))
 IMPORT = re.compile(r"from (?:raft_ref|spec|model_check)[\w.]* import (?:\([^)]*\)|\w+(?:, \w+)*)")
 
 
-def places(names_by_module):
-    return {f"{module}:{name}" for module, names in names_by_module.items() for name in names}
+@pytest.mark.parametrize("name", PUBLIC)
+def test_a_module_has_its_listed_names_and_a_package_exports_no_others(name):
+    module = import_module(name)
+    assert [each for each in PUBLIC[name] if not hasattr(module, each)] == []
+    if hasattr(module, "__path__"):
+        assert sorted(module.__all__) == sorted(PUBLIC[name])
 
 
-def test_each_listed_name_exists():
-    for place in places(PUBLIC):
-        assert pkgutil.resolve_name(place) is not NotImplemented
-
-
-def test_a_public_package_exports_only_listed_names():
-    packages = [each for each in map(import_module, PUBLIC) if hasattr(each, "__path__")]
-    exported = {each.__name__: vars(each).get("__all__", ()) for each in packages}
-    assert places(exported) - places(PUBLIC) == set()
-
-
-def test_examples_and_skeletons_import_only_listed_names():
+def test_examples_and_templates_import_only_listed_names():
     programs = (
         *ROOT.glob("docs/examples/**/*.py"),
         *ROOT.glob("adapters/skeletons/*/*.py"),
+        *ROOT.glob("adapters/templates/*/*.py"),
+        *ROOT.glob("adapters/templates/*/*.py.jinja"),
     )
     found = (
         text for path in (*DOCS, *programs) for text in IMPORT.findall(path.read_text("utf-8"))
     )
     statements = (ast.parse(text.replace("...", "")).body[0] for text in found)
-    imported = {f"{each.module}:{alias.name}" for each in statements for alias in each.names}
-    assert "raft_ref.adapter:serve" in imported
-    assert imported - places(PUBLIC) == set()
+    imported = {(each.module, alias.name) for each in statements for alias in each.names}
+    assert ("raft_ref.adapter", "serve") in imported
+    assert [(module, name) for module, name in imported if name not in PUBLIC.get(module, ())] == []
+
+
+def options_below(command):
+    """The spellings of each option of a command and of its subcommands."""
+    for each in command.params:
+        if isinstance(each, click.Option):
+            yield (*each.opts, *each.secondary_opts)
+    for subcommand in getattr(command, "commands", {}).values():
+        yield from options_below(subcommand)
+
+
+@pytest.mark.expensive
+def test_the_manual_shows_every_option():
+    pages = {*DOCS, *ROOT.glob("spec/formats/*.md"), *ROOT.glob("adapters/**/README.md")}
+    for_users = (each for each in pages if each.name not in ("CHANGELOG.md", "CONTRIBUTING.md"))
+    shown = {
+        word for each in for_users for word in re.findall(r"--[\w-]+", each.read_text("utf-8"))
+    }
+    shown |= {f"--{name}" for name in LIMIT_HELP}  # a table lists them, as settings and options
+    assert {each[0] for each in options_below(cli) if shown.isdisjoint(each)} == set()

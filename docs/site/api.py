@@ -1,37 +1,40 @@
-"""Completes the page of the Python API with the names in ``public-api.toml``."""
+"""Completes the page of the Python API with the docstring of each name that its tables list."""
 
 from __future__ import annotations
 
-import tomllib
+import re
 from collections.abc import Iterator
 from importlib import import_module
-from pathlib import Path
 
 from sphinx.application import Sphinx
 
 PAGE = "docs/reference/python-api"
+_ROW = re.compile(r"^\| `([\w.]+)` \| (.*?) \|", re.MULTILINE)
+"""The first two cells of a row: a module, and some of its names."""
 
 
-def add_public_names(app: Sphinx, page: str, source: list[str]) -> None:
-    """Append a section for each topic of the list, if ``source`` is that of the API's page."""
+def add_public_names(_app: Sphinx, page: str, source: list[str]) -> None:
+    """Append a section for each module, if ``source`` is that of the API's page."""
     if page == PAGE:
-        path = Path(app.srcdir, "public-api.toml")
-        app.env.note_dependency(str(path))
-        topics = tomllib.loads(path.read_text("utf-8"))["names"]
-        source[0] = "\n\n".join([source[0], *sections(topics)])
+        source[0] = "\n\n".join([source[0], "## Docstrings", *sections(source[0])])
 
 
-def sections(topics: dict[str, dict[str, list[str]]]) -> Iterator[str]:
+def public_names(page: str) -> dict[str, list[str]]:
+    """Return the names that the text of the API's page lists, by module."""
+    names: dict[str, list[str]] = {}
+    for module, cell in _ROW.findall(page):
+        names.setdefault(module, []).extend(re.findall(r"`(\w+)`", cell))
+    return names
+
+
+def sections(page: str) -> Iterator[str]:
     """Yield the Markdown. A class or function is described in the first module that has it.
-    Constants are only named, since their values may fill pages."""
+    Constants are left out, since their values may fill pages."""
     described: list[object] = []
-    for topic, modules in topics.items():
-        yield f"## {topic}"
-        for module, names in modules.items():
-            yield f"### `{module}`"
-            yield f"Public: {', '.join(f'`{name}`' for name in names)}."
-            values = {name: getattr(import_module(module), name) for name in names}
-            new = {name: it for name, it in values.items() if callable(it) and it not in described}
-            described += new.values()
-            members = f"   :members: {', '.join(new)}\n" if new else ""
-            yield f"```{{eval-rst}}\n.. automodule:: {module}\n{members}```"
+    for module, names in public_names(page).items():
+        yield f"### `{module}`"
+        values = {name: getattr(import_module(module), name) for name in names}
+        new = {name: it for name, it in values.items() if callable(it) and it not in described}
+        described += new.values()
+        members = f"   :members: {', '.join(new)}\n" if new else ""
+        yield f"```{{eval-rst}}\n.. automodule:: {module}\n{members}```"

@@ -11,7 +11,7 @@ import inspect
 import os
 import time
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
@@ -82,9 +82,6 @@ class OracleSpeed:
     found: Sequence[bool]
     core_steps_per_second: float | None = None
     """The steps of ``check --depth quick`` in a processor second, with one worker."""
-    subject_steps_per_second: float | None = None
-    """The same for ``conform --depth quick`` on ``--subject``, with the time of its adapter."""
-    subject: Sequence[str] = ()
 
     @property
     def median_seconds(self) -> float | None:
@@ -112,12 +109,10 @@ def measure_oracles(
     slips: Sequence[Slip],
     budget: float,
     on_progress: Callable[[str], None],
-    subjects: Sequence[Sequence[str]] = (),
 ) -> list[OracleSpeed]:
     """The figures of each installation; no run may take more than ``budget`` seconds.
 
     The installations take turns, so that a change in the machine's speed affects all alike.
-    ``subjects`` is empty, or has for each the arguments of ``conform`` that name an adapter.
 
     Raises:
         BenchFailed: if one of them gives no report, or takes no step.
@@ -133,26 +128,20 @@ def measure_oracles(
             options = [f"--option=mutant={slip.written(Path(directory))}", *adapter]
             tries.append([_first_finding(each, budget, options) for each in commands])
     on_progress("the core in process")
-    of_core = [_steps_per_processor_second(each, "check", budget, []) for each in commands]
+    of_core = [_steps_per_processor_second(each, budget) for each in commands]
     speeds = []
     for place, (command, *own) in enumerate(zip(commands, *tries, strict=True)):
         seconds, spent, found = map(list, zip(*own, strict=True))
         speed = OracleSpeed(
             command, of_all[place], of_one[place], seconds, spent, found, of_core[place]
         )
-        if subjects:
-            on_progress("the subject")
-            steps = _steps_per_processor_second(command, "conform", budget, subjects[place])
-            speed = replace(speed, subject=subjects[place], subject_steps_per_second=steps)
         speeds.append(speed)
     return speeds
 
 
-def _steps_per_processor_second(
-    command: Sequence[str], verb: str, budget: float, arguments: Sequence[str]
-) -> float:
-    """Only the time of the searches that take runs counts: no search for consequences."""
-    report, done = _searched(command, verb, budget, ["--depth=quick", "--workers=1", *arguments])
+def _steps_per_processor_second(command: Sequence[str], budget: float) -> float:
+    """That of ``check``. Only the time of the searches that take runs counts."""
+    report, done = _searched(command, "check", budget, ["--depth=quick", "--workers=1"])
     runs = _runs_in(report, command, budget)
     seconds = sum(each.seconds for each in runs) * done.processor_seconds / done.seconds
     return sum(each.size for each in runs) / seconds

@@ -112,8 +112,6 @@ def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
         ],
         "core in process: steps a processor second": [it.core_steps_per_second for it in speeds],
     }
-    if speeds[0].subject:
-        rows["subject: steps a processor second"] = [it.subject_steps_per_second for it in speeds]
     table = Table("conform", "this", *(["the other", "ratio"] if speeds[1:] else []))
     for name, (own, *others) in rows.items():
         ratios = (own / other if own is not None and other else None for other in others)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -52,12 +51,6 @@ from raft_ref.entry.systems import require
 )
 @against_option
 @click.option(
-    "--bugs",
-    type=click.IntRange(1, len(SLIPS)),
-    default=len(SLIPS),
-    help="Without names: the number of one-line bugs to try.",
-)
-@click.option(
     "--seconds",
     type=POSITIVE,
     default=30.0,
@@ -71,22 +64,13 @@ from raft_ref.entry.systems import require
     default=(0, 1, 2, 3, 4),
     help="With names: a seed to measure on; may be given several times.",
 )
-@click.option(
-    "--subject",
-    metavar="ARGUMENTS",
-    multiple=True,
-    help="Also measure conform with these arguments, such as '--library raft-rs'. Give it a second "
-    "time if the other installation needs other ones.",
-)
 @json_option
 def conform_command(
     *,
     names: tuple[str, ...],
     against: str | None,
-    bugs: int,
     seconds: float,
     seeds: tuple[int, ...],
-    subject: tuple[str, ...],
     json_path: Path | None,
 ) -> int:
     """Measure how fast conform judges steps, and how soon it finds a bug.
@@ -111,7 +95,6 @@ def conform_command(
     """
     require("adapters")
     if names:
-        refuse(given("bugs", "subject"), "does not apply to a library or a commit")
         if names == (GOROUTINES,) or (len(names) == 1 and Path(names[0], "raft-ref.toml").exists()):
             refuse(given("against", "seconds"), f"does not apply to {names[0]}")
             with measuring() as on_progress:
@@ -126,9 +109,8 @@ def conform_command(
     refuse(given("seeds"), "needs a library or a commit")
     with measuring() as on_progress:
         commands = installations(against)
-        subjects = _subjects(subject, len(commands))
-        speeds = measure_oracles(commands, SLIPS[:bugs], seconds, on_progress, subjects)
-    functions = [slip.function for slip in SLIPS[:bugs]]
+        speeds = measure_oracles(commands, SLIPS, seconds, on_progress)
+    functions = [slip.function for slip in SLIPS]
     report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
     if write_json(report, json_path):
         show_table(conform_table(speeds))
@@ -161,19 +143,6 @@ def _report_checks(checks: Sequence[QuickCheck], json_path: Path | None) -> int:
     ):
         show_table(checks_table(checks))
     return 0
-
-
-def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
-    """Return the arguments of ``--subject`` for each of ``count`` installations."""
-    try:
-        subjects = [*map(shlex.split, texts)]
-    except ValueError as error:
-        raise click.BadParameter(str(error), param_hint="--subject") from None
-    if len(subjects) > count or not all(subjects):
-        raise click.BadParameter(
-            "give arguments of conform, at most once for each installation", param_hint="--subject"
-        )
-    return (subjects * count)[:count]
 
 
 @click.command("bugs")

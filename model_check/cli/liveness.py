@@ -56,7 +56,7 @@ from model_check.liveness.table import (
     require_call,
     table_rows,
 )
-from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
+from model_check.liveness.topology import MOST_ENUMERATED, SAMPLE, Topology, chosen_topologies
 from model_check.liveness.variations import variation_cells
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE
@@ -109,13 +109,12 @@ class _TableOptions:
         help="With --dead: links that are dead before the change.",
     )
     assumptions: Assumptions = settings_field(Assumptions())
-    sample: int = option_field(
-        "--sample",
+    seed: int = option_field(
+        "--seed",
         type=CountOption(0),
-        default=20,
-        help="With 5 servers: the number of asymmetric topologies, besides the symmetric ones.",
+        default=0,
+        help="With 5 servers: the seed that draws the asymmetric topologies.",
     )
-    seed: int = option_field("--seed", type=CountOption(0), default=0, help="Seed of that sample.")
     max_states: int = parameter_field(_max_states_option(1_000_000))
     max_seconds: float | None = parameter_field(max_seconds_option)
     spreading: Spreading = group_field(Spreading)
@@ -234,7 +233,7 @@ def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest
     if not options.dead:  # they name servers, which an isomorphism would rename
         refuse(given("flaky", "dead_before", "transfer_to"), "needs --dead")
     if options.dead or servers != MOST_ENUMERATED:
-        refuse(given("sample", "seed"), "needs --servers 5 without --dead")
+        refuse(given("seed"), "needs --servers 5 without --dead")
     with as_usage_error():
         assumed = replace(
             options.assumptions,
@@ -244,7 +243,7 @@ def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest
         )
         topologies, which = [Topology.parse(servers, each) for each in options.dead], ""
         if not topologies:
-            topologies, which = chosen_topologies(servers, options.sample, options.seed)
+            topologies, which = chosen_topologies(servers, SAMPLE, options.seed)
     budget = Budget(max_states=options.max_states, deadline=deadline_of(options.max_seconds))
     return _TableRequest(assumed, topologies, which, budget)
 

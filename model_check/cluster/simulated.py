@@ -94,6 +94,10 @@ def _last_reads(outcome: SimulationOutcome) -> Iterator[RecordedOperation]:
 # --- many ----------------------------------------------------------------------------------------
 
 
+TRACES_EVERY = 10
+"""The traces of one run in this many are judged, since that takes longer than the run."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Series:
     """A series of runs."""
@@ -102,12 +106,10 @@ class Series:
     seed: int
     """The seed of the first run. Each further run has the next seed."""
     runs: int
-    traces_every: int
-    """The traces of one run in this many are judged, since that takes longer than the run."""
 
     def judges_traces(self, seed: int) -> bool:
         """Whether those of the run with this seed are."""
-        return self.scale.traces and (seed - self.seed) % self.traces_every == 0
+        return self.scale.traces and (seed - self.seed) % TRACES_EVERY == 0
 
 
 @dataclass(frozen=True, slots=True)

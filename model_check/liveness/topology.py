@@ -14,6 +14,9 @@ from raft_ref import NodeId
 DirectedLink: TypeAlias = tuple[NodeId, NodeId]
 """A sender and a receiver."""
 
+SAMPLE = 20
+"""The number of asymmetric topologies of five servers that ``raft-ref liveness`` checks."""
+
 MOST_ENUMERATED = 5
 """The most servers whose topologies are enumerated."""
 

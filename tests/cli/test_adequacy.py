@@ -128,7 +128,7 @@ def test_the_default_bound_on_terms_is_no_choice(judge):
 
 @pytest.mark.expensive
 def test_a_short_simulation_does_not_hold(judge):
-    code, said = judge("cluster simulate --runs 1 --seconds 0.3 --jobs 1 --fixed")
+    code, said = judge("cluster simulate --runs 1 --seconds 0.3 --jobs 1")
     assert (code, "raise --runs or --seconds" in said) == (4, True), said
 
 

@@ -25,7 +25,6 @@ RELEASE = """
 import json, sys
 steps, finds = int(sys.argv[1]), sys.argv[2]
 has_bug = any("mutant=" in word and word.endswith(finds) for word in sys.argv[3:])
-steps //= 5 if "--slow" in sys.argv else 1
 played = {"bounds": None, "size": steps // (1 + ("--workers=1" in sys.argv)), "seconds": 2}
 explored = {"bounds": {}, "size": 10**6, "seconds": 1}
 print(json.dumps({"verdict": "violates" if has_bug else "conforms", "rungs": [played, explored]}))
@@ -54,10 +53,11 @@ def test_each_bug_changes_one_line_of_the_core(slip, tmp_path):
 
 
 @pytest.mark.expensive
-def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
+def test_two_installations_are_compared_by_their_reports(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr("model_check.cli.bench_conform.SLIPS", SLIPS[:3])
     other, path = shlex.join(release(200, SLIPS[1].function)), tmp_path / "report.json"
-    words = ["--against", other, "--subject=--library x", "--subject=--slow -- ./x"]
-    assert run(["bench", "conform", "--bugs", "3", *words, "--json", str(path)]) == 0
+    words = ["--against", other]
+    assert run(["bench", "conform", *words, "--json", str(path)]) == 0
     report = json.loads(path.read_text("utf-8"))
     Draft202012Validator(formats.schema("bench_conform_report")).validate(report)
     assert [(each["steps_per_second"], each["found"]) for each in report["installations"]] == [
@@ -66,7 +66,6 @@ def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
     ]
     assert [each["steps_per_second_of_one"] for each in report["installations"]] == [150, 50]
     assert [each["core_steps_per_second"] for each in report["installations"]] == [300, 100]
-    assert [each["subject_steps_per_second"] for each in report["installations"]] == [300, 20]
     (line,) = (each for each in capsys.readouterr().out.splitlines() if "judged steps" in each)
     assert [word for word in line.split() if word.isdigit()] == ["300", "100", "3"]
 
@@ -90,11 +89,5 @@ def test_a_bug_that_was_not_found_counts_as_the_slowest(found, expected):
     ids=["missing", "quoted", "no report", "no steps"],
 )
 def test_an_installation_without_figures_is_an_error(other, complaint, capsys):
-    assert run(["bench", "conform", "--bugs", "1", "--against", other]) == 2
+    assert run(["bench", "conform", "--against", other]) == 2
     assert complaint in " ".join(capsys.readouterr().err.split())
-
-
-@pytest.mark.parametrize("subjects", [["'"], [""], ["a", "b"]])
-def test_a_subject_that_cannot_be_used_is_an_error(subjects, capsys):
-    assert run(["bench", "conform", *(f"--subject={each}" for each in subjects)]) == 2
-    assert "--subject" in capsys.readouterr().err

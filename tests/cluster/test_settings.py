@@ -114,8 +114,8 @@ def test_the_command_line_overrides_the_file(tmp_path: Path) -> None:
     )
     assert read_settings(path).secret == tmp_path / "s"
     assert read_settings(path).limits.maxclients == 3
-    settings = read_settings(path, {"secret": "/other", "maxclients": "4", "timeout": "5"})
-    assert settings.secret == Path("/other")
+    settings = read_settings(path, {"password": "/other", "maxclients": "4", "timeout": "5"})
+    assert settings.password == Path("/other")
     assert settings.limits == ClientLimits(maxclients=4, timeout=5, maxmemory_clients=2**20)
 
 

@@ -234,7 +234,7 @@ def test_a_violation_is_saved_and_can_be_repeated(
 
     monkeypatch.setattr(simulated, "simulate", simulate_with_bug)
     monkeypatch.setattr(cluster_simulate, "simulate", simulate_with_bug)
-    arguments = ["cluster", "simulate", "--jobs", "1", "--traces-every", "99", "--fixed"]
+    arguments = ["cluster", "simulate", "--jobs", "1"]
     kept = [*("--seed", str(bug.since)), *("--dir", str(tmp_path / "kept"))]
     assert run([*arguments, *kept]) == 1
     first = capsys.readouterr()

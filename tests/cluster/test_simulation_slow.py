@@ -30,9 +30,9 @@ def simulated_by_command(
 
 
 def test_the_number_of_jobs_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["--runs", "25", "--seed", "7", "--traces-every", "20"]
+    arguments = ["--runs", "25", "--seed", "7"]
     code, alone = simulated_by_command([*arguments, "--jobs", "1"], capsys)
-    assert (code, alone["verdict"], alone["runs"], alone["traces_judged"]) == (0, "holds", 25, 2)
+    assert (code, alone["verdict"], alone["runs"], alone["traces_judged"]) == (0, "holds", 25, 3)
     _, together = simulated_by_command([*arguments, "--jobs", "2"], capsys)
     assert {**alone, "seconds": 0} == {**together, "seconds": 0}
 

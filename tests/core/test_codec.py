@@ -18,7 +18,6 @@ from model_check.raft.strategies import (
     events,
     index_maps,
     logs,
-    malformed_messages,
     messages,
     node_states,
     outputs,
@@ -26,7 +25,7 @@ from model_check.raft.strategies import (
     roles,
     transitions,
 )
-from raft_ref import Candidate, Config, Entry, IndexMap, Leader, Log, NodeState
+from raft_ref import Candidate, Config, Entry, IndexMap, Leader, Log, NodeState, Output, Role
 from raft_ref.codec import (
     JSON,
     CodecError,
@@ -34,19 +33,17 @@ from raft_ref.codec import (
     decode_config,
     decode_entry,
     decode_event,
-    decode_index_map,
-    decode_log,
     decode_message,
-    decode_output,
     decode_persistent_state,
-    decode_role,
     decode_state,
     decode_transition,
+    decoder_of,
     dumps,
     encode,
     parse,
 )
 from tests.support.examples import FEWER, for_all
+from tests.support.malformed_messages import malformed_messages
 
 Decoder = Callable[[JSON], Encodable]
 Sample = tuple[Encodable, Decoder]
@@ -60,15 +57,15 @@ def samples(draw: st.DrawFn) -> Sample:
     choices: list[tuple[st.SearchStrategy[Encodable], Decoder]] = [
         (st.just(config), decode_config),
         (entries(), decode_entry),
-        (logs(), decode_log),
-        (index_maps(config.peers, max_index=10**30), decode_index_map),
+        (logs(), decoder_of(Log)),
+        (index_maps(config.peers, max_index=10**30), decoder_of(IndexMap)),
         (st.just(persistent), decode_persistent_state),
-        (roles(config, persistent), decode_role),
+        (roles(config, persistent), decoder_of(Role)),
         (node_states(config), decode_state),
         (messages(config), decode_message),
         (malformed_messages(config), decode_message),
         (events(config), decode_event),
-        (outputs(config), decode_output),
+        (outputs(config), decoder_of(Output)),
         (transitions(config), decode_transition),
     ]
     strategy, decode = draw(st.sampled_from(choices))
@@ -108,7 +105,7 @@ def test_the_text_does_not_depend_on_the_order_of_sets_and_fields() -> None:
         '{"type": "Candidate", "votes_granted": [1, 30, 200]}'
     )
     assert decode_entry({"command": "a", "term": 1}) == Entry(1, "a")
-    assert decode_index_map({"10": 1, "9": 2}) == IndexMap(((9, 2), (10, 1)))
+    assert decoder_of(IndexMap)({"10": 1, "9": 2}) == IndexMap(((9, 2), (10, 1)))
 
 
 def test_optional_values_are_null() -> None:
@@ -141,7 +138,7 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
     ("empty object", decode_config, "{}", "at $: Config lacks the field 'id'"),
     (
         "missing field inside",
-        decode_log,
+        decoder_of(Log),
         '{"entries": [{"term": 1, "command": ""}, {"command": ""}], "snapshot_index": 0, '
         '"snapshot_term": 0}',
         "at $.entries[1]: Entry lacks the field 'term'",
@@ -208,28 +205,28 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         "at $.vote_granted: expected true or false, found 1",
     ),
     ("array for object", decode_entry, "[]", "at $: expected an object, found []"),
-    ("scalar for a member", decode_role, '"Follower"', 'at $: expected an object, found "Fo'),
+    ("scalar for a member", decoder_of(Role), '"Follower"', 'at $: expected an object, found "Fo'),
     (
         "object for array",
-        decode_log,
+        decoder_of(Log),
         '{"entries": {}, "snapshot_index": 0, "snapshot_term": 0}',
         "at $.entries: expected an array, found {}",
     ),
     (
         "string for a set",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Candidate", "votes_granted": "1"}',
         'at $.votes_granted: expected an array, found "1"',
     ),
     (
         "bool in a set",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Candidate", "votes_granted": [0, true]}',
         "at $.votes_granted[1]: expected an integer, found true",
     ),
     (
         "false for an optional",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Follower", "leader": false}',
         "at $.leader: expected an integer, found false",
     ),
@@ -255,19 +252,19 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
     # tags
     (
         "missing tag",
-        decode_role,
+        decoder_of(Role),
         '{"leader": null}',
         "at $.type: expected one of Follower, Candidate, Leader, PreCandidate; found none",
     ),
     (
         "unknown tag",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Learner"}',
         'at $.type: expected one of Follower, Candidate, Leader, PreCandidate; found "Learner"',
     ),
     (
         "a tag of another sum",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Restart"}',
         "at $.type: expected one of Follower, Candidate, Leader, PreCandidate; found ",
     ),
@@ -279,7 +276,12 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         "Restart, ContactLost, QuorumCheck, TransferRequest, TransferTimeout, Compact, "
         "ReadRequest, LeaseExpired, ChangeRequest, ApplyTurn, RequestTimeout; found null",
     ),
-    ("an array as tag", decode_output, '{"type": []}', "at $.type: expected one of Send, Apply, "),
+    (
+        "an array as tag",
+        decoder_of(Output),
+        '{"type": []}',
+        "at $.type: expected one of Send, Apply, ",
+    ),
     (
         "a tag inside",
         decode_event,
@@ -289,13 +291,13 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
     # sets and maps
     (
         "duplicate member",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Candidate", "votes_granted": [1, 1]}',
         "at $.votes_granted: expected ascending members, each once, found [1, 1]",
     ),
     (
         "members that do not ascend",
-        decode_role,
+        decoder_of(Role),
         '{"type": "Candidate", "votes_granted": [2, 1]}',
         "at $.votes_granted: expected ascending members, each once, found [2, 1]",
     ),
@@ -323,7 +325,12 @@ REFUSED: list[tuple[str, Decoder, str, str]] = [
         '{"id": 1, "servers": [1, 2], "max_entries_per_append": 0}',
         "at $: max_entries_per_append must be at least 1, not 0",
     ),
-    ("no index map", decode_index_map, "[]", "at $: expected an object keyed by server, found []"),
+    (
+        "no index map",
+        decoder_of(IndexMap),
+        "[]",
+        "at $: expected an object keyed by server, found []",
+    ),
     (
         "no persistent state",
         decode_persistent_state,
@@ -477,7 +484,9 @@ def test_mutated_data_is_refused_or_exactly_kept(mutant: tuple[JSON, Decoder]) -
     assert_refused_or_exactly_kept(*mutant)
 
 
-@given(VALUES, st.sampled_from([decode_config, decode_role, decode_state, decode_index_map]))
+@given(
+    VALUES, st.sampled_from([decode_config, decoder_of(Role), decode_state, decoder_of(IndexMap)])
+)
 def test_any_data_is_refused_or_exactly_kept(data: JSON, decode: Decoder) -> None:
     assert_refused_or_exactly_kept(data, decode)
 
@@ -514,7 +523,7 @@ def test_text_with_one_character_changed_is_refused_or_valid(
 
 def test_a_leader_without_peers_has_empty_maps() -> None:
     alone = Leader(IndexMap(), IndexMap())
-    assert decode_role(parse(dumps(alone))) == alone
+    assert decoder_of(Role)(parse(dumps(alone))) == alone
 
 
 @pytest.mark.parametrize("command", ["\ud800", "a\udfffb", "\ud83d\ude00"])

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 
 import raft_ref
 from model_check.raft import strategies
+from model_check.raft.strategies.steps import events_at
 from raft_ref import (
     Config,
     ContactLost,
@@ -85,7 +86,7 @@ def test_each_rule_of_its_table_names_code_that_exists() -> None:
 def test_without_features_the_core_is_figure_2(data: st.DataObject) -> None:
     config = data.draw(strategies.configs())
     state = data.draw(strategies.node_states(config))
-    event = data.draw(strategies.events_at(config, state))
+    event = data.draw(events_at(config, state))
     expected = raft_ref.step(config, state, event)
     if isinstance(event, Restart):  # Figure 2 does not know that a snapshot is committed
         expected = replace(expected, state=replace(expected.state, commit_index=0, last_applied=0))

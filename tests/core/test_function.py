@@ -6,14 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from model_check.raft.strategies import (
-    configs,
-    events,
-    malformed_messages,
-    persistent_states,
-    roles,
-    transitions,
-)
+from model_check.raft.strategies import configs, events, persistent_states, roles, transitions
 from raft_ref import (
     AppendEntries,
     Config,
@@ -27,6 +20,7 @@ from raft_ref import (
 from raft_ref.codec import dumps
 from raft_ref.wellformed import check_message
 from tests.support.examples import FEWER, for_all
+from tests.support.malformed_messages import malformed_messages
 from tests.support.server_states import (
     ANYTHING,
     CONFIGURED,

@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 
 import raft_ref
 from model_check import step_machine
-from model_check.raft.strategies import configs, memberships, memberships_after
+from model_check.raft.strategies import configs, memberships
+from model_check.raft.strategies.members import memberships_after
 from raft_ref import Config
 from raft_ref.extensions.membership import is_adjacent
 from raft_ref.features import FEATURES, MEMBERSHIP

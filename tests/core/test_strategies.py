@@ -8,7 +8,8 @@ import sys
 import pytest
 from hypothesis import find, given
 
-from model_check.raft.strategies import logs, messages, messages_to, node_states
+from model_check.raft.strategies import logs, messages, node_states
+from model_check.raft.strategies.steps import messages_to
 from raft_ref import Candidate, Config, Log, NodeState
 
 

@@ -9,7 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from model_check.raft.strategies import MESSAGE_TYPES, ROLE_TYPES, configs, outputs, situations
+from model_check.raft.strategies import configs, outputs, situations
+from model_check.raft.strategies.states import ROLE_TYPES
+from model_check.raft.strategies.steps import MESSAGE_TYPES
 from raft_ref import (
     AppendEntriesReply,
     Apply,

@@ -33,7 +33,6 @@ from tests.figures import pages as figures
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.recorded_searches import SEARCHES
-from tests.test_public_api import API
 
 Rows: TypeAlias = Iterator[Sequence[object]]
 """The headings of a table, and then its rows."""
@@ -219,15 +218,8 @@ def commands() -> Rows:
             yield f"`{name}`", entry.summary, _code(below)
 
 
-def public_modules() -> Rows:
-    yield "topic", "modules"
-    for topic, modules in API["names"].items():
-        yield topic, ", ".join(f"`{module}`" for module in modules)
-
-
 TABLES: Mapping[str, Callable[[], Rows]] = {
     "commands": commands,
-    "public modules": public_modules,
     "properties": properties,
     **{f"rules of {it}": partial(safety_rules, it) for it in map(_kind_of_rule, SAFETY_RULES)},
     "rules of liveness": liveness_rules,

@@ -27,8 +27,10 @@ from raft_ref import (
     Log,
     Members,
     NodeState,
+    Output,
     PersistentState,
     Restart,
+    Role,
 )
 from raft_ref.cluster.server.coalescing import ServerStep
 from raft_ref.cluster.server.storage import change_between, changed
@@ -37,11 +39,9 @@ from raft_ref.codec import (
     decode_config,
     decode_entry,
     decode_event,
-    decode_log,
-    decode_output,
     decode_persistent_state,
-    decode_role,
     decode_state,
+    decoder_of,
     encode,
 )
 from raft_ref.schema import fields_of
@@ -118,11 +118,11 @@ def _explained(left_out: list[str], reasons: Reasons) -> None:
 # --- JSON ----------------------------------------------------------------------------------------
 
 DECODERS: Mapping[type, Callable[[Any], object]] = {
-    **dict.fromkeys(ROLES, decode_role),
+    **dict.fromkeys(ROLES, decoder_of(Role)),
     **dict.fromkeys(EVENTS, decode_event),
-    **dict.fromkeys(OUTPUTS, decode_output),
+    **dict.fromkeys(OUTPUTS, decoder_of(Output)),
     Entry: decode_entry,
-    Log: decode_log,
+    Log: decoder_of(Log),
     PersistentState: decode_persistent_state,
     NodeState: decode_state,
     Config: decode_config,

@@ -68,7 +68,6 @@ def test_a_library_stands_for_its_release_and_its_corpus():
         ("etcd", "'etcd' names no bug"),
         ("etcd-raft@3.6.99", "has no known bugs"),
         ("hashicorp-raft", "owns its threads"),
-        ("etcd-raft --bugs 1", "--bugs does not apply"),
         ("--seed 1", "--seed needs a library"),
     ],
 )

@@ -20,7 +20,7 @@ from hypothesis import strategies as st
 
 from model_check.encoding.messages import AdapterMessage, understood
 from model_check.raft import strategies
-from model_check.raft.strategies.malformed import _faults
+from model_check.raft.strategies.steps import MESSAGE_TYPES
 from model_check.recorded.traces.native.lines import ObservedMessagePart
 from model_check.recorded.traces.native.parts import Parts
 from model_check.recorded.traces.steps import Place
@@ -63,6 +63,7 @@ from spec.property_forms import Renaming, Step
 from spec.renaming import rename
 from tests.support.every_kind import COMMANDS, PERSISTENT, SERVERS, named, unread, untold
 from tests.support.examples import examples
+from tests.support.malformed_messages import _faults
 from tests.support.paths import ROOT
 from tests.support.trace_writer import recorded
 
@@ -144,7 +145,7 @@ def _bad(shape: Shape) -> object:
 
 
 def generated(kind: type, samples: Samples) -> list[str]:
-    if kind not in strategies.MESSAGE_TYPES:
+    if kind not in MESSAGE_TYPES:
         return [kind.__name__]
     return _constant(kind, examples(strategies.messages(EXTENDED, among=[kind]), 40))
 

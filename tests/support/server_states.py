@@ -7,17 +7,9 @@ from dataclasses import replace
 
 from hypothesis import strategies as st
 
-from model_check.raft.strategies import (
-    MESSAGE_TYPES,
-    ROLE_TYPES,
-    RoleType,
-    configs,
-    events,
-    events_at,
-    messages,
-    messages_to,
-    node_states,
-)
+from model_check.raft.strategies import configs, events, messages, node_states
+from model_check.raft.strategies.states import ROLE_TYPES, RoleType
+from model_check.raft.strategies.steps import MESSAGE_TYPES, events_at, messages_to
 from raft_ref import (
     AppendEntries,
     Candidate,

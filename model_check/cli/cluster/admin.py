@@ -33,29 +33,17 @@ class _Cluster:
         type=click.Path(file_okay=False, path_type=Path),
         help="Instead: the directory of raft-ref cluster run.",
     )
-    secret: str | None = option_field(
-        "--secret",
-        type=click.Path(dir_okay=False),
-        help="A file with the cluster's secret, if the settings do not name it.",
-    )
     timeout: float = option_field(
         "--timeout", type=DurationOption(), default="15s", help="How long to look for a leader."
     )
 
-    @property
-    def _options(self) -> dict[str, str]:
-        if (self.path is None) == (self.directory is None):
-            raise click.UsageError("name the cluster with either --config FILE or --dir DIR")
-        return {} if self.secret is None else {"secret": self.secret}
-
     def local(self) -> LocalCluster | None:
-        """The cluster of ``--dir``."""
+        """The cluster of ``--dir``; None if ``--config`` names the cluster."""
         from raft_ref.cluster.io.local_cluster import LocalCluster
 
-        options = self._options
-        return (
-            None if self.directory is None else LocalCluster.in_directory(self.directory, options)
-        )
+        if (self.path is None) == (self.directory is None):
+            raise click.UsageError("name the cluster with either --config FILE or --dir DIR")
+        return None if self.directory is None else LocalCluster.in_directory(self.directory)
 
     def admin(self) -> Admin:
         """Return a client that sends admin requests to the cluster."""
@@ -65,7 +53,7 @@ class _Cluster:
         if (local := self.local()) is not None:
             return local.admin(self.timeout)
         assert self.path is not None
-        return Admin(read_settings(self.path, self._options), self.timeout)
+        return Admin(read_settings(self.path), self.timeout)
 
 
 def _carry_out(order: Callable[[], str]) -> int:

@@ -111,17 +111,9 @@ def cluster_command(context: click.Context) -> None:
     required=True,
     help="The settings, a TOML file; raft_ref/cluster/io/settings.py describes them.",
 )
-@click.option(
-    "--secret",
-    type=click.Path(dir_okay=False),
-    help="A file with the secret that the servers of the cluster share. Only its owner may have "
-    "access to it.",
-)
 @_password_option
 @pass_options(_Limits)
-def node_command(
-    limits: _Limits, /, *, path: Path, secret: str | None, password: str | None
-) -> int:
+def node_command(limits: _Limits, /, *, path: Path, password: str | None) -> int:
     """Run one server, as a service, until SIGTERM or Ctrl-C. A leader first hands over.
 
     Writes its log to standard error, one JSON object per line. The limits for clients have the
@@ -135,7 +127,7 @@ def node_command(
         from raft_ref.cluster.io.server_process import ServiceError, serve
         from raft_ref.cluster.io.settings import read_settings
 
-        settings = read_settings(path, {**_given(secret=secret, password=password), **limits.given})
+        settings = read_settings(path, {**_given(password=password), **limits.given})
         try:
             serve(settings)
         except ServiceError as error:
@@ -276,33 +268,23 @@ def torture_command(
     default=3.0,
     help="Simulated seconds during which faults happen, in each run.",
 )
-@click.option(
-    "--traces-every",
-    type=CountOption(1),
-    default=10,
-    help="Check the traces of the servers in every Nth run only, since this takes longer than the "
-    "run.",
-)
 @jobs_option("Number of runs at the same time.")
 @_empty_dir_option(
     "Keep the history and the traces of the last run in this empty directory. By default, only if "
     "a check fails, which ends the command."
 )
 @_trace_option
-@click.option("--fixed", is_flag=True, help="Keep the first members, and take no snapshots.")
 @untested_option(OF_SERVICE)
 @json_option
 def simulate_command(
     *,
     allow_untested: frozenset[str],
     traces: bool,
-    fixed: bool,
     runs: int,
     seed: int,
     servers: int,
     clients: int,
     seconds: float,
-    traces_every: int,
     jobs: int,
     directory: Path | None,
     json_path: Path | None,
@@ -331,11 +313,11 @@ def simulate_command(
             servers=servers,
             clients=clients,
             seconds=seconds,
-            snapshots=not fixed,
-            operator=not fixed,
+            snapshots=True,
+            operator=True,
             traces=traces,
         )
-        series = Series(scale=of_each, seed=seed, runs=runs, traces_every=traces_every)
+        series = Series(scale=of_each, seed=seed, runs=runs)
         return EXIT_CODES[run_simulations(series, jobs, directory, json_path, allow_untested)]
 
 

@@ -36,7 +36,7 @@ If the members can change, a majority is a quorum of the members in force, and a
 committed more than it knows these to hold: earlier members have counted. In the logs of
 `node_states`, each configuration is adjacent to the one before it.
 
-`step` keeps a state consistent for all events of `events_at`, but not for all of `events`: some of
+`step` keeps a state consistent for all events of `situations`, but not for all of `events`: some of
 these contradict entries that the server has committed, which cannot happen in a real cluster.
 """
 
@@ -49,14 +49,8 @@ except ImportError as error:
         f"model_check.raft.strategies needs hypothesis: {how_to_add('strategies')}"
     ) from error
 
-from model_check.raft.strategies.malformed import malformed_messages
-from model_check.raft.strategies.members import memberships, memberships_after
+from model_check.raft.strategies.members import memberships
 from model_check.raft.strategies.states import (
-    MAX_LENGTH,
-    MAX_ROUND,
-    MAX_TERM,
-    ROLE_TYPES,
-    RoleType,
     commands,
     configs,
     entries,
@@ -66,36 +60,17 @@ from model_check.raft.strategies.states import (
     persistent_states,
     roles,
 )
-from model_check.raft.strategies.steps import (
-    MESSAGE_TYPES,
-    events,
-    events_at,
-    messages,
-    messages_to,
-    outputs,
-    situations,
-    transitions,
-)
+from model_check.raft.strategies.steps import events, messages, outputs, situations, transitions
 
 __all__ = [
-    "MAX_LENGTH",
-    "MAX_ROUND",
-    "MAX_TERM",
-    "MESSAGE_TYPES",
-    "ROLE_TYPES",
-    "RoleType",
     "commands",
     "configs",
     "entries",
     "events",
-    "events_at",
     "index_maps",
     "logs",
-    "malformed_messages",
     "memberships",
-    "memberships_after",
     "messages",
-    "messages_to",
     "node_states",
     "outputs",
     "persistent_states",

@@ -222,12 +222,12 @@ class LocalCluster:
             )
 
     @classmethod
-    def in_directory(cls, directory: Path, options: Options = MappingProxyType({})) -> Self:
+    def in_directory(cls, directory: Path) -> Self:
         """The cluster that a directory holds. Raises `SettingsError` if there is none."""
         count = len([*directory.glob(f"server-*/{SETTINGS}")])
         if not count:
             raise SettingsError(f"{directory} holds no cluster: it has no server-N/{SETTINGS}")
-        return cls(directory, count, options=options)
+        return cls(directory, count)
 
     def discover(self) -> list[Member]:
         """Take up the servers whose settings were written since; returns these."""

@@ -86,7 +86,6 @@ TRACE = "trace.ndjson"
 SECRET = "secret"  # noqa: S105 - a name
 PASSWORD = "password"  # noqa: S105 - a name
 OPTIONS: Mapping[str, str] = {
-    SECRET: "A file with the secret that all servers share.",
     PASSWORD: "A file with the password that clients must give (AUTH).",
     **LIMIT_HELP,
 }
@@ -231,7 +230,7 @@ def check_limits(options: Options) -> None:
 
 
 def _limits_in(options: Options) -> Options:
-    return {name: value for name, value in options.items() if name not in (SECRET, PASSWORD)}
+    return {name: value for name, value in options.items() if name != PASSWORD}
 
 
 def _check_names_and_tables(content: Mapping[str, object]) -> None:

@@ -2,11 +2,12 @@
 
 import re
 import shutil
+from dataclasses import replace
 
 import pytest
 
 from model_check.cli.main import run
-from raft_ref.cluster.io.admin import Admin
+from raft_ref.cluster.io.admin import Admin, AdminError
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.secret import make_secret
 from raft_ref.cluster.io.session import SessionClient
@@ -64,9 +65,8 @@ def test_the_life_of_a_cluster(it, capsys, tmp_path):
 
 def a_wrong_secret_and_wrong_orders_are_refused(it, capsys, tmp_path):
     make_secret(tmp_path / "other")
-    assert "a different secret" in it.order(
-        capsys, "remove", 2, "--secret", tmp_path / "other", code=2
-    )
+    with pytest.raises(AdminError, match="a different secret"):
+        Admin(replace(it.members[1].settings, secret=tmp_path / "other")).remove(2)
     settings = ("--config", it.members[1].path)
     assert "S9 is no member" in it.order(capsys, "promote", 9, *settings, code=2)
     assert "must be host:port" in it.order(capsys, "add", 9, "nowhere", *settings, code=2)

@@ -105,10 +105,10 @@ def test_the_extra_of_the_site_has_all_that_its_build_imports(wheel, tmp_path):
     succeed([*UV, "venv", "--python", PYTHON, tmp_path], tmp_path)
     succeed([*UV, "pip", "install", "--python", tmp_path, f"{wheel}[site]"], tmp_path)
     script = (
-        "import importlib, runpy, tomllib\n"
+        "import importlib, runpy\n"
         "for name in runpy.run_path('docs/conf.py')['extensions']: importlib.import_module(name)\n"
         "from docs.site.api import sections\n"
-        "print(*sections(tomllib.load(open('public-api.toml', 'rb'))['names']))"
+        "print(*sections(open('docs/reference/python-api.md', encoding='utf-8').read()))"
     )
     assert "model_check.raft.strategies" in succeed([tmp_path / "bin/python", "-c", script], ROOT)
 
