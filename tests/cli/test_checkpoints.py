@@ -24,6 +24,7 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def report_of(code: int, *arguments: str) -> dict[str, object]:
     assert run(["check", *arguments, "--json", "report.json"]) == code
     report = json.loads(Path("report.json").read_text())
+    del report["answer"]["caveats"]  # they have the notes
     return {
         name: value
         for name, value in report.items()

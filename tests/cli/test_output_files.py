@@ -12,6 +12,7 @@ from pathlib import Path
 import click
 import pytest
 
+from model_check.check.answer import check_answer
 from model_check.cli.main import cli, run
 from model_check.cli.output_files import Output
 from model_check.output.files import kinds
@@ -263,9 +264,11 @@ def test_a_full_disk_keeps_the_verdict_and_the_earlier_file(
 
 
 def test_a_file_that_appears_during_the_check_is_kept(monkeypatch, capsys):
-    monkeypatch.setattr(
-        "model_check.cli.check.annotate", lambda _: Path("report.json").write_text("mine")
-    )
+    def answer_after_the_file(result):
+        Path("report.json").write_text("mine")
+        return check_answer(result)
+
+    monkeypatch.setattr("model_check.cli.check.check_answer", answer_after_the_file)
     assert run([*VIOLATED.split(), "--json", "report.json"]) == 1
     assert Path("report.json").read_text() == "mine"
     assert "cannot write report.json: it exists" in capsys.readouterr().err

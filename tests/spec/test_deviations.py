@@ -171,7 +171,7 @@ def test_the_file_in_the_current_directory_is_the_default(
     assert run(command) == 2
     Path("raft-ref.toml.lock").write_text(lock_of(BUILT_IN / "ra.toml").read_text())
     assert run(command) == 0
-    assert "note: VoteOncePerTerm is checked as" in capsys.readouterr().out
+    assert "VoteOncePerTerm is checked as" in capsys.readouterr().out
     assert run([*command, "--profile", "paper"]) == 1
 
 
