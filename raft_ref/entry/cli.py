@@ -62,11 +62,7 @@ def _accept_any_character() -> None:
 
 
 def _outside_cause(error: Exception) -> str | None:
-    """In one line, the fault of the installation or the system that explains ``error``, if any."""
-    from raft_ref.entry.installation import damage
-
-    if (damaged := damage()) is not None:
-        return damaged
+    """In one line, the fault of the system that explains ``error``, if any."""
     if not is_posix():  # no test runs there, so `systems.NEEDS_POSIX` may lack something
         place = traceback.extract_tb(error.__traceback__)[-1]
         what = " ".join(f"{error!r} at {place.filename}:{place.lineno}".split())

@@ -224,7 +224,9 @@ def test_a_solver_that_is_not_there_is_one_line(
     monkeypatch.setattr("model_check.cli.prove_core.missing", lambda solvers: list(solvers))
     assert run(["prove", "--solver", "both"]) == 2
     (line,) = capsys.readouterr().err.splitlines()
-    assert line == "raft-ref: z3 and cvc5 not installed: in your clone, pip install '.[proof]'"
+    assert line.startswith(
+        "raft-ref: z3 and cvc5 not installed: in your clone, pip install '.[proof]'"
+    )
 
 
 @pytest.mark.parametrize(

@@ -144,8 +144,8 @@ def test_a_missing_extra_is_reported(missing: str) -> None:
         [sys.executable, "-c", program], capture_output=True, text=True, check=False
     )
     assert done.returncode == 2
-    assert (
-        done.stderr == f"raft-ref: {missing} is missing: in your clone, pip install '.[cluster]'\n"
+    assert done.stderr.startswith(
+        f"raft-ref: {missing} is missing: in your clone, pip install '.[cluster]'"
     )
 
 

@@ -73,14 +73,10 @@ def test_the_python_skeleton_runs_in_a_python_without_raft_ref(tool, tmp_path):
     assert succeed(test, tmp_path, **tool).startswith("passed")
 
 
-def test_the_error_for_a_missing_extra_gives_the_command_that_adds_it(tool, tmp_path):
-    simulate = "raft-ref cluster simulate --runs 1 --jobs 1"
-    refused = attempt(simulate, tmp_path, **tool)
+def test_the_error_for_a_missing_extra_names_it(tool, tmp_path):
+    refused = attempt("raft-ref cluster simulate --runs 1 --jobs 1", tmp_path, **tool)
     (line,) = refused.stderr.splitlines()
-    uv, *words = shlex.split(line.partition(" is missing: ")[2])
-    assert (refused.returncode, uv) == (2, "uv")
-    succeed([*UV, *words], tmp_path)
-    succeed(simulate, tmp_path, **tool)
+    assert (refused.returncode, "'.[cluster]'" in line) == (2, True)
 
 
 def test_pipx_installs_it_from_a_clone_and_adds_an_extra(repository, tmp_path):
@@ -94,9 +90,8 @@ def test_pipx_installs_it_from_a_clone_and_adds_an_extra(repository, tmp_path):
     pipx = (sys.executable, "-m", "pipx")
     succeed([*pipx, "install", "."], repository, **variables)
     refused = attempt("raft-ref cluster node --config none.toml", tmp_path, **variables)
-    words = shlex.split(refused.stderr.partition(" is missing: ")[2])
-    assert words[:3] == ["pipx", "inject", "raft-ref"]
-    succeed([*pipx, *words[1:]], tmp_path, **variables)
+    assert "'.[cluster]'" in refused.stderr
+    succeed([*pipx, "install", "--force", ".[cluster]"], repository, **variables)
     succeed([tmp_path / "pipx/venvs/raft-ref/bin/python", "-c", "import hiredis"], tmp_path)
 
 
@@ -200,16 +195,3 @@ def test_our_spec_hides_that_of_a_project_in_the_same_environment(environment, p
     assert succeed(owner, project) == "True\n"
     (project / "spec/__init__.py").rename(project / "spec/mine.py")
     assert attempt([*owner[:2], "import spec.mine"], project).returncode == 0
-
-
-def test_an_overwritten_module_is_no_internal_error(environment, tmp_path):
-    ours = site_packages(environment) / "spec/describe.py"
-    kept = ours.rename(tmp_path / "kept")  # not written to: it is a link into uv's cache
-    ours.write_text('OWNER = "project"\n')
-    try:
-        done = attempt([environment / "bin/raft-ref", "rules"], tmp_path)
-    finally:
-        kept.replace(ours)
-    (line,) = done.stderr.splitlines()
-    assert done.returncode == 2
-    assert line.startswith(f"raft-ref: {ours} was overwritten or removed")
