@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shlex
 from pathlib import Path
 
 import click
+import tomlkit
 
 from model_check.cli.output_files import usable
 from model_check.output.rows import as_rows
@@ -60,11 +60,11 @@ def _checkout_around(directory: Path, library: Library) -> Path | None:
 def _project_rows(directory: Path, root: Path) -> list[tuple[str, str]]:
     """Write the project file if there is none, and return the rows that say how to go on."""
     path = Path(os.path.relpath(root / PROJECT_FILE))
-    folder = json.dumps(as_folder(os.path.relpath(directory, root)), ensure_ascii=False)
-    lines = f"library = {folder}", 'source = "."'
+    settings = {"library": as_folder(os.path.relpath(directory, root)), "source": "."}
     there = "" if Path.cwd().is_relative_to(root) else f"cd {shlex.quote(str(path.parent))} && "
     check = "check", f"{there}raft-ref conform"
     if os.path.lexists(path):
-        return [("edit", f"{path}: under [conform], set {' and '.join(lines)}"), check]
-    path.write_text("\n".join(["[conform]", *lines, ""]), "utf-8")
+        lines = " and ".join(tomlkit.dumps(settings).splitlines())
+        return [("edit", f"{path}: under [conform], set {lines}"), check]
+    path.write_text(tomlkit.dumps({"conform": settings}), "utf-8")
     return [("wrote", str(path)), check]

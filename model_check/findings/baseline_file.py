@@ -6,7 +6,6 @@ only appends text. It writes a copy first and then renames the copy, so a failur
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import shutil
@@ -174,8 +173,7 @@ def extend_baseline(
         new = [_entry_text(entry) for entry in entries if not _is_listed(entry.signature, known)]
         if exists and not new:
             return
-        header = _HEADER if library is None else f"{_HEADER}library = {_toml_value(library)}\n"
-        old = read_text(path).rstrip("\n") + "\n" if exists else header
+        old = read_text(path).rstrip("\n") + "\n" if exists else _new_file_text(library)
         line_end = "\r\n" if exists and b"\r\n" in path.read_bytes() else "\n"
         text = "\n".join([old, *new]).replace("\n", line_end)
         with drafted(path.parent, text.encode()) as draft:
@@ -220,24 +218,27 @@ def _locked(directory: Path) -> Iterator[None]:
 
 def _entry_text(entry: NewEntry) -> str:
     """Return an entry as a TOML table, below its comments."""
+    import tomlkit  # not at the top, since most checks write no baseline
+
     signature = entry.signature
-    fields = ", ".join(
-        f"{name} = {_toml_value(values)}" for name, values in signature.step_table.items()
-    )
-    lines = (
-        *(f"# {abridged(printable(comment))}" for comment in entry.comments),
-        "[[finding]]",
-        f"violates = {_toml_value(signature.violates)}",
-        f"key = {_toml_value(signature.key)}",
-        f"detail = {_toml_value(signature.detail)}",
-        f"step = {{{fields}}}",
-        f"needs = {_toml_value(sorted(signature.needs))}",
-        *([f"files = {_toml_value(sorted(signature.files))}"] if signature.files else []),
-        *([f"max_rate = {signature.max_rate}"] if signature.max_rate < 1 else []),
-    )
-    return "\n".join(lines) + "\n"
+    step = tomlkit.inline_table()
+    step.update(signature.step_table)
+    table: dict[str, object] = {
+        "violates": signature.violates,
+        "key": signature.key,
+        "detail": signature.detail,
+        "step": step,
+        "needs": sorted(signature.needs),
+    }
+    if signature.files:
+        table["files"] = sorted(signature.files)
+    if signature.max_rate < 1:
+        table["max_rate"] = signature.max_rate
+    comments = "".join(f"# {abridged(printable(comment))}\n" for comment in entry.comments)
+    return f"{comments}[[finding]]\n{tomlkit.dumps(table)}"
 
 
-def _toml_value(value: str | list[str]) -> str:
-    """Return a string or a list of strings as TOML, which has JSON's syntax for these."""
-    return json.dumps(value, ensure_ascii=False)
+def _new_file_text(library: str | None) -> str:
+    import tomlkit
+
+    return _HEADER if library is None else _HEADER + tomlkit.dumps({"library": library})

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import errno
-import os
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -14,15 +13,17 @@ KEPT_RESULTS, KEPT_BYTES = 100, 100 << 20
 
 
 def user_cache() -> Path:
-    """``raft-ref`` in the user's cache. A relative XDG_CACHE_HOME is invalid, and is ignored.
+    """``raft-ref`` in the user's cache, such as ``~/.cache``, or in XDG_CACHE_HOME if that is set.
 
     Raises:
         OSError: if the user has no home directory.
     """
-    for home in (os.environ.get("XDG_CACHE_HOME", ""), os.path.expanduser("~/.cache")):
-        if os.path.isabs(home):
-            return Path(home, "raft-ref")
-    raise OSError(errno.ENOENT, "no home directory")
+    from platformdirs import user_cache_path  # not in a browser, where this module is imported, too
+
+    try:
+        return user_cache_path("raft-ref", appauthor=False)
+    except RuntimeError:
+        raise OSError(errno.ENOENT, "no home directory") from None
 
 
 def new_result_directory(kind: str) -> Path:

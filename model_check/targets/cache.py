@@ -61,10 +61,11 @@ def reserved_directory(name: str) -> Path:
 
     It still has the files that an earlier process left under ``name``. Old directories are removed.
     """
+    from filelock import FileLock  # not at the top, since it is slow to import
+
     copies, number = cache_directory() / "projects", 0
     copies.mkdir(parents=True, exist_ok=True)
-    with (copies.parent / "projects.lock").open("w") as lock:
-        flock(lock.fileno(), "LOCK_EX")
+    with FileLock(copies.parent / "projects.lock"):
         while _try_lock(path := copies / f"{name}-{number}") is None:
             number += 1
         os.utime(path)
@@ -158,7 +159,10 @@ class BuildCache:
 
 
 def flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:
-    """Apply the ``flock`` operation of this name, and return whether it was granted."""
+    """Apply the ``flock`` operation of this name, and return whether it was granted.
+
+    `filelock` does not do here: these locks are on directories, or are inherited by a compiler.
+    """
     import fcntl  # Windows lacks fcntl, but imports this module for its help texts
 
     try:

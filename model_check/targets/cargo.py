@@ -190,14 +190,6 @@ def _manifest_in(directory: Path) -> dict[str, Any]:
 
 
 def _manifest_text(manifest: Mapping[str, object]) -> bytes:
-    return "".join(f"{name} = {_as_toml(value)}\n" for name, value in manifest.items()).encode()
+    import tomlkit  # not at the top, since a cached build needs no manifest
 
-
-def _as_toml(value: object) -> str:
-    """Return ``value`` as inline TOML, which the standard library cannot write."""
-    if isinstance(value, dict):
-        pairs = (f"{_as_toml(name)} = {_as_toml(item)}" for name, item in value.items())
-        return f"{{{', '.join(pairs)}}}"
-    if isinstance(value, list):
-        return f"[{', '.join(map(_as_toml, value))}]"
-    return json.dumps(value, ensure_ascii=False)
+    return tomlkit.dumps(manifest).encode()

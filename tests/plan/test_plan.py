@@ -245,7 +245,7 @@ def test_durations(text: str, seconds: float) -> None:
     assert DurationOption().convert(text, None, None) == seconds
 
 
-@pytest.mark.parametrize("text", ["", "0s", "-2m", "5ms", "1m30", "soon", "inf"])
+@pytest.mark.parametrize("text", ["", "0s", "-2m", "1:30", "1m30", "soon", "inf"])
 def test_other_texts_are_no_durations(text: str) -> None:
     with pytest.raises(click.BadParameter):
         DurationOption().convert(text, None, None)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from contextlib import suppress
 from math import isfinite
 
@@ -40,9 +39,6 @@ class PositiveNumber(click.FloatRange):
 POSITIVE = PositiveNumber()
 
 
-_UNITS = {"s|secs?|seconds?": 1, "m|mins?|minutes?": 60, "h|hours?": 3600}
-
-
 class DurationOption(PositiveNumber):
     """A time such as ``90``, ``90s``, ``1.5m`` or ``1h 30min``, as seconds."""
 
@@ -58,11 +54,11 @@ class DurationOption(PositiveNumber):
         """
         with suppress(ValueError):
             return super().convert(float(value), param, ctx)
-        seconds, rest = 0.0, str(value).lower()
-        for names, factor in _UNITS.items():
-            part = rf"(\d+(?:\.\d+)?) *(?:{names})(?![a-z])"
-            seconds += sum(float(number) * factor for number in re.findall(part, rest))
-            rest = re.sub(part, " ", rest)
-        if rest.strip():
+        # Not at the top, since most commands get no duration.
+        from pytimeparse2 import parse  # type: ignore[import-untyped]
+
+        # It would read 1:30 as 90 seconds, which a user may mean as 90 minutes.
+        seconds = None if ":" in str(value) else parse(value)
+        if not isinstance(seconds, int | float):
             self.fail(f"{value!r} is not a duration such as 90s, 2m or 1h30m.", param, ctx)
         return super().convert(seconds, param, ctx)

@@ -8,7 +8,7 @@ exploration, and by growing tables that have room enough.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import TypeVar, cast
 
@@ -53,15 +53,11 @@ def compile_everything() -> None:
     search.tables.targets(rows).may_follow(rows, search.tables.kernel_tables().local)
 
 
-@contextmanager
-def _locked() -> Iterator[None]:
-    directory().mkdir(parents=True, exist_ok=True)
-    with (directory() / "raft-ref.lock").open("w") as lock:
-        with suppress(ImportError):  # on Windows, two processes may both compile
-            import fcntl
+def _locked() -> AbstractContextManager[object]:
+    from filelock import FileLock  # not at the top, since it is needed only to compile
 
-            fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
+    directory().mkdir(parents=True, exist_ok=True)
+    return FileLock(directory() / "raft-ref.lock")
 
 
 def _remove_what_is_stale() -> None:

@@ -11,10 +11,9 @@ fails, the user states the *kind* of a method, or the field that has a role of F
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Literal, get_args
+from typing import Literal, get_args
 
 import msgspec
 from msgspec import Struct, field
@@ -44,21 +43,15 @@ class FieldCorrections(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 def corrections_text(corrections: FieldCorrections) -> str:
     """Return the corrections as TOML; empty if there are none."""
+    import tomlkit  # not at the top, since most checks write no corrections
 
-    def toml_value(value: object) -> str:
-        return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
-
-    tables: dict[str, Mapping[Any, object]] = {
-        "methods": corrections.methods,
-        **{f"fields.{toml_value(kind)}": roles for kind, roles in corrections.fields.items()},
-        "origins": corrections.origins,
+    parts = {
+        "ignore": sorted(corrections.ignore),
+        "methods": dict(corrections.methods),
+        "fields": {kind: dict(roles) for kind, roles in corrections.fields.items() if roles},
+        "origins": dict(corrections.origins),
     }
-    lines = [f"ignore = {toml_value(sorted(corrections.ignore))}"] if corrections.ignore else []
-    for name, table in tables.items():
-        if table:
-            lines.append(f"[{name}]")
-        lines += (f"{toml_value(key)} = {toml_value(value)}" for key, value in table.items())
-    return "".join(f"{line}\n" for line in lines)
+    return tomlkit.dumps({name: part for name, part in parts.items() if part})
 
 
 def read_corrections(path: Path) -> FieldCorrections:

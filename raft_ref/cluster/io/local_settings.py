@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import secrets
 from collections.abc import Mapping
@@ -81,12 +80,14 @@ def write_settings(path: Path, content: Mapping[str, object], more: str = "") ->
         raise SettingsError(f"cannot write {error.filename or path}: {error.strerror}") from None
 
 
-def _as_toml(content: Mapping[Any, object]) -> str:
-    """Settings have only texts, numbers and truth values, and tables of these."""
-    tables = {name: value for name, value in content.items() if isinstance(value, dict)}
-    lines = [
-        f"{name} = {json.dumps(str(value) if isinstance(value, Address) else value)}\n"
-        for name, value in content.items()
-        if name not in tables
-    ]
-    return "".join(lines + [f"\n[{name}]\n{_as_toml(table)}" for name, table in tables.items()])
+def _as_toml(content: Mapping[str, object]) -> str:
+    import tomlkit  # not at the top, since a server only reads settings
+
+    return tomlkit.dumps(_with_texts(content))
+
+
+def _with_texts(value: Any) -> Any:
+    """Return a setting with strings in place of addresses, and of the ids that are its keys."""
+    if isinstance(value, Mapping):
+        return {str(key): _with_texts(each) for key, each in value.items()}
+    return str(value) if isinstance(value, Address) else value
