@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from model_check.raft.mutants.renamed import RENAMED_MUTANTS
 
 ADDED_FIELDS: Mapping[str, object] = {"control_states": None}
-"""The fields that d06e224 did not write and that have no default, each with the value it meant."""
+"""The fields without a default that the first release did not write, and what it meant."""
 
 
 def upgraded_report(text: str) -> str:

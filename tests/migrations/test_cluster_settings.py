@@ -1,4 +1,4 @@
-"""The settings files of d06e224 are accepted, and its servers are told to upgrade."""
+"""The settings files of the first release are accepted, and its servers are told to upgrade."""
 
 import re
 from dataclasses import astuple

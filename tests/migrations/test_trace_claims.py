@@ -1,4 +1,4 @@
-"""The first lines of d06e224's traces keep their meaning."""
+"""The first lines of the first release's traces keep their meaning."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""What PREVOTE-QUORUM and CONTACT-VOTE exempted in 2b9d725 stays tolerated, unless the profile is
+"""What PREVOTE-QUORUM and CONTACT-VOTE exempted in 0.1.0 stays tolerated, unless the profile is
 strict."""
 
 from __future__ import annotations

@@ -7,9 +7,6 @@
 ``python -m tests.support.cluster_endurance store 1gb``
     fills the store, and adds a server while a client writes. There must be no election.
 
-With release 0.3.0, a server stays at 49 MB of memory and 9 MB of disk in the first run, and the new
-server joins in 46 s in the second.
-
 Exit codes: 0 all checks hold, 1 one is violated.
 """
 

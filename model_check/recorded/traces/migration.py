@@ -1,11 +1,11 @@
-"""The first lines of traces that were written for d06e224.
+"""The first lines of traces that were written for the first release.
 
 That release had no claims: it took every trace to show each step whole, with no line missing, and
 ``"unobserved": ["sends"]`` excepted the messages that are sent. A first line with ``unobserved`` is
 read as making these claims.
 
 A first line with neither ``unobserved`` nor claims is valid in both releases, and means less since
-2b9d725. It keeps that meaning, so that a server with threads is never reported; but
+the second release. It keeps that meaning, so that a server with threads is never reported; but
 `with_note_on_claims` says where that changes a verdict.
 """
 
@@ -121,7 +121,7 @@ def _agreed(headers: list[dict[str, Any]], notes: list[str]) -> list[dict[str, A
         return [model] * len(headers)
     if "complete" in model and "unobserved" not in model:
         notes.append(
-            "some files make no claims in their first line, as if release d06e224 had begun them; "
+            "some files make no claims in their first line, as in the first release; "
             "so those of the others were left out"
         )
         return [{name: model[name] for name in model if name not in _CLAIMS}] * len(headers)
@@ -144,7 +144,7 @@ def _with_claims(place: Place, header: dict[str, Any]) -> dict[str, Any]:
 def _with_snapshot_term(
     placed: tuple[Place, AnyTraceLine | Loose],
 ) -> tuple[Place, AnyTraceLine | Loose]:
-    """In d06e224, a start could leave out the term of its snapshot, which was then 0."""
+    """In the first release, a start could leave out the term of its snapshot, which was then 0."""
     place, record = placed
     match record:
         case StartLine(state=ObservedFieldsPart(snapshot_index=int(), snapshot_term=UnsetType())):
@@ -169,7 +169,7 @@ def with_note_on_claims(verdict: TraceVerdict, deadline: Deadline) -> TraceVerdi
     if violation is None:
         return verdict
     note = (
-        "if no line is missing and each shows a whole step, as release d06e224 assumed, "
+        "if no line is missing and each shows a whole step, as the first release assumed, "
         f"{violation.step.place} is a violation ({violation.name}); to have that checked, claim "
         '"complete" and "synchronous" in the first line'
     )

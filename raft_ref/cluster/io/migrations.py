@@ -3,9 +3,9 @@
 ======  =======  ==================================================================================
 format  release  change
 ======  =======  ==================================================================================
-1       d06e224
-2       2b9d725  ``identity`` also records the name of the cluster and its members
-3       fe6c759  ``entry`` has a ``kind``; ``record`` has the snapshot, and all that changes rarely
+1       0.1.0
+2       0.1.0    ``identity`` also records the name of the cluster and its members
+3       0.3.0    ``entry`` has a ``kind``; ``record`` has the snapshot, and all that changes rarely
 4       0.4.0    ``state`` numbers the transactions; ``run`` has the starts of the server
 ======  =======  ==================================================================================
 

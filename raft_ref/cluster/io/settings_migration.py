@@ -1,8 +1,9 @@
 """Settings files of a live server that earlier releases accepted.
 
-In d06e224 the name of the cluster was optional and had any length; ``cluster run`` used the path of
-its directory. Now the name is stored and sent in a handshake of limited size. The replacement of a
-name depends on that name alone, so all servers of a cluster find the same one at every start.
+In the first release the name of the cluster was optional and had any length; ``cluster run`` used
+the path of its directory. Now the name is stored and sent in a handshake of limited size. The
+replacement of a name depends on that name alone, so all servers of a cluster find the same one at
+every start.
 """
 
 from __future__ import annotations

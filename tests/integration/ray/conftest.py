@@ -1,0 +1,5 @@
+"""The fixture that builds other implementations."""
+
+from tests.support.peers import build
+
+__all__ = ["build"]
