@@ -1,3 +1,7 @@
+// This file validates the Config that the user's adapter passes to Main, and translates it into a
+// protocol.Description. The world, the parent process that runs the cluster, asks for that once,
+// before it starts any server.
+
 package goroutines
 
 import (

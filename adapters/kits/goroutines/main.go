@@ -1,3 +1,8 @@
+// This file is the entry point of a user's adapter, and runs inside each server's process. Main starts
+// the user's Raft. From then on, the world, the parent process that runs the cluster, sends it
+// clients' requests such as a write. Each becomes a call of the function that the adapter has put into
+// its Raft struct, and the result is reported back.
+
 package goroutines
 
 import (

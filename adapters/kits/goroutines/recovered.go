@@ -1,3 +1,6 @@
+// This file notices the panics that a server recovers from. A recover may hide a failed assertion,
+// which should be reported although the process goes on.
+
 package goroutines
 
 import (

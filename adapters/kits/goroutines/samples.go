@@ -1,3 +1,10 @@
+// This file observes a running Raft server: its term, vote, role, log and commit index. Whenever all
+// its goroutines are blocked, the sampler calls the adapter's functions Raft.State and Raft.Applied,
+// and reports what has changed to the world, the parent process that runs the cluster.
+//
+// A blocked goroutine may hold a lock, in the middle of an update. Such a sample is torn, and is
+// dropped: it could show a state that breaks a rule of Raft, although no other goroutine can see it.
+
 package goroutines
 
 import (

@@ -1,3 +1,6 @@
+// This file is the part of the kit's API that the user's start function gets: which server to start,
+// where its peers are, and the calls by which its state machine reports each applied command.
+
 package goroutines
 
 import (

@@ -1,3 +1,7 @@
+// This file is the kit's API for faults of the disk. An adapter names the DiskFaults that its Raft
+// should survive, and the kit injects them into the calls on files (package disk). A Raft whose
+// storage is not in files wraps its accesses in TryWrite, TrySync and TryRead instead.
+
 package goroutines
 
 import (

@@ -1,9 +1,7 @@
-// This file starts, crashes and calls the servers of a steered run. It is part of the hook, the
-// package that the checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab.
-// In a steered run, the hook replaces the lab's tester, and injects faults itself.
+// This file starts, crashes and calls the student's Raft servers, in the runs that the hook steers
+// itself, in place of the lab's tester (see calls.go).
 //
-// The lab's signatures differ from year to year, so all calls use reflection. A life is one server
-// from a start to its next crash.
+// The lab's signatures differ from year to year, so all calls use reflection.
 
 package raftrefhook
 

@@ -1,6 +1,4 @@
-// This file compresses the log entries in recorded messages. It is part of the hook, the package
-// that the checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab to record
-// its RPCs.
+// This file compresses the log entries in recorded messages.
 //
 // Leaders resend the same entries thousands of times. So an entry is recorded once, as a numbered
 // item, and a message lists ranges of numbers: [[1,3],[7,7]] stands for the items 1, 2, 3 and 7.

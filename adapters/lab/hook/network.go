@@ -1,7 +1,5 @@
-// This file carries the RPCs of a steered run over the simulated network, which may delay, lose or
-// duplicate them. It is part of the hook, the package that the checker raft-ref compiles into a
-// student's solution of the MIT 6.5840 Raft lab. In a steered run, the hook replaces the lab's
-// tester, and injects faults itself. A life is one server from a start to its next crash.
+// This file replaces the lab's network in the runs that the hook steers itself (steer.go). It carries
+// the RPCs between the student's servers, and may delay, lose or duplicate them.
 
 package raftrefhook
 

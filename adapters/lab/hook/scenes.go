@@ -1,7 +1,6 @@
-// This file has the scripted runs of the hook, the package that the checker raft-ref compiles into a
-// student's solution of the MIT 6.5840 Raft lab. The scenes test Raft's own promise: any majority
-// commits, and nothing else does (§2). The control run breaks Raft's assumptions on purpose, to show
-// that the checks would notice a second vote and a lost entry.
+// This file has the scripted runs for a student's solution of the MIT 6.5840 Raft lab. The scenes test
+// Raft's own promise: any majority commits, and nothing else does (§2). The control run breaks Raft's
+// assumptions on purpose, to show that the checks would notice a second vote and a lost entry.
 
 package raftrefhook
 

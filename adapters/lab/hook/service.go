@@ -1,10 +1,6 @@
-// This file is the application above each Raft server in a steered run: it proposes commands, reads
-// the apply channel, takes snapshots, and checks the order of applied entries. It is part of the
-// hook, the package that the checker raft-ref compiles into a student's solution of the MIT 6.5840
-// Raft lab.
-//
-// In a steered run, the hook replaces the lab's tester, and injects faults itself. A life is one
-// server from a start to its next crash.
+// This file is the application above each of the student's servers, where the hook replaces the lab's
+// tester (steer.go). It proposes commands, reads the apply channel, takes snapshots, and checks the
+// order of applied entries.
 
 package raftrefhook
 

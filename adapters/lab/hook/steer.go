@@ -1,6 +1,5 @@
-// This file is the main program of a steered run. It is part of the hook, the package that the
-// checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab. In a steered run,
-// the hook replaces the lab's tester, and injects faults itself.
+// This file is the main program of a steered run: the hook replaces the lab's tester, runs a cluster
+// of the student's servers, and injects faults itself.
 //
 // A calm run has no faults. A faulty run has phases of random faults, after which all servers must
 // agree on a new command. raft-ref checks the recorded messages afterwards, and learns of other

@@ -1,11 +1,8 @@
-// This file records one of the lab's own tests, so that its messages can be checked against the
-// rules of Raft. It is part of the hook, the package that the checker raft-ref compiles into a
-// student's solution of the MIT 6.5840 Raft lab. raft-ref edits a copy of the lab's sources to call
-// the exported functions.
+// This file records one of the lab's own tests, so that its messages can be checked against the rules
+// of Raft. raft-ref edits a copy of the lab's sources to call the exported functions.
 //
-// The test keeps its own network. Each RPC crosses it in an envelope with an id, so that its
-// sending, delivery, reply and return can be matched without knowing how that network works. A life
-// is one server from a start to its next crash.
+// The test keeps its own network. Each RPC crosses it in an envelope with an id, so that its sending,
+// delivery, reply and return can be matched without knowing how that network works.
 
 package raftrefhook
 

@@ -1,6 +1,5 @@
-// This file delays and stops the goroutines of the Raft. It is part of the hook, the package that the
-// checker raft-ref compiles into a student's solution of the MIT 6.5840 Raft lab. In virtual time,
-// ../virtual/scheduler.go leaves the delays to the scheduler of raft-ref's kit for goroutines.
+// This file delays and stops the goroutines of the Raft. In virtual time, ../virtual/scheduler.go
+// leaves the delays to the scheduler of raft-ref's kit for goroutines.
 
 package raftrefhook
 

@@ -1,7 +1,6 @@
-// This file converts RPC arguments and replies to JSON for the recording of a run. It is part of
-// the hook, the package that the checker raft-ref compiles into a student's solution of the MIT
-// 6.5840 Raft lab. Students define their own message types, so the conversion uses reflection.
-// Bytes and long strings are replaced by digests, to keep the recording small.
+// This file converts RPC arguments and replies to JSON for the recording of a run. Students define
+// their own message types, so the conversion uses reflection. Bytes and long strings are replaced by
+// digests, to keep the recording small.
 
 package raftrefhook
 

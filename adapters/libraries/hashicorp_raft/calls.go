@@ -1,10 +1,8 @@
-// This file injects faults within a server: pauses, slow or failing writes, and crashes. It is part
-// of the harness, the program that runs a cluster of hashicorp/raft under random faults in virtual
-// time.
+// This file injects faults within a server: pauses, slow or failing writes, and crashes.
 //
-// The library is unchanged, so faults can strike only where it calls a store, the transport, the
-// state machine or the logger. These calls go through enter, and writes go through write first. A
-// life is one server from a start to its next crash. mu is the harness's global lock.
+// The library is unchanged, so faults can strike only where it calls a store, the transport, the state
+// machine or the logger. These calls go through enter, and writes go through write first. mu is the
+// harness's global lock.
 
 package main
 

@@ -1,11 +1,9 @@
 // This file checks the properties and rules of Raft that neither the messages nor the steps of one
 // server reveal: those that compare servers, span several writes, or concern a request that was made
-// some time before it is sent. It is part of the harness, the program that runs a cluster of
-// hashicorp/raft under random faults in virtual time.
+// some time before it is sent.
 //
 // The simulated transport, stores and state machine call these checks under the global lock mu. A
-// violation goes to report, with the id of the rule, a stable key and a description. A life is one
-// server from a start to its next crash.
+// violation goes to report, with the id of the rule, a stable key and a description.
 
 package main
 

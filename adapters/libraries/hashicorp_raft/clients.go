@@ -1,10 +1,8 @@
-// This file simulates the clients of a key-value store in the harness, the program that runs a
-// cluster of hashicorp/raft under random faults in virtual time.
+// This file simulates the clients of a key-value store in the test harness (main.go).
 //
-// Clients write with Apply, and read after Barrier or VerifyLeader. Each answer is checked here,
-// and the checker raft-ref later tests the whole history for linearizability. A life is one server
-// from a start to its next crash. The wire is the recording of the run, with one line for each
-// event.
+// Clients write with Apply, and read after Barrier or VerifyLeader. Each answer is checked here, and
+// the checker raft-ref later tests the whole history for linearizability. The wire is the recording of
+// the run, with one line for each event.
 
 package main
 

@@ -1,6 +1,5 @@
-// This file starts, crashes and restarts servers in the harness, the program that runs a cluster of
-// hashicorp/raft under random faults in virtual time. A crash keeps only the server's simulated
-// disk. Starts and crashes are recorded for the checker raft-ref.
+// This file starts, crashes and restarts servers in the test harness (main.go). A crash keeps only the
+// server's simulated disk. Starts and crashes are recorded for the checker raft-ref.
 
 package main
 

@@ -1,6 +1,5 @@
 // This file checks the parts of hashicorp/raft that need no cluster: the validation of settings and
-// configurations, and the stores that the library keeps in memory. It is part of the harness, the
-// program that runs a cluster of the library under random faults in virtual time.
+// configurations, and the stores that the library keeps in memory.
 
 package main
 

@@ -1,5 +1,4 @@
-// This file checks Restore and RecoverCluster, at the end of a run of the harness, the program that
-// runs a cluster of hashicorp/raft under random faults in virtual time.
+// This file checks Restore and RecoverCluster, at the end of a run of the test harness (main.go).
 //
 // Both calls break the rules of Raft on purpose. So the recording ends before them, and only the
 // library's promises and the cluster's progress are checked afterwards.

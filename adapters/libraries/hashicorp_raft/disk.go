@@ -1,5 +1,4 @@
-// This file is the simulated disk of a server in the harness, the program that runs a cluster of
-// hashicorp/raft under random faults in virtual time.
+// This file is the simulated disk of a server in the test harness (main.go).
 
 package main
 

@@ -1,9 +1,7 @@
-// This file keeps the global record of all log entries in the harness, the program that runs a
-// cluster of hashicorp/raft under random faults in virtual time.
+// This file keeps the global record of all log entries in the test harness (main.go).
 //
-// Each entry links to its predecessor, so the logs of all leaders form a tree. The committed
-// entries must form one path in that tree, and commit reports a server that departs from it. A life
-// is one server from a start to its next crash.
+// Each entry links to its predecessor, so the logs of all leaders form a tree. The committed entries
+// must form one path in that tree, and commit reports a server that departs from it.
 
 package main
 

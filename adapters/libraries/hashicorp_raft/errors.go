@@ -1,6 +1,5 @@
 // This file aims errors at the calls of the stores that a random phase seldom makes: the write of a
-// batch, a truncation, and the reading of a leader's snapshot. It is part of the harness, the program
-// that runs a cluster of hashicorp/raft under random faults in virtual time.
+// batch, a truncation, and the reading of a leader's snapshot.
 
 package main
 

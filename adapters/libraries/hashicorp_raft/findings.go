@@ -1,9 +1,8 @@
-// This file reports findings, which are violations of Raft's rules, from the harness, the program
-// that runs a cluster of hashicorp/raft under random faults in virtual time.
+// This file reports findings, which are violations of Raft's rules, from the test harness (main.go).
 //
-// A finding is written as a note, a line in a file that the checker raft-ref reads after the run.
-// It includes the server's latest events as an explanation. A life is one server from a start to
-// its next crash. Line numbers refer to the recording of the run's messages.
+// A finding is written as a note, a line in a file that the checker raft-ref reads after the run. It
+// includes the server's latest events as an explanation. Line numbers refer to the recording of the
+// run's messages.
 
 package main
 

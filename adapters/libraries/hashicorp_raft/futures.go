@@ -1,6 +1,5 @@
-// This file makes calls of the library's API, and checks that their futures end, also when the
-// server shuts down. It is part of the harness, the program that runs a cluster of hashicorp/raft
-// under random faults in virtual time. A life is one server from a start to its next crash.
+// This file makes calls of the library's API, and checks that their futures end, also when the server
+// shuts down.
 
 package main
 

@@ -1,6 +1,4 @@
-// This file checks progress under a fault that lasts, while a majority is healthy and connected. It
-// is part of the harness, the program that runs a cluster of hashicorp/raft under random faults in
-// virtual time. A life is one server from a start to its next crash.
+// This file checks progress under a fault that lasts, while a majority is healthy and connected.
 //
 // The library's README promises to tolerate the failure of a minority, and pre-votes with the leader's
 // lease are the cure for cut links and wrong clocks (docs/divergence.md). A stall that neither

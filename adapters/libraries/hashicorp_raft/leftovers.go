@@ -1,7 +1,5 @@
 // This file lets a write that returns an error take effect all the same, as after a failed sync. The
-// interfaces of the stores do not rule that out. It is part of the harness, the program that runs a
-// cluster of hashicorp/raft under random faults in virtual time. A life is one server from a start to
-// its next crash.
+// interfaces of the stores do not rule that out.
 //
 // A server has not acknowledged the entries of a failed StoreLogs, and need not know of them. So the
 // checks count them as a part of its log only once it relies on them, or restarts with them.

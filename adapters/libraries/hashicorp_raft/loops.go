@@ -1,6 +1,5 @@
 // This file keeps a busy loop from stopping the virtual clock, which advances only while all
-// goroutines sleep. It is part of the harness, the program that runs a cluster of hashicorp/raft under
-// random faults. The kit's package scheduler would slow such a loop at other moments, and so change
+// goroutines sleep. The kit's package scheduler would slow such a loop at other moments, and so change
 // the runs of the stored seeds.
 
 package main

@@ -1,9 +1,7 @@
-// This file is the replicated state machine (FSM), a key-value store, of the harness, the program
-// that runs a cluster of hashicorp/raft under random faults in virtual time.
+// This file is the replicated state machine (FSM), a key-value store, of the test harness (main.go).
 //
-// Each applied command is recorded and checked. The library's calls go through enter, which may
-// pause them, and blocks them once the server has crashed. A life is one server from a start to its
-// next crash.
+// Each applied command is recorded and checked. The library's calls go through enter, which may pause
+// them, and blocks them once the server has crashed.
 
 package main
 

@@ -1,6 +1,5 @@
-// This file converts requests and replies to JSON in the harness, the program that runs a cluster
-// of hashicorp/raft under random faults in virtual time. The JSON goes to the wire, the recording
-// of all messages, which the checker raft-ref compares with the rules of Raft.
+// This file converts requests and replies to JSON in the test harness (main.go). The JSON goes to the
+// wire, the recording of all messages, which the checker raft-ref compares with the rules of Raft.
 
 package main
 

@@ -1,7 +1,5 @@
 // This file simulates an operator who asks for leadership transfers, membership changes, snapshots,
-// reloads and shutdowns at random, makes invalid requests, and checks the answers. It is part of the
-// harness, the program that runs a cluster of hashicorp/raft under random faults in virtual time. A
-// life is one server from a start to its next crash.
+// reloads and shutdowns at random, makes invalid requests, and checks the answers.
 
 package main
 

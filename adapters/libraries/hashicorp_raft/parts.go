@@ -1,5 +1,5 @@
 // This file checks parts of hashicorp/raft outside the simulated cluster, each against its
-// documentation. It is part of the harness, the program that runs the library in virtual time.
+// documentation.
 //
 //	parts_transports.go  NetworkTransport and InmemTransport; streams.go has the connections
 //	parts_stores.go      the snapshot stores, and the files of peers

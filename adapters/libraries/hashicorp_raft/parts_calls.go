@@ -1,5 +1,5 @@
-// This file checks the calls of a server that stays in one role. It is part of the harness for
-// hashicorp/raft; see parts.go.
+// This file checks the calls of a server that stays in one role. It needs no simulated cluster; see
+// parts.go.
 
 package main
 

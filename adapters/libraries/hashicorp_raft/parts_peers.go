@@ -1,5 +1,5 @@
-// This file checks a leader whose only peer is scripted, or has another protocol version. It is part
-// of the harness for hashicorp/raft; see parts.go.
+// This file checks a leader whose only peer is scripted, or has another protocol version. It needs no
+// simulated cluster; see parts.go.
 
 package main
 

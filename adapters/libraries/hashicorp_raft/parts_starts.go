@@ -1,5 +1,5 @@
-// This file checks the start and the end of a single server, and crashes within the calls that
-// prepare its stores. It is part of the harness for hashicorp/raft; see parts.go.
+// This file checks the start and the end of a single server, and crashes within the calls that prepare
+// its stores. It needs no simulated cluster; see parts.go.
 
 package main
 

@@ -1,6 +1,6 @@
 // This file checks the library's snapshot stores and its readers of peers.json by their documentation.
-// It is part of the harness for hashicorp/raft; see parts.go. Files go to the working directory, which
-// belongs to the run.
+// It needs no simulated cluster; see parts.go. Files go to the working directory, which belongs to the
+// run.
 
 package main
 

@@ -1,5 +1,5 @@
-// This file checks the library's own transports by their documentation. It is part of the harness for
-// hashicorp/raft; see parts.go. Server "a" calls server "b", and the timeout is a second.
+// This file checks the library's own transports by their documentation. It needs no simulated cluster;
+// see parts.go. Server "a" calls server "b", and the timeout is a second.
 
 package main
 

@@ -1,7 +1,6 @@
 // This file implements raft.AppendPipeline, by which a leader sends AppendEntries without awaiting
-// each reply. It is part of the simulated network of the harness, the program that runs a cluster
-// of hashicorp/raft under random faults in virtual time. It also detects a leader that deadlocks on
-// a full pipeline. A life is one server from a start to its next crash.
+// each reply. It is part of the simulated network. It also detects a leader that deadlocks on a full
+// pipeline.
 
 package main
 

@@ -1,5 +1,5 @@
-// This file declares what hashicorp/raft promises beyond the rules of Raft. The harness, the program
-// that runs a cluster of the library under random faults in virtual time, checks each promise.
+// This file declares what hashicorp/raft promises beyond the rules of Raft. The test harness (main.go)
+// checks each promise.
 
 package main
 

@@ -1,11 +1,10 @@
-// This file checks liveness at the end of a run of the harness, the program that runs a cluster of
-// hashicorp/raft under random faults in virtual time.
+// This file checks liveness at the end of a run of the test harness (main.go).
 //
 // Once the faults have ended, the cluster must reach a series of goals: a majority works while the
 // others stay down, all members catch up, a leader stays in office, all calls return, each voter can
-// lead, an isolated leader is replaced, and the cluster survives membership changes and a restart.
-// The first goals find the logs, terms and timers as the faults have left them. A missed goal is
-// reported as a finding. A life is one server from a start to its next crash.
+// lead, an isolated leader is replaced, and the cluster survives membership changes and a restart. The
+// first goals find the logs, terms and timers as the faults have left them. A missed goal is reported
+// as a finding.
 
 package main
 

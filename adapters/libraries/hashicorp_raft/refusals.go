@@ -1,7 +1,5 @@
 // This file checks that a server refuses a request only for a reason. The rules of Raft allow any
-// refusal, since it is always safe, but a needless one delays or prevents progress. The file is part
-// of the harness, the program that runs a cluster of hashicorp/raft under random faults in virtual
-// time. A life is one server from a start to its next crash.
+// refusal, since it is always safe, but a needless one delays or prevents progress.
 
 package main
 

@@ -1,6 +1,5 @@
 // This file passes arriving requests to the library, and takes its replies. It is part of the
-// simulated network of the harness, the program that runs a cluster of hashicorp/raft under random
-// faults in virtual time. A life is one server from a start to its next crash.
+// simulated network.
 //
 // No goroutine waits on the channel of a reply. Instead, each observation of a server looks into
 // the channels, and so knows exactly which request the main loop is handling.

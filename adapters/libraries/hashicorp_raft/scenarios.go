@@ -1,5 +1,4 @@
-// This file chooses what a run aims at. It is part of the harness, the program that runs a cluster of
-// hashicorp/raft under random faults in virtual time.
+// This file chooses what a run of the test harness (main.go) aims at.
 
 package main
 

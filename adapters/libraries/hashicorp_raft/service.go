@@ -1,7 +1,5 @@
-// This file checks that a leader serves each kind of call once the faults have ended. It is part of
-// the harness, the program that runs a cluster of hashicorp/raft under random faults in virtual time.
-// Any single call may fail, so each is repeated until it succeeds. A life is one server from a start
-// to its next crash.
+// This file checks that a leader serves each kind of call once the faults have ended. Any single call
+// may fail, so each is repeated until it succeeds.
 
 package main
 

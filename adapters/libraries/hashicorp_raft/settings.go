@@ -1,7 +1,6 @@
-// This file declares and draws the settings of a run of the harness, the program that runs a
-// cluster of hashicorp/raft under random faults in virtual time. A setting is a field of
-// raft.Config, or a choice of the application, such as the kind of its log store. The user can pin
-// each with --option.
+// This file declares and draws the settings of a run of the test harness (main.go). A setting is a
+// field of raft.Config, or a choice of the application, such as the kind of its log store. The user
+// can pin each with --option.
 
 package main
 

@@ -1,6 +1,5 @@
 // This file makes Shutdown race with a server's work, and checks that nothing is skipped or touched
-// afterwards. It is part of the harness, the program that runs a cluster of hashicorp/raft under
-// random faults in virtual time. A life is one server from a start to its next crash.
+// afterwards.
 
 package main
 

@@ -1,8 +1,7 @@
-// This file implements raft.SnapshotStore on a simulated disk, for the harness, the program that
-// runs a cluster of hashicorp/raft under random faults in virtual time.
+// This file implements raft.SnapshotStore on a simulated disk, for the test harness (main.go).
 //
 // Calls go through enter or write, which may pause or crash the server. Each snapshot is checked
-// against the committed log when it is stored. A life is one server from a start to its next crash.
+// against the committed log when it is stored.
 
 package main
 

@@ -1,6 +1,5 @@
 // This file crashes a server between two writes, or within one that the interfaces of the stores do
-// not call atomic. It is part of the harness, the program that runs a cluster of hashicorp/raft under
-// random faults in virtual time. A life is one server from a start to its next crash.
+// not call atomic.
 
 package main
 

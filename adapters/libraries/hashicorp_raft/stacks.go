@@ -1,6 +1,4 @@
-// This file finds out where the goroutines of a stuck server are blocked. It is part of the harness,
-// the program that runs a cluster of hashicorp/raft under random faults in virtual time. A life is
-// one server from a start to its next crash.
+// This file finds out where the goroutines of a stuck server are blocked.
 
 package main
 

@@ -1,9 +1,7 @@
-// This file diagnoses a cluster that makes no progress although the faults have ended. It is part
-// of the harness, the program that runs a cluster of hashicorp/raft under random faults in virtual
-// time.
+// This file diagnoses a cluster that makes no progress although the faults have ended.
 //
 // Each likely cause is reported with its own stable key, so that different bugs stay different
-// findings. A life is one server from a start to its next crash.
+// findings.
 
 package main
 

@@ -1,6 +1,5 @@
 // This file checks what a server tells its application: its notifications, its observations and its
-// status. It is part of the harness, the program that runs a cluster of hashicorp/raft under random
-// faults in virtual time. A life is one server from a start to its next crash.
+// status.
 
 package main
 

@@ -1,6 +1,5 @@
 // This file records the steps of each server, which raft-ref checks against the rules of its
-// specification. It is part of the harness, the program that runs a cluster of hashicorp/raft under
-// random faults in virtual time. A life is one server from a start to its next crash.
+// specification.
 //
 // The harness observes a server whenever the library calls it. All that the main loop does for one
 // request is one step, and so is any other change between two observations. Term, vote and log are

@@ -1,6 +1,5 @@
 // This file lets a server stop on purpose, by a panic after an error of its disk. That ends its life,
-// and is no finding. It is part of the harness, the program that runs a cluster of hashicorp/raft
-// under random faults in virtual time. A life is one server from a start to its next crash.
+// and is no finding.
 
 package main
 

@@ -1,9 +1,8 @@
-// This file implements raft.LogStore and raft.StableStore on a simulated disk, for the harness, the
-// program that runs a cluster of hashicorp/raft under random faults in virtual time.
+// This file implements raft.LogStore and raft.StableStore on a simulated disk, for the test harness
+// (main.go).
 //
-// Calls go through enter or write, which may pause or crash the server, and may return an
-// injected error. Stored terms and entries are checked against the rules of Raft. A life is one
-// server from a start to its next crash.
+// Calls go through enter or write, which may pause or crash the server, and may return an injected
+// error. Stored terms and entries are checked against the rules of Raft.
 
 package main
 

@@ -1,5 +1,5 @@
 // This file implements raft.StreamLayer in memory, so that the library's NetworkTransport runs in
-// virtual time. It is part of the harness for hashicorp/raft.
+// virtual time.
 
 package main
 

@@ -1,6 +1,4 @@
-// This file checks that a server acts neither before nor long after its timeouts. It is part of the
-// harness, the program that runs a cluster of hashicorp/raft under random faults in virtual time. A
-// life is one server from a start to its next crash.
+// This file checks that a server acts neither before nor long after its timeouts.
 //
 // Computing takes no virtual time, so the bounds are exact. A server is late only by the time in
 // which the harness has not delayed it.

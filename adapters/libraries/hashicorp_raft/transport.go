@@ -1,9 +1,8 @@
-// This file implements raft.Transport on a simulated network, for the harness, the program that
-// runs a cluster of hashicorp/raft under random faults in virtual time.
+// This file implements raft.Transport on a simulated network, for the test harness (main.go).
 //
 // An RPC passes through send, travel, the receiver's handle, and receive. On the way, the network's
-// carry may delay or lose it. Requests and replies are checked, and written to the wire: the
-// recording that the checker raft-ref reads. A life is one server from a start to its next crash.
+// carry may delay or lose it. Requests and replies are checked, and written to the wire: the recording
+// that the checker raft-ref reads.
 
 package main
 

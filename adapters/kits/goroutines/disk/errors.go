@@ -1,4 +1,9 @@
-// This file makes calls on files fail. The world arms a Fault, and learns of its first error.
+// This file injects I/O errors into a server's calls on files, such as EIO from an fsync.
+//
+// It has two halves. The world, the process that runs the cluster, calls Disk.Arm with a Fault: for
+// example, "let two syncs pass, and fail the third". In the server's process, the handlers of system
+// calls count each call against that fault (strikes). At the first error, the server tells the world,
+// which then knows why that server may stop or misbehave.
 
 package disk
 

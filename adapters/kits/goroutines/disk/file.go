@@ -1,3 +1,11 @@
+// This file tracks which bytes of a server's file are written but not yet synced, so that a simulated
+// power loss can take them (power.go). The handlers in descriptors.go call it, in the server's
+// process.
+//
+// Each such file exists twice. The live file is the one that the server reads and writes. Its synced
+// copy (synced.go) has what would survive a power loss. A write only notes its span as unsynced; a
+// sync copies those spans from the live file to the copy. To keep something means to make it durable.
+
 package disk
 
 import (

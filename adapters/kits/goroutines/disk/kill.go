@@ -1,5 +1,10 @@
-// This file carries unsynced changes from a killed life to the next. The kernel has them, so the next
-// life reads them. But until that one syncs them, a power loss can still take them.
+// This file handles a server whose process is killed while its machine keeps running. The unsynced
+// writes are still in the kernel's cache, so the restarted server (its next life) reads them. But
+// until that one syncs them, a power loss can still take them.
+//
+// So after the kill, Disk.Kill compares each file with its synced copy, and saves the differences as
+// an inheritance. The new process reads them in loadInherited, and treats them as its own unsynced
+// writes.
 
 package disk
 

@@ -1,3 +1,11 @@
+// This file decides which real file a server gets for a path. All servers run on one machine, and may
+// use the same paths, but must neither share files nor change the user's. So, as in an overlay file
+// system, writes go to a private directory of the server: /tmp/raft/log becomes files/tmp/raft/log.
+//
+// The handlers in paths.go call toRead, toCreate or toChange for each path. A real file may also be
+// left over from a real run of the Raft. Since a run must start from an empty disk, files that look
+// like a Raft's state are hidden or refused.
+
 package disk
 
 import (

@@ -1,3 +1,7 @@
+// This file simulates mmap, msync and the related system calls, for stores that write their files
+// through shared memory maps. The maps are real. The handlers only note which files may have changed
+// that way, so that a power loss can take those changes until they are synced (file.go).
+
 package disk
 
 import (

@@ -1,3 +1,8 @@
+// This file simulates the system calls that take a path, such as openat, renameat and unlinkat, in a
+// server's process. Each handler redirects the path into the server's private directory (locate.go),
+// may inject an error (errors.go), makes the real call, and notes a changed name as not yet durable
+// (names.go). descriptors.go has the calls on open files.
+
 package disk
 
 import (

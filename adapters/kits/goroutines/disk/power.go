@@ -1,3 +1,11 @@
+// This file simulates a power loss: it edits the files of a server that is down, and takes away data
+// that was never synced. It runs in the world, the process that controls the cluster.
+//
+// Each file with unsynced changes has a copy with its content at the last sync (synced.go). PowerLoss
+// compares the two, and draws for each file whether it keeps all changes, none, or some. In the last
+// case the file is torn between sectors. For example, of three appended sectors only the first may
+// survive. The result lists the losses, for the report of a finding.
+
 package disk
 
 import (

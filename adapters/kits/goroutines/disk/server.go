@@ -1,3 +1,8 @@
+// This file starts the simulated disk inside a server's process, and has the helpers that all its
+// handlers of system calls share. They tell the world, the parent process that runs the cluster, of
+// each change of a file, and then let virtual time pass. In that time the world can crash the server,
+// exactly between two steps of its work on the disk.
+
 package disk
 
 import (

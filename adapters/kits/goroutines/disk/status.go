@@ -1,3 +1,7 @@
+// This file simulates stat, statfs and the listing of directories. The real results have wall-clock
+// times, free space and an order of entries that differ between runs, and a server might act on them.
+// So they are replaced by values that depend only on the run's seed.
+
 package disk
 
 import (

@@ -20,7 +20,7 @@ func NoteMapping(number int) {
 func SyncRange(number int, from, to int64) (errno syscall.Errno) {
 	defer onIOError(cannotKeepFiles)
 	wall.Directly(func() {
-		if d := descriptors[number]; d != nil && d.mayChange(wall.Call{Args: [6]uintptr{uintptr(number)}}) {
+		if d := descriptors[number]; d != nil && d.pauseBeforeChange(wall.Call{Args: [6]uintptr{uintptr(number)}}) {
 			errno = d.file.sync(d, pagesOf(span{from, to}))
 		}
 	})

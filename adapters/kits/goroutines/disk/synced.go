@@ -1,3 +1,7 @@
+// This file stores the durable version of a server's file: a copy with its content at the last sync,
+// to which a simulated power loss falls back. It also has the type content, by which this package
+// reads and writes both the copy and the live file.
+
 package disk
 
 import (

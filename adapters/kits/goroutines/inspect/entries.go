@@ -1,3 +1,7 @@
+// This file reads the log of a user's Raft, whatever type its entries have. It finds each entry's term
+// and index by the usual names of fields, and its command by the client's value in it (values.go). The
+// kit's sampler calls it each time that it reads a server's state.
+
 package inspect
 
 import (

@@ -1,3 +1,7 @@
+// This file translates the values that an adapter takes from its Raft into one form: a number of any
+// integer type, a role in any spelling, a vote as an id or an address. It also finds a client's value,
+// such as v0017, anywhere in a command. These values identify commands, whatever their encoding.
+
 package inspect
 
 import (

@@ -1,3 +1,6 @@
+// This file lets the clock of a server's process run fast or slow, to test leases. With a drift of
+// 0.1, the server reads 11 seconds after 10 seconds of the simulation's true time, the world's time.
+
 package link
 
 import (

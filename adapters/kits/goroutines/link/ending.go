@@ -1,4 +1,8 @@
-// This file finds out how a process has ended.
+// This file finds out why a server's process has ended by itself: a panic, an exit, an endless loop,
+// or too much memory. The parent process calls it to report a crash with its message and stack.
+//
+// A dying server leaves its last words, the runtime's report and the end of its output, for the
+// parent. readEnding parses these; silentEnding has only the exit status to go by.
 
 package link
 

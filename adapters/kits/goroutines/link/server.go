@@ -1,4 +1,9 @@
-// This file is a server's side of the link.
+// This file is a server's side of the lockstep with the world, the parent process that runs the
+// cluster (see link.go). It reads the time and the inputs from a pipe, lets the server's goroutines
+// run until all are blocked, and writes back their outputs.
+//
+// The simulated network, the disk and the adapter each have a Channel on this link. They register with
+// OnStart and Handle, and call Send.
 
 package link
 

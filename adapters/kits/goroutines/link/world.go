@@ -1,4 +1,8 @@
-// This file is the world's side of the link.
+// This file is the parent's side of the lockstep with the servers' processes (see link.go). The parent
+// is called the world, and a life is one process of a server, from its start to its crash.
+//
+// The world calls Start for each life, and Deliver to give it an input. Whenever the world's own
+// goroutines are blocked, step lets the process that is due next run for one exchange.
 
 package link
 

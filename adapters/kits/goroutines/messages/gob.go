@@ -1,3 +1,7 @@
+// This file decodes encoding/gob, the format of net/rpc, into generic values (value.go). stream.go
+// uses it to read the messages of a Raft whose Go types are unknown here. A gob stream allows that,
+// since it defines each type before its first value.
+
 package messages
 
 import (

@@ -1,3 +1,7 @@
+// This file finds the gRPC messages in the bytes of one connection between two Raft servers. It splits
+// them into HTTP/2 frames, joins the frames of each call, and decodes its messages by protobuf.go.
+// stream.go calls readHTTP2 once it has recognised the protocol.
+
 package messages
 
 import (

@@ -1,3 +1,7 @@
+// This file finds the requests and replies of a Raft that talks HTTP/1, in the bytes of one
+// connection. A path such as /request_vote names the method, and the body or the query has the fields.
+// stream.go calls it once it has recognised the protocol.
+
 package messages
 
 import (

@@ -1,3 +1,6 @@
+// The Raft's types are unknown, so this goes by the names of methods and fields. For example, a call
+// of Raft.RequestVote with a field Term is a vote request, and a call of /kv/put is a client's.
+
 package messages
 
 import (

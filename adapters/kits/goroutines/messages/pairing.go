@@ -1,3 +1,7 @@
+// So each receiver has a backlog of the requests that it may not have answered. If that has just one,
+// a reply belongs to it. Otherwise the reply is recorded for each request that it may answer, as
+// uncertain, so that a wrong guess cannot make a correct Raft look wrong.
+
 package messages
 
 import (

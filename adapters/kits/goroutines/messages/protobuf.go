@@ -1,3 +1,7 @@
+// This file decodes Protocol Buffers into generic values (value.go), for the gRPC messages between
+// Raft servers. The encoding has only numbers for fields, so their names and types come from a schema
+// that services.go has read from the servers' program.
+
 package messages
 
 import (

@@ -1,3 +1,8 @@
+// This file extracts the message types of a program's gRPC services, so that its traffic can be
+// decoded without its .proto files. Services runs in a server's process, and reads the generated Go
+// types by reflection. The resulting schema is sent to the process that records the traffic
+// (protobuf.go).
+
 package messages
 
 import (

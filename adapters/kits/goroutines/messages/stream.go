@@ -1,3 +1,8 @@
+// This file reads along on a simulated TCP connection between two Raft servers, and finds the messages
+// in its bytes. Package network passes each write to stream.Sent. The first bytes show the protocol:
+// net/rpc, JSON-RPC and plain values are read here, HTTP/1 in http.go, and gRPC in grpc.go. Each
+// decoded message goes to the Recorder.
+
 package messages
 
 import (

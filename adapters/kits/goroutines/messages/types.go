@@ -1,3 +1,6 @@
+// This file reads the messages of a Raft that has one struct for all kinds, and tells them apart by a
+// number, as in Message{Type: 3}. The adapter says which name each number stands for.
+
 package messages
 
 import "slices"

@@ -1,3 +1,7 @@
+// This file defines the generic form into which all decoders of this package turn a message, whether
+// it was gob, JSON or Protocol Buffers. It also reads JSON into that form, and writes it as JSON for
+// the wire, the recording of a run's messages.
+
 package messages
 
 import (

@@ -1,3 +1,7 @@
+// This file decides which simulated server a dialled address leads to. There is no DNS and no real
+// interface. The adapter declares each server's address, such as 127.0.0.1:7001 or node1:7000, and
+// route compares the dialled address with those, and with the ones that servers listen on.
+
 package network
 
 import (

@@ -1,3 +1,11 @@
+// This file simulates TCP between two servers: the handshake, ordered delivery, stalls during a
+// partition, resets, timeouts and keep-alive. It runs in the world, the process that controls the
+// cluster, since a connection outlives the crash of either server.
+//
+// Each server's process has only a socket with buffers (socket.go). That socket sends frames, such as
+// "write these bytes", to its endpoint here. The endpoint queues them as segments, and hands each to
+// the peer's socket after its travel time in virtual time.
+
 package network
 
 import (

@@ -1,5 +1,9 @@
 //go:build raftref && linux
 
+// This file puts the simulated sockets behind package net, in a server's process. raft-ref's overlay
+// of the standard library adds the hook net.RaftrefHost for that. So net.Listen and net.Dial work
+// unchanged, and open no real socket.
+
 package network
 
 import (

@@ -1,3 +1,7 @@
+// This file is the part of a server's simulated kernel that lives in its process: the table of its
+// sockets, the choice of free ports, and the lookup of host names. It passes each frame that arrives
+// from the simulated network (network.go) to its socket.
+
 package network
 
 import (

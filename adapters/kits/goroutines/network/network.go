@@ -1,3 +1,11 @@
+// This file is the simulated network between the servers. It runs in the world, the process that
+// controls the cluster. The world passes it each frame that a server's socket sends (Output), and
+// tells it of starts, crashes and partitions. After a delay in virtual time, the network calls
+// Config.Input for the receiver. connection.go has TCP; UDP is at the end of this file.
+//
+// A life is one process of a server, from its start to its crash. Its host lasts longer: after a kill
+// it still closes the process's connections, but after a power loss it is silent.
+
 package network
 
 import (

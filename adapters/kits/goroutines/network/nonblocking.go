@@ -1,4 +1,6 @@
-// This file has the calls on a socket as Linux offers them to a program that does its own waiting.
+// This file offers the simulated sockets in the form of Linux's non-blocking system calls, such as
+// connect(2) and accept(2). Package supervisor serves a traced program's calls by these. A Go server
+// uses the blocking forms in socket.go instead.
 
 package network
 

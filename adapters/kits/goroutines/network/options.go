@@ -1,3 +1,6 @@
+// This file handles setsockopt on a simulated socket. Keep-alive and TCP_USER_TIMEOUT are passed on to
+// the connection (connection.go), since they decide when a server notices a dead peer.
+
 package network
 
 import (

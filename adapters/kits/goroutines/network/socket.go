@@ -1,3 +1,10 @@
+// This file is a simulated socket, as a Raft server's process sees it behind net.Conn or net.Listener.
+// It buffers the received bytes, blocks goroutines until their deadlines, and returns the errors that
+// Linux would.
+//
+// It carries nothing itself. Writes, connects and closes leave as frames for the world, the process
+// that simulates the network (connection.go), and what arrives comes back through input.
+
 package network
 
 import (

@@ -1,4 +1,5 @@
-// This file tells a program what Linux knows of its sockets.
+// This file answers questions about a simulated socket, such as its TCP state and its bytes in flight.
+// Package supervisor needs them for a traced program's getsockopt and ioctl.
 
 package network
 

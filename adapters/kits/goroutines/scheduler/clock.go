@@ -1,4 +1,7 @@
-// This file has the functions of the driver, the one goroutine that moves the virtual clock.
+// This file is the virtual clock. Time stands still while any goroutine can run. One goroutine, the
+// driver, waits until all others are blocked (Settle), and then moves the clock to the next timer
+// (NextTimer, Advance). So an election timeout takes no real time, and fires at the same point in each
+// repetition of a run.
 
 package scheduler
 

@@ -1,4 +1,7 @@
 // This file identifies places in the user's code, and pauses a goroutine at a chosen lock or unlock.
+//
+// A site is such a place. To expose a race, a run first lists the sites that a server passes, and then
+// makes a goroutine sleep at one after another, while the other goroutines go on.
 
 package scheduler
 

@@ -1,4 +1,6 @@
-// This file serves a thread's system calls by their handlers.
+// This file is the main loop for each thread of a traced program. The thread stops at a system call
+// (tracing.go), serve finds the handler for its number, and finish puts the result into its registers.
+// The other files register their handlers by on, in their init functions.
 
 package supervisor
 

@@ -1,5 +1,8 @@
 // This file has the descriptors of a process. They exist only here: each stands for a descriptor of the supervisor's
 // own, or for an object such as a socket or an epoll instance.
+//
+// The traced program is stopped at each call such as read, dup or fcntl, and the supervisor makes the
+// call for it. So the program's descriptors are only indexes into a table of its process here.
 
 package supervisor
 

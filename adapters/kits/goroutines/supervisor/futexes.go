@@ -1,4 +1,7 @@
-// This file has futexes; see futex(2). They hold the ids that the programs see, which the kernel does not know.
+// This file simulates futex(2), on which the mutexes and condition variables of a traced program wait.
+// The kernel cannot do that: timeouts are in virtual time, and the supervisor must know when all
+// threads are blocked. A futex may also hold a thread's id, and the programs see other ids than the
+// kernel.
 
 package supervisor
 

@@ -1,4 +1,5 @@
-// This file has the ids of a process, its limits and its settings.
+// This file answers a traced program's system calls about itself: its process and group ids, its
+// resource limits and its settings. The real answers would differ between runs and machines.
 
 package supervisor
 

@@ -1,4 +1,8 @@
-// This file prepares a program that has just been loaded: its filter of system calls, its clocks and its random bytes.
+// This file prepares a traced program that execve has just loaded, before its first instruction. It
+// installs the seccomp filter that stops the program at its system calls. It also closes the ways to
+// real time and randomness that need no system call: the vDSO's clocks, the random bytes that the
+// kernel passes to a new program, and std::random_device. For that it writes a little x86-64 code into
+// the process.
 
 package supervisor
 

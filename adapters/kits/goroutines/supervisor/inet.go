@@ -1,4 +1,6 @@
-// This file hands the sockets for TCP and UDP to package network.
+// This file connects a traced program's TCP and UDP sockets to the simulated network (package
+// network), where partitions and delays hit them. sockets.go decodes the system calls, and calls these
+// methods. The rules of Linux for sharing a port, as with SO_REUSEADDR and TIME_WAIT, are here too.
 
 package supervisor
 

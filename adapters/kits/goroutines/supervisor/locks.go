@@ -1,4 +1,6 @@
-// This file has the locks on files; see flock(2) and fcntl_locking(2). The kernel would see the supervisor as the owner of all.
+// This file simulates a traced program's locks on files, such as the lock file of a database; see
+// flock(2) and fcntl_locking(2). The kernel cannot keep them, since the supervisor holds all real
+// descriptors, and so would own every lock.
 
 package supervisor
 

@@ -1,4 +1,6 @@
-// This file has the memory maps of files. The kernel maps the real file, and so keeps all views of it coherent.
+// This file serves a traced program's mmap, mremap and msync on files. The kernel maps the real file,
+// and so keeps all views of it coherent. Package disk is told of each shared map, so that a simulated
+// power loss can take the changes that were not synced.
 
 package supervisor
 

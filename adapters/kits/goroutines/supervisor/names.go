@@ -1,3 +1,6 @@
+// This file translates between the numbers and the names of system calls. The supervisor registers its
+// handlers by name, and names the calls that it does not model in its messages.
+
 package supervisor
 
 import (

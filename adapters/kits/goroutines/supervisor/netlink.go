@@ -1,4 +1,6 @@
-// This file has the netlink socket that lists the machine's interfaces, addresses and routes; see rtnetlink(7).
+// This file simulates the netlink socket by which a traced program lists its machine's interfaces,
+// addresses and routes, as getifaddrs does; see rtnetlink(7). It answers with those of the simulated
+// machine (machine.go). sockets.go calls these methods.
 
 package supervisor
 

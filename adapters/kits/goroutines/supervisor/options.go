@@ -1,4 +1,6 @@
-// This file has the options of sockets; see socket(7), tcp(7), ip(7) and ipv6(7).
+// This file serves a traced program's setsockopt and getsockopt; see socket(7), tcp(7), ip(7) and
+// ipv6(7). The table optionForms lists each known option, with its default. Some have an effect in the
+// simulated network, and others are only stored.
 
 package supervisor
 

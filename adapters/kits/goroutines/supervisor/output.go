@@ -1,4 +1,6 @@
-// This file takes what the programs print, and tells the world of their end.
+// This file collects what the traced programs print: the Raft server, and the client, which is the
+// user's adapter. When one of them ends, it finds the reason in that text, such as a failed assertion,
+// and reports it to the world, the parent process that runs the cluster.
 
 package supervisor
 

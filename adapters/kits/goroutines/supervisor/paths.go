@@ -1,4 +1,6 @@
-// This file hands the calls on paths to package disk, which gives each server private files.
+// This file serves a traced program's system calls on paths, such as openat and renameat2. It reads
+// the path from the program's memory, makes it absolute, and repeats the call in the supervisor's own
+// process. There, package disk intercepts it, and redirects it to the server's private files.
 
 package supervisor
 

@@ -1,4 +1,5 @@
-// This file has pipes and eventfds. They are real, and the supervisor's descriptors for them never block.
+// This file serves a traced program's pipes and eventfds. They are real, but the supervisor holds
+// them, and its descriptors never block. A thread that must wait does so in virtual time (waiting.go).
 
 package supervisor
 

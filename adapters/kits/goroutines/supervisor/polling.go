@@ -1,4 +1,6 @@
-// This file has the calls that wait for descriptors.
+// This file simulates poll, select and epoll for a traced program. Its descriptors exist only in the
+// supervisor (descriptors.go), so each file is asked for its events, and the thread waits in virtual
+// time until one is ready (waiting.go).
 
 package supervisor
 

@@ -1,4 +1,6 @@
-// This file has threads and processes. Their real ids differ between runs, so the programs see others.
+// This file tracks the threads and child processes of the traced programs, and serves clone, execve,
+// exit and wait. The kernel really creates and ends them. But their real ids differ between runs, so
+// the programs see others: pid and tid are the real ones, and id is the simulated one.
 
 package supervisor
 

@@ -1,5 +1,6 @@
-// This file has signals; see signal(7). The kernel keeps their masks, handlers and queues. The supervisor sends them, and
-// corrects the ids in them when they are taken.
+// This file serves a traced program's signals; see signal(7). The kernel keeps their masks, handlers
+// and queues. But the programs see simulated process ids (processes.go). So the supervisor sends each
+// signal for them, and corrects the ids in it when it is taken.
 
 package supervisor
 

@@ -1,4 +1,6 @@
-// This file has the calls on sockets of all families. See inet.go, unix.go and netlink.go for each family.
+// This file serves a traced program's system calls on sockets, such as connect, accept4 and recvmsg.
+// It reads their arguments from the program's memory, and does the waiting. The rest depends on the
+// socket's family, behind the interface endpoint: see inet.go, unix.go and netlink.go.
 
 package supervisor
 

@@ -1,5 +1,6 @@
-// This file has the calls that move bytes from one descriptor to another. Each looks at the bytes, writes them, and then takes
-// as many as were written.
+// This file simulates sendfile, splice, tee and copy_file_range for a traced program. They move bytes
+// from one descriptor to another, and the target may take only some. So each looks at the bytes,
+// writes them, and then takes as many from the source as were written.
 
 package supervisor
 

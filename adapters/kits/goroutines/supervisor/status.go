@@ -1,4 +1,6 @@
-// This file has the calls that read or change the status of a file: its times, mode, size on the disk and attributes.
+// This file serves a traced program's calls that read or change the status of a file, such as statx
+// and utimensat: its times, mode, size on the disk and attributes. The times are virtual, so that a
+// run can be repeated.
 
 package supervisor
 

@@ -1,4 +1,5 @@
-// This file has the timers that make a descriptor ready, or send a signal; see timerfd_create(2), setitimer(2) and timer_create(2).
+// This file simulates, in virtual time, a traced program's timers that make a descriptor ready or send
+// a signal; see timerfd_create(2), setitimer(2) and timer_create(2).
 
 package supervisor
 

@@ -1,4 +1,7 @@
-// This file stops and resumes threads by ptrace(2), and reads their memory.
+// This file is the supervisor's lowest layer. It stops and resumes the threads of a traced program by
+// ptrace(2), reads and writes their registers and memory, and can make a stopped thread execute a
+// system call of the supervisor's choice (inject). calls.go builds its main loop on this. It works on
+// x86-64 only.
 
 package supervisor
 

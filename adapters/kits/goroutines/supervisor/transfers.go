@@ -1,4 +1,6 @@
-// This file has the reads and writes of a descriptor.
+// This file serves a traced program's read and write, with their variants for offsets and vectors. It
+// copies the bytes between the program's memory and the file behind the descriptor (descriptors.go).
+// Files never block, so a blocking call is repeated whenever its file may be ready (persist).
 
 package supervisor
 

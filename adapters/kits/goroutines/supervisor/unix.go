@@ -1,4 +1,6 @@
-// This file has the sockets within one machine; see unix(7). No fault hits them, and what is written has arrived at once.
+// This file simulates the Unix sockets between the traced processes of one server's machine; see
+// unix(7). No fault hits them, and what is written has arrived at once. sockets.go calls these
+// methods.
 
 package supervisor
 

@@ -1,4 +1,7 @@
-// This file blocks threads in virtual time, and has the clocks and sleeps.
+// This file lets the threads of a traced program wait in virtual time, and serves their calls for
+// clocks and sleeps. Each thread has a goroutine in the supervisor. A handler blocks that goroutine
+// (block, await), while the real thread stays stopped at its system call. Once all are blocked, the
+// clock moves.
 
 package supervisor
 

@@ -1,3 +1,7 @@
+// This file keeps a server under test from reaching outside the simulation by raw system calls.
+// Opening a real socket, signalling another process or starting a program ends the run, with advice
+// for the author of the adapter.
+
 package wall
 
 import (

@@ -1,5 +1,8 @@
 //go:build raftref
 
+// This file connects the wall to package syscall. raft-ref's overlay of the standard library adds the
+// variables that make it call dispatch in place of the kernel.
+
 package wall
 
 import (

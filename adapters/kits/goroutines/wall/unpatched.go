@@ -1,5 +1,7 @@
 //go:build !raftref
 
+// This file lets the package compile without the overlay, as editors and `go vet` need.
+
 package wall
 
 func hook(uintptr, uint8) {}

@@ -1,3 +1,6 @@
+// This file writes a line that says what a run is busy with, such as which two servers exchange the
+// most packets. raft-ref reads it to tell its user why a run takes long.
+
 package main
 
 import (

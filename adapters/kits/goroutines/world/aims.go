@@ -1,4 +1,10 @@
-// This file aims faults and calls at the moments that expose bugs; moments.go finds those.
+// This file times faults for the moments at which they expose bugs of Raft. For example, it restarts
+// the voters right after an election, which shows whether they have stored their votes. A fault at a
+// random time seldom hits such a moment.
+//
+// moments.go recognises a candidacy, an election or a commit in the running cluster, and calls the
+// after... methods here. They belong to the planner (planner.go), which adds each fault or client's
+// call to the run's schedule.
 
 package main
 

@@ -1,3 +1,8 @@
+// This file is the simulated clients of the cluster under test. When the run's schedule has a call,
+// such as a write or a read, it sends that to the server's process, where the user's adapter makes it.
+// It records each call with its times and its answer as an operation. history.go later writes these
+// down for the check of linearizability.
+
 package main
 
 import (

@@ -1,3 +1,8 @@
+// This file is the event loop of the simulation: a queue of actions in virtual time, such as the
+// arrival of a packet or the end of a partition. Code that plans a run reads like a script, and lets
+// time pass by runFor and await. The file also derives the streams of random numbers from the run's
+// seed.
+
 package main
 
 import (

@@ -1,4 +1,6 @@
-// This file has the scenes that test commands: retried, deleting and large ones.
+// This file has scripted runs (scenes, listed in scenes.go) for bugs that need a certain kind of
+// client command: a write that is retried after a lost reply, a deletion that a follower learns of
+// only by a snapshot, and very large values.
 
 package main
 

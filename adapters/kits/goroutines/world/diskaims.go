@@ -1,4 +1,7 @@
-// This file is the part of the planner that aims errors and crashes at a server's work on its files.
+// This file chooses when a server's disk fails during a random run. An I/O error at a random time
+// mostly hits nothing, so each is aimed at one of the server's next writes, or at a follower that
+// catches up. The methods belong to the planner (planner.go), which adds the faults to the run's
+// schedule; disks.go carries them out.
 
 package main
 

@@ -1,6 +1,9 @@
-// This file has the planner's scenes for disks. Each leads from an error, a crash amid writes, or
-// damage to the harm that a wrong reaction would do. Random faults rarely do so in time, since the
-// next write or the next leader repairs most losses.
+// This file has scripted sequences (scenes) that test how a Raft copes with a failing disk. Each leads
+// from an error, a crash amid writes, or damage to the harm that a wrong reaction would do. Random
+// faults rarely do so in time, since the next write or the next leader repairs most losses.
+//
+// For example, failEntry lets the write of an entry fail at a server that the commit needs. If that
+// server acknowledges the entry anyway, the election that follows loses a committed entry.
 
 package main
 

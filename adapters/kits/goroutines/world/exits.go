@@ -1,5 +1,7 @@
-// This file acts as the supervisor of a server that ends on purpose, or whose start fails. Such a
-// server may have been removed, or have missed a peer. Any other exit is a failed assertion.
+// This file decides what it means if a server's process exits by itself. It may be legitimate: the
+// server was removed from the cluster, or could not reach a peer. Then the world, which runs the
+// cluster, starts it again if it is still needed, as systemd would. Any other exit is reported as a
+// failed assertion.
 
 package main
 

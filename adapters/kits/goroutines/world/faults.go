@@ -1,3 +1,10 @@
+// This file injects faults into the running cluster: partitions, crashes, frozen processes, reset
+// connections and delays. The choice is made elsewhere: schedule.go calls prepareFault for each item
+// of the run's schedule, at its time.
+//
+// The weather is the faults that hold for the whole cluster for a while, such as slow packets or slow
+// disks. endFaults begins the last phase of a run, in which the cluster must recover.
+
 package main
 
 import (

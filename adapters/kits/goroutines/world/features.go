@@ -1,4 +1,6 @@
-// This file draws the kinds of faults and calls that a run has.
+// This file draws which kinds of faults and clients' calls a random run has at all (swarm testing).
+// For example, one run has partitions but no crashes. The planner (planner.go) then picks only among
+// those.
 
 package main
 

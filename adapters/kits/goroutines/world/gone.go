@@ -1,5 +1,7 @@
-// This file tells a server that has deleted its data from a server that only stalls. A restarted server
-// that has not applied its log yet has lost nothing, so the files decide.
+// This file explains a cluster that does not recover: have its servers deleted their data, or do they
+// only stall? A restarted server that has not applied its log yet has lost nothing, so the files
+// decide. They are searched for the values that clients have written. recovery.go calls gone before it
+// reports a stall.
 
 package main
 

@@ -1,4 +1,5 @@
-// This file notes the clients' operations; see spec/formats/history_format.md.
+// This file writes down the clients' operations at the end of a run, each with its times and its
+// result. raft-ref then checks that history for linearizability; see spec/formats/history_format.md.
 
 package main
 

@@ -1,4 +1,6 @@
 // This file finds a server that opens connections and never closes them, and so runs out of descriptors.
+//
+// The check is part of the fault-free phase at the end of a run (recovery.go).
 
 package main
 

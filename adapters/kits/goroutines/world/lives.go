@@ -1,3 +1,10 @@
+// This file starts and stops the processes of the servers under test. A server keeps its id and its
+// disk for the whole run. Each of its processes, from a start to the next crash, is a life.
+//
+// start launches the user's adapter, and connects it to the simulated disk and network. stop crashes
+// it on purpose. ended handles a process that has ended by itself, as by a panic, which is mostly a
+// finding. Each start and end is written to the wire, the recording that raft-ref checks afterwards.
+
 package main
 
 import (

@@ -1,5 +1,7 @@
 // This file makes long logs, which reach a Raft's thresholds for snapshots and its limits on batches.
-// A load has many writes but is one item, so that its run stays easy to shorten and to tell.
+// In a load, several clients write many values at one server as fast as it answers. It is a single
+// item of the run's schedule (schedule.go), so that a failing run stays easy to shorten and to
+// describe.
 
 package main
 

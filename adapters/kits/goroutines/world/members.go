@@ -1,3 +1,8 @@
+// This file plays the operator who adds servers to the cluster under test, and removes them. The
+// operator cannot see the Raft's configuration, and a request may take effect without an answer. So
+// each server has a status that says what is known for sure, and decides which change may be asked for
+// next.
+
 package main
 
 import (

@@ -1,5 +1,6 @@
-// This file is the part of the planner that begins some runs with a sequence that random calls and
-// faults rarely produce.
+// This file has scripted beginnings for random runs: sequences that random calls and faults rarely
+// produce, such as an election that a minority does not hear of. The planner (planner.go) calls open,
+// which draws some of them, and then goes on at random.
 
 package main
 

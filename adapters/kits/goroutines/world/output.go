@@ -1,3 +1,5 @@
+// This file passes on what the servers print, so that the user can read their logs beside a finding.
+
 package main
 
 import (

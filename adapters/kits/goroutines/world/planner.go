@@ -1,3 +1,11 @@
+// This file chooses what happens in a random run: which faults hit the cluster, when, and how often
+// clients call. plan waits for the first commit, and then runs a few phases, each with newly drawn
+// rates. Other files add methods to the planner; main.go lists them.
+//
+// The planner never acts on the cluster itself. It adds items, each a fault or a client's call, to the
+// run's schedule (inject), and lets virtual time pass. So the schedule alone repeats the run.
+// Durations are mostly in election timeouts, and a nemesis is a source of random faults, as in Jepsen.
+
 package main
 
 import (

@@ -1,5 +1,7 @@
-// This file has the one list of the faults, commands and situations that a check should reach. A pass
-// names those that no run has reached.
+// This file keeps a check from passing without having tested anything. It has the one list of the
+// faults, commands and situations that a check should reach, such as a power loss or a read at a new
+// leader. Each run notes those that it has missed, with the reason and a remedy. A pass names those
+// that no run has reached.
 
 package main
 

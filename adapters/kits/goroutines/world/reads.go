@@ -1,4 +1,6 @@
-// This file is the end of the fault-free phase, in which clients read what the cluster has kept.
+// This file looks for lost writes at the end of a run. After the faults have ended and the cluster has
+// recovered (recovery.go), clients read back each key that has an acknowledged write, and the servers'
+// state machines are compared with each other.
 
 package main
 

@@ -1,3 +1,11 @@
+// This file checks liveness. Each run ends with a phase without faults, in which the cluster must
+// commit a new write, bring all members up to date, and still have all acknowledged values (reads.go).
+// awaitRecovery is the entry point.
+//
+// Each of these steps is repeated until it succeeds, or until its patience, a generous limit in
+// virtual time, is used up. In that case the run has a stall, which is noted for raft-ref with the
+// stacks of the servers concerned.
+
 package main
 
 import (

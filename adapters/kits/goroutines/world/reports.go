@@ -1,3 +1,8 @@
+// This file takes what the user's adapter reports from inside a server's process: that it has started,
+// a change of its term, role or log, an applied command, the answer to a client. It notes these for
+// raft-ref, which checks them after the run. It also keeps a view of each server, by which faults are
+// aimed and the recovery is judged.
+
 package main
 
 import (

@@ -1,3 +1,8 @@
+// This file defines the schedule of a run: a list of items, each a fault or a client's call with its
+// virtual time. For example, one item kills server 2 at 1.5 s, for 300 ms. The planner (planner.go)
+// makes the items of a new run, and replay reads them from a file. Either way, schedule carries each
+// one out. raft-ref shortens a failing run by replaying it with fewer items.
+
 package main
 
 import (

@@ -1,6 +1,9 @@
 // This file tells a write that a crash has interrupted from one that was never made. A server may
 // show a term while it stores it, but it must be done after half an election timeout in which no
 // fault holds its goroutines or its disk.
+//
+// So at a crash, settledLine returns the position in the wire, the recording of the run's messages, up
+// to which the server has had that time. A term that it has shown before that line must survive.
 
 package main
 

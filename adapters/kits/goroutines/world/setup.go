@@ -1,5 +1,7 @@
-// This file has the adapter's step that sets up a cluster on empty disks, as by joining its members. The
-// step is no item: a replay makes it again, in the same way, before its first item.
+// This file forms the cluster of a Raft that needs an explicit step for that, such as a bootstrap or
+// the joining of its members. The user's adapter supplies the step, which runs once, on empty disks.
+// It is not part of the run's schedule: a replay makes it again in the same way, before the first
+// fault or call.
 
 package main
 

@@ -1,3 +1,7 @@
+// This file records which blocks of the Raft's source each step of a server has executed. raft-ref
+// compares these sets, the program spectra, between failing and passing runs, to point at the faulty
+// lines (spectrum-based fault localization). It has compiled a probe into each block for that.
+
 package main
 
 import (

@@ -1,5 +1,7 @@
-// This file tells a cluster that retries in vain from one that waits for a back-off. The world's
-// patience is for the second. The first would fill all that time with work, and so is costly.
+// This file ends the wait for a cluster that will not recover. After the faults, recovery.go waits for
+// minutes of virtual time, since a correct server may be in a long back-off. That is cheap while the
+// servers are silent. But servers that retry in vain would fill all that time with work. So packets
+// are counted, and thousands of exchanges without progress show a stall at once.
 
 package main
 

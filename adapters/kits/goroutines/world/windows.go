@@ -1,5 +1,10 @@
-// This file is the part of the planner that crashes servers in narrow windows: at the rare steps of
-// their work on files, and while one goroutine is paused between two locks and another syncs.
+// This file crashes servers at the rare moments when their files may be inconsistent, such as between
+// the two steps that replace a snapshot. The moment after one step on a file is a window. Windows are
+// told apart by the call stack, and counted, so that those of a plain append do not get all the
+// crashes. A second strategy pauses one goroutine between two locks, and crashes the server when
+// another syncs.
+//
+// The methods belong to the planner (planner.go), which adds each crash to the run's schedule.
 
 package main
 

@@ -1,4 +1,6 @@
-// This file is the part of the planner that chooses the calls of clients and operators.
+// This file chooses the calls of clients and operators during a random run: which kind, which key, and
+// at which server. The methods belong to the planner (planner.go), which adds each call to the run's
+// schedule; clients.go carries it out.
 
 package main
 
