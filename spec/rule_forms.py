@@ -1,4 +1,11 @@
-"""A rule: a predicate over one step of one server."""
+"""Defines what a *rule* of Raft is: a condition on one step of one server, such as "vote only
+once".
+
+A rule is written as a predicate with the decorator `rule`; `spec.rules` has them all. It gets an
+`ObservedStep`, and returns a `Mismatch` if the step breaks it. It sees only what an outside monitor
+can, so it applies to any implementation. If that hides a field which the rule needs, `Rule.check`
+says "not decidable", and never "obeyed".
+"""
 
 from __future__ import annotations
 

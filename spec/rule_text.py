@@ -1,4 +1,8 @@
-"""Phrases for diagnoses that several rules share."""
+"""Phrases for the messages of broken rules, such as "expected X, observed Y" about a vote or a log.
+
+The predicates in `spec.rules` build their `Mismatch` from these, so that users read the same words
+for the same thing.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Engine options (`Means`), and `explore_system`, which runs the engine that they select."""
+"""Chooses the search engine that explores a system's states, and its options.
+
+The kernel has four engines: a plain ``reference`` search, a ``compiled`` one, a ``symbolic`` one
+for FIFO links, and the compiled one on ``ray``. A `Means` names the engine and the reductions of
+the state space, such as symmetry. Its fields are also options of ``raft-ref check``.
+`explore_system` runs that engine.
+"""
 
 from __future__ import annotations
 

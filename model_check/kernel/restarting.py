@@ -1,4 +1,8 @@
-"""Starts a search again if its checkpoint cannot be trusted."""
+"""Starts a state-space search from the beginning if it cannot resume from its checkpoint.
+
+A checkpoint (`checkpoints`) may be damaged, or may have been written by other code, so that
+resuming would give a wrong verdict. `means` runs the compiled engines through `resume_or_restart`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Checks a whole history, key by key."""
+"""Checks whether a history of client operations is linearizable, for any sequential `Model`.
+
+A history is linearizable exactly if the operations on each key are. So `check` splits it by key,
+and has `search` look for an order of each part, within a budget. `witness` verifies each order that
+is found. Without an order, the result has the *impasse*: the furthest that any order has got.
+"""
 
 from __future__ import annotations
 

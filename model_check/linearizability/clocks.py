@@ -1,4 +1,10 @@
-"""Times of a history that are written as dates, or with more digits than a float has."""
+"""Reads the times of a history's operations so that their order is exact.
+
+Linearizability depends on whether one operation has ended before another began, so rounding could
+change the verdict. A file may give its times as dates, or with more digits than a float has. The
+reader (`native`) passes these to a `HistoryClock`, which turns them into numbers that compare
+correctly, and refuses a mixture of kinds.
+"""
 
 from __future__ import annotations
 

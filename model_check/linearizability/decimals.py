@@ -1,4 +1,8 @@
-"""Reads decimal numbers without rounding, so that different values never become equal."""
+"""Reads the decimal numbers in a history without rounding, so that different values stay different.
+
+As floats, 0.1 and 0.100000000000000001 are equal, so a read of the one would seem to have seen a
+write of the other. Such a number is kept as text instead. The readers of JSON and EDN use this.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Finds the writes that a history of Jepsen's records as failed, but that a read may have seen."""
+"""Finds the writes that Jepsen has recorded as failed, although a read may have seen their values.
+
+An operation that ends in ``:fail`` must have had no effect, so the check leaves it out. A read of
+its value is then a wrong answer. If a history is not linearizable, these writes help to say why.
+"""
 
 from __future__ import annotations
 

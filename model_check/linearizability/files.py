@@ -1,4 +1,10 @@
-"""Recognises the format of each file, and reads the histories in them."""
+"""Loads the histories of client operations that ``raft-ref linearizable`` is given.
+
+`find_runs` recognises the format of each file by its beginning, and groups the files by the test
+run that they record. A path may also be a directory of Jepsen's store. `read_history` then reads
+the operations of one run: by `native` for raft-ref's own format, and by `jepsen` for the others.
+`judging` checks the result.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,12 @@
-"""Judges the files of one run: reads them, infers the model, and checks their operations."""
+"""Decides whether a history from a file is linearizable, although the file leaves some things open.
+
+``raft-ref linearizable`` calls `judge_history` with what `files` has read. A history does not name
+its model, so that is inferred from its operations, such as a register from reads and writes
+(`values`). `stores` then searches for an order.
+
+A correct store must not be reported. So if there is no order, other initial values are tried
+(`initial_values`). And if Jepsen's values may or may not include keys, both readings must agree.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Reads a file in the format of raft-ref, and repairs the lines that a logger has altered."""
+"""Reads a history of client operations in raft-ref's own format: one JSON object for each.
+
+``spec/formats/history_format.md`` has the format, and `format` its types. Clean lines take a fast
+decoder. The others are repaired where their meaning is plain, such as ``"read"`` for ``"get"``, or
+a time in quotes. `files` calls `read_lines`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""Settles what a history leaves open: which values are the same, and what keys hold at first."""
+"""Infers what a file of client operations does not state, before it is checked for linearizability.
+
+- `unified` settles which values are the same. One client may log the number 1, and another the text
+  "1".
+- `inferred_model` names the kind of store by its operations: with only reads and writes, a
+  register. It also says what each key holds at first, which is usually nothing, unless
+  ``--initial`` is given.
+
+A *line* is one operation (`format`), and a *part* is the lines of one file.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Verifies that an order of operations explains a history, independently of the search."""
+"""Verifies an order of operations that the search for a linearization has found.
+
+The search is intricate, and a bug in it could pass a wrong history. So `check` has its result
+tested here against the definition: each answered operation occurs once, the order respects real
+time, and the model gives each recorded result.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The assumptions under which liveness is checked. Every verdict is shown with them."""
+"""The assumptions under which ``raft-ref liveness`` checks that a cluster gets a lasting leader.
+
+No Raft makes progress under every timing and every network. So a verdict holds only for given
+`Assumptions`, and is shown with them. The links change once: from then on, each works, is flaky or
+is dead for good. Timeouts are fair, weakly or strongly. Most fields are also options of the
+command.
+"""
 
 from __future__ import annotations
 

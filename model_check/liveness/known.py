@@ -1,4 +1,9 @@
-"""Known failures of liveness, each beside the features that cure it."""
+"""Known ways in which Raft fails to keep a leader when links are dead, each beside its cure.
+
+For example, if only the link between S1 and S3 is dead, these two can depose each other for ever.
+Each `KnownCase` has a network, the extensions that are on, and the kinds of failure that are
+expected, if any. The liveness check must reproduce them all, which tests that check.
+"""
 
 from __future__ import annotations
 

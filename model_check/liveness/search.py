@@ -1,4 +1,11 @@
-"""One check of liveness: explore a quotient, search it for fair cycles, and replay them."""
+"""Checks that a Raft cluster eventually gets a leader that stays and commits, in one given network.
+
+A counterexample is an infinite run, shown as a *lasso*: a path into a cycle that can repeat for
+ever. Terms grow without end, so `check_liveness` explores a finite *quotient* of the states
+(`quotient`). Each edge carries *marks*, the facts by which fairness and failure are defined
+(`marks`). The graph is searched for a cycle that is fair and still fails, and that is replayed on
+the real servers (`lasso`).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""A table of the steps of single servers on numbered states, which all topologies share."""
+"""The Raft servers of a liveness check, as a cached table from a state and an input to the next
+state.
+
+The check explores many networks (*topologies*) with the same servers. A server's step does not
+depend on the network, so `TimedServers` computes each once, and numbers the states. It also says
+how the servers use their timers, which `timing` needs to decide what may fire. `TimedCore` is the
+subclass for raft-ref's own Raft, and `adapter` has that for other implementations.
+"""
 
 from __future__ import annotations
 

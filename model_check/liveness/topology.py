@@ -1,4 +1,9 @@
-"""Topologies: the directed links between servers that are dead. All others work."""
+"""The networks in which liveness is checked: which directed links between the servers are dead.
+
+For example, ``1-3`` cuts S1 from S3 in both directions, and ``2>1`` only stops the messages from S2
+to S1. A Raft should keep a leader wherever a majority is fully connected. `chosen_topologies` lists
+the networks to check, one of each set that differ only by the servers' numbers.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
-"""A run of the core with asynchronous disks and changing members, as monitors observe it.
+"""A scripted run of the real Raft core, which shows that the extended proof is about real runs.
 
-`ObservedCluster` runs servers step by step. `sample_run` takes every action of the extended proof.
+`spec.proof.extended` proves safety for an abstract Raft with asynchronous disks and membership
+changes, whose steps are a few *actions*. That would be empty if no run could take them. So
+`sample_run` drives three real servers, by an `ObservedCluster`, through a story that takes every
+action. ``raft-ref prove`` then repeats its steps in the abstract model.
 """
 
 from __future__ import annotations

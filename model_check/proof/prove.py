@@ -1,4 +1,11 @@
-"""Asks solvers to prove the obligations of `spec.proof`. Each ends as `proved` or `unknown`."""
+"""Asks SMT solvers to prove that Raft's rules imply its safety properties (``raft-ref prove``).
+
+`spec.proof` splits that inductive proof into *obligations*, such as "this action preserves that
+invariant". Each is a goal with hypotheses. `prove` sends each to every solver, in worker processes.
+
+Solvers are erratic on quantified formulas, so each obligation gets several attempts (`STRATEGIES`).
+It ends as ``proved`` or ``unknown``.
+"""
 
 from __future__ import annotations
 

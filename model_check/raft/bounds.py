@@ -1,4 +1,10 @@
-"""The bounds within which Raft is explored."""
+"""The limits that make Raft's state space finite, so that a search can visit all of it.
+
+Terms and logs can grow without end. `Bounds` says how many servers there are, how high a term and
+how long a log may get, which faults happen, and which extensions are on. `system` offers a server
+only the events that stay within them. Each field is also an option of ``raft-ref check``, such as
+``--max-term``.
+"""
 
 from __future__ import annotations
 

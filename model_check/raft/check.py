@@ -1,4 +1,9 @@
-"""A complete check: set up Raft within bounds, explore it, and replay a counterexample."""
+"""Model-checks raft-ref's own Raft, or a changed form of it: one exhaustive search within bounds.
+
+`check` builds the system of servers, network and properties that a `Setup` describes, and has an
+engine of `model_check.kernel` explore it. The engines work on tables of numbers. So a
+counterexample is replayed on the real step function before it is returned.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Runs of the core that together take each of its local steps, within bounds.
+"""Finds runs of raft-ref's own Raft that together take every step which a server can take in
+bounds.
 
-A local step is an event at a server in some state. Steps that differ only by renaming servers and
-commands count as one.
+They become test vectors, and are played on other implementations. A *local step* is an event at a
+server in some state. Steps that differ only by renaming servers and commands count as one.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Repeats a check of a core with each built-in deviation that explains its finding."""
+"""Keeps a check from reporting a Raft that deviates from a rule in a way that is known to be safe.
+
+Such a deviation is a *fallback* (`spec.monitor.fallbacks`): it is allowed only once a run needs it.
+So if a check ends with a broken rule, and a fallback makes that run legal (*clears* it), the check
+is repeated with that fallback allowed.
+"""
 
 from __future__ import annotations
 

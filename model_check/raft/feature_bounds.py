@@ -1,6 +1,9 @@
-"""Which bound turns on which feature (`raft_ref.features`), in both directions.
+"""Translates between the options of a search (`Bounds`) and Raft's extensions
+(`raft_ref.features`).
 
-Most features have a Boolean bound of their own name, a *switch*, and need no entry here.
+For example, ``reads="lease"`` turns on the feature ``lease_reads``, and an implementation that
+declares this feature is searched with that bound. Most features have a Boolean bound of their own
+name, a *switch*, and need no entry here.
 """
 
 from __future__ import annotations

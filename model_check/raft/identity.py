@@ -1,5 +1,8 @@
-"""Identifies the code that a check explores, so that a checkpoint can say what has changed
-since."""
+"""Hashes the source of the Raft that a search explores, for the search's checkpoints.
+
+A search must not resume from states that other code has produced. With a digest for each file, the
+message can also say which file has changed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""JSON encoding and decoding of the actions of a run."""
+"""Writes the actions of a counterexample of raft-ref's own Raft as JSON, and reads them back.
+
+An action is an event at a server, or the delivery or loss of a message. The report of
+``raft-ref check`` and the stored runs (`runs`) have this form, so that a run can be replayed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Explores a mutant, to test whether the checker finds its bug."""
+"""Tests the model checker: searches a Raft with a planted bug, a *mutant*, and expects a violation.
+
+``raft-ref mutants`` calls `run_mutant` for each entry of the catalogue (`mutants`). A mutant is
+*killed* if the search finds a violated property. A *control* is a harmless change, for which it
+must find none of Figure 3.
+"""
 
 from __future__ import annotations
 

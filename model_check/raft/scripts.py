@@ -1,4 +1,9 @@
-"""Scripts: the timeouts, requests and restarts of a run, in their order (`Bounds.script`)."""
+"""Narrows an exhaustive search to the runs whose timeouts, requests and restarts follow a script.
+
+Some bugs need so many elections that a search of all runs would never get there. A script
+(`Bounds.script`) fixes the order of these events, one a line, such as ``timeout 1``. The search
+still tries every order of the messages between them.
+"""
 
 from __future__ import annotations
 

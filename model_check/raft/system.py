@@ -1,4 +1,10 @@
-"""Raft as a closed system: the core's `step`, a bounded environment, a network, properties."""
+"""Presents a cluster of Raft servers as a system that the generic model checker can explore.
+
+`RaftNode` is the `Node` of `model_check.kernel`. Its step is `raft_ref.step`, or another function
+of that form, a *core*. Its events are the timeouts, requests and restarts that stay within the
+`Bounds`. It also tells the engines what reduces the search: which servers are symmetric, and which
+messages can no longer have an effect. `raft_system` adds a network and the properties.
+"""
 
 from __future__ import annotations
 

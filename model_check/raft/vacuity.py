@@ -1,4 +1,10 @@
-"""Determines what a search could not have found, and the bounds that could."""
+"""Keeps a search that has found nothing from passing if its bounds were too small to find anything.
+
+For example, no search with a single term can violate Leader Completeness. Each property names the
+*milestones* that a run must reach before it could fail, such as a commit or a second leader
+(`spec.milestones`). These functions compare them with the milestones that a search has reached, and
+suggest the options that would reach the others.
+"""
 
 from __future__ import annotations
 

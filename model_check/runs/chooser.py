@@ -1,4 +1,10 @@
-"""The interface of a chooser: a strategy that decides what happens next in a simulated cluster."""
+"""The interface of a chooser: a strategy that decides what happens next in a simulated Raft
+cluster.
+
+A *move* is an event at a server, such as a timeout, or the delivery or loss of a message. A chooser
+looks at the `Run` so far and proposes further moves, at random or by a script. The strategies are
+in `model_check.runs.choosers`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The custom events and settings of the Python kit that scenes and healing phases use by name."""
+"""The names of the extra events and settings that adapters made with `raft_ref.aio` declare.
+
+Such an adapter offers faults beyond Raft's own events, such as a jump of the clock. A random run
+treats them all alike. But a scripted run must cause a particular one, and the fault-free end of a
+run must wait out its effects, so these look for it by its name.
+"""
 
 CLOCK_JUMP = "raft.clock_jump"
 """With the argument 0, a server's wall clock steps far back."""

@@ -1,6 +1,9 @@
-"""Counts the kinds of steps that a random search has taken, so that it can prefer rare kinds.
+"""Counts the kinds of steps that a random search of a Raft cluster has taken, to prefer rare kinds.
 
-A step is counted by its situation, and by each of its `details`.
+Like a coverage-guided fuzzer, the search draws a few possible moves, and takes the one that it has
+seen least (`rarest`). A step's kind is its *situation*, such as "RequestVote of a later term at a
+leader" (`model_check.raft.situations`). Its *details* are finer facts, such as whether that leader
+has uncommitted entries (`details`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Writes the message of a failing hypothesis example: the violation, and a short run to it."""
+"""Writes the message that a user sees when a Hypothesis test of a Raft fails.
+
+The tests of `model_check.step_machine` and `model_check.adapter_machine` generate long random runs
+of a cluster. The message names the violated property or rule, and lists a shortened run to it.
+"""
 
 from __future__ import annotations
 

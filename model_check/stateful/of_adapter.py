@@ -1,4 +1,9 @@
-"""Gives the stateful test the servers behind an adapter."""
+"""Lets the Hypothesis test of `model_check.adapter_machine` run on another Raft, through its
+adapter.
+
+`OfAdapter` starts the servers for each example, which is one generated run, and repeats a violation
+on a new process. Its base class, in `implementations`, has the rest of the test.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,12 @@
-"""An `AsyncioServer` behind the adapter protocol.
+"""Translates the checker's events into actions on one server of a user's Python Raft.
+
+raft-ref tests a Raft one event at a time, over the *adapter protocol*: "your election timer fires",
+"this message arrives", "you restart". `AsyncioAdapter` has a method for each event. It runs the
+unchanged Raft on a virtual event loop (`machine`) until all its tasks wait, and returns the
+messages that it has sent. `serving` makes one adapter for each server.
+
+The rules of Raft are checked on *steps*, each the work of one handler. An event may run several
+handlers. The adapter then reports the first step, and each further one on the event ``NextTask``.
 
 A crash interrupts a write only if the server has already sent a message that depends on this write,
 or by the fault ``reordered_writes``.

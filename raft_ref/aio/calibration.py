@@ -1,4 +1,13 @@
-"""Learns the `Traits` of a Raft from one election and one command on spare servers."""
+"""Finds out how a user's Raft behaves, before it is checked, so that the user need not declare it.
+
+To drive an unchanged Raft, the kit must know its `Traits`: how long its election timeout is,
+whether its log begins at index 0 or 1, whether it stores anything, and so on. `calibrate` learns
+them from a *trial*: one election and one command, without faults, on *spare* servers that are
+thrown away afterwards. `serving` calls it before the first event of a check.
+
+The trial reports no bugs. If the Raft raises an exception in it, the check meets that again, and
+reports it with a run.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The events that concern clients and the state machine, as functions for `Machine.run`."""
+"""Carries out the checker's events that concern clients, such as a read or a request for a
+snapshot.
+
+`adapter` passes one of these functions to `Machine.run`, which calls it with the running server
+(`Process`). Some only let virtual time pass, since a Raft may answer a client only after a sleep.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Reports what the clients of a server see, in the terms of the adapter protocol.
+"""Tells the checker what the clients of one server have seen: answers, reads and applied commands.
+
+`clients` calls the user's methods for writes and reads, and notes their results. `adapter` asks
+`ClientReports` for those that it may put into its next reply, where the checker tests them for
+linearizability.
 
 One event may cause several steps. Its results are reported with the last of them, so that the
 checker has seen the commit before the answer.

@@ -1,6 +1,8 @@
-"""Damages the records in a server's files, without knowing their format.
+"""Simulates a torn or corrupt record in the files of a user's Raft, without knowing their format.
 
-An entry is found by its command. A file's name and content show whether it is the log.
+This tests a Raft that claims to survive such damage. `disk_faults` calls `tear` or `spoil` while
+the server is down. Both must guess where to strike. A file's name and content show whether it is
+the log, and an entry is found by searching for its command, such as ``v3``.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
-"""The durable content of the files of SQLite and dbm, whose single writes the kit does not see.
+"""Lets a simulated power loss undo the unsynced changes of a server's SQLite or dbm database.
 
-`sandbox.sqlite_syncs` and `sandbox.shelves` say when such a library syncs. All paths are private.
+Such a library writes from C, so its single writes cannot be tracked as those of Python's files are
+(`unsynced`). Instead, the whole content of its files is copied at each sync, and a power loss
+restores that copy. `sandbox.sqlite_syncs` and `sandbox.shelves` say when the library syncs.
+
+All paths here are those in the server's private directory; see `files`.
 """
 
 from __future__ import annotations

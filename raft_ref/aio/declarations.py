@@ -1,4 +1,10 @@
-"""The events, features and limits that the kit declares for a Raft, from its `Traits`."""
+"""Tells the checker, at the start, what it may do to a user's Python Raft and what it can observe.
+
+Besides Raft's own events, an adapter may declare *custom events*, such as "a call times out" or "a
+thread is preempted". They are defined here. `Declarations`, the base class of `AsyncioAdapter`,
+offers only those that matter to this Raft: one without threads gets no preemption. It decides by
+the user's settings, and by the `Traits` that `calibration` has observed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,12 @@
-"""Observes a Raft's election timer from outside, by the time at which a spare server campaigns."""
+"""Finds out whether a message resets a Raft's election timer, although that timer cannot be read.
+
+The rules on timers need to know, for example, whether a refused vote request has put off an
+election. So `is_reset` makes an experiment. It repeats the server's events on two *spare* servers,
+copies that are thrown away. One gets the message just before its timeout. If it then starts its
+election (*campaigns*) later than the other, the message has reset the timer.
+
+`adapter` reports the result with the step. `sample_timeouts` shows whether timeouts are random.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""Gives a term to each entry that shows none: the term of the leader that has appended it.
+"""Supplies the terms of log entries for a simplified Raft whose entries have none.
 
-A leader's messages carry these terms to the other servers, beside the Raft's own data.
+The checker compares logs by their terms, as the paper does. So `states` asks `EntryTerms` for the
+term that each entry would have: that of the leader which has appended it. A leader's messages carry
+these terms to the other servers, beside the Raft's own data.
 """
 
 from __future__ import annotations

@@ -1,4 +1,12 @@
-"""The kit's exceptions, and the line of the user's code that they name."""
+"""Stops a check if the user's Raft does what the simulation cannot run, and names the line.
+
+A Raft that opens a real socket or starts a process has no bug, but cannot be checked as it is. The
+guards in `sandbox` then call `refuse`. Since the Raft may catch any exception, the *refusal* is
+also recorded here, and `raise_refusal` raises it again once the Raft's code has returned.
+
+The rest of this module walks the stack, to tell the user's frames from those of raft-ref, Python
+and installed packages, and has the exceptions that the user's code may see or raise.
+"""
 
 from __future__ import annotations
 

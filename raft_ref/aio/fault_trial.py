@@ -1,4 +1,9 @@
-"""Finds out, on spare servers, which faults the kit can cause without misreading the Raft.
+"""Finds out which of three faults suit a user's Raft: large commands, dead connections, clock
+drift.
+
+A fault that the kit misreads would cause a false positive. For example, a Raft may split a large
+command into several entries. So before the check, `calibration` calls `try_faults`, which tries
+each on *spare* servers that are thrown away, and notes the results in the Raft's `Traits`.
 
 These trials report no bug. If the Raft fails in one, the check gets that fault, and shows the
 failure with a run.

@@ -1,4 +1,8 @@
-"""The data of one file, as far as it is durable.
+"""Remembers what one file of a server would contain after a power loss.
+
+The real file always has the latest writes. A `File` keeps its content at the last sync beside it.
+`sandbox.file_faults` notes each write and sync, and at a simulated power loss, `unsynced` puts that
+content back.
 
 A failed ``fsync`` drops the changed bytes, as Linux does: they stay readable until the restart, and
 only a rewrite makes them durable.

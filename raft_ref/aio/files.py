@@ -1,6 +1,12 @@
-"""A server's private files: every path that it writes is moved below a temporary directory.
+"""Gives each simulated server a file system of its own, although all run in one process.
 
-A path that it has not written is read from the real file system, as a configuration file must be.
+As in an overlay file system, every path that a server writes is moved below its private temporary
+directory. So two servers that both write ``raft.log`` get different files, and the user's real
+files never change. A path that a server has not written is read from the real file system, as a
+configuration file must be.
+
+`sandbox.file_functions` patches ``open`` and the functions of `os`, which then call `Files.locate`
+on the files of the running server, `Files.current`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""An event loop that runs only on request, in virtual time, and one callback at a time."""
+"""An asyncio event loop that runs only on request, in virtual time, and one callback at a time.
+
+Each simulated server has a `VirtualLoop`, on which the user's Raft runs unchanged. The checker
+thereby decides all that a real loop leaves to chance:
+
+- Time stands still until `VirtualLoop.advance` moves it, so a timeout fires only when it is chosen.
+- A call of an executor starts no thread. It waits as a *job* until `VirtualLoop.finish_job`, so
+  messages can arrive while a write is under way.
+- The methods for networking go to `network`, in memory.
+
+`process` drives the loop, and reads the Raft's state between callbacks.
+"""
 
 from __future__ import annotations
 

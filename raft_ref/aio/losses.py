@@ -1,4 +1,9 @@
-"""The changes that a crash may lose, and the choices that a crash makes among them."""
+"""The unsynced changes of a server's files that a simulated power loss may undo.
+
+The modules that track files and databases describe each such change as a `Loss`, with a function
+that undoes it. At a restart, `machine` passes them to `lose`. The checker chooses, by two small
+numbers, which kinds are at risk (`PowerLoss`) and which of the newest changes survive anyway.
+"""
 
 from __future__ import annotations
 

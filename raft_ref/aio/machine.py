@@ -1,4 +1,11 @@
-"""One server across its restarts: its disk, its files and its current process."""
+"""One simulated server of a user's Python Raft, across its crashes and restarts.
+
+A `Machine` owns what survives a crash: the server's files and its ``disk`` dict. Each start of the
+server is a new `Process`. `adapter` causes an event by passing a function, such as `deliver`, to
+`Machine.run`. `Machine.restart` crashes the process, may take unsynced data, and starts another.
+
+`spare_machine` provides a server for an experiment, which is no part of the checked cluster.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Finds the fields of Figure 2 in a message of the Raft, by their usual names."""
+"""Finds the fields of Figure 2 in a message of a user's Raft, whatever its class or format.
+
+The user does not describe the messages, so their fields are recognized by their usual names, at any
+depth. For example, ``{"type": "vote", "data": {"term": 3, "lastLogIndex": 7}}`` belongs to a
+RequestVote, with the term 3. `messages` builds a `Content` of each message that a server sends, and
+decides from it what to report to the checker.
+"""
 
 from __future__ import annotations
 

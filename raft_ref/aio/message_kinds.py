@@ -1,4 +1,9 @@
-"""The kinds of messages, and a message in the terms of the protocol."""
+"""A message between two servers of a user's Raft, in the form in which the checker carries it.
+
+Its ``kind`` and ``fields`` are those of the paper, such as RequestVote and its term, and are what
+the rules of Raft are checked on. `messages` derives them. Its ``packet`` has the Raft's own data,
+which the receiver gets unchanged.
+"""
 
 from __future__ import annotations
 

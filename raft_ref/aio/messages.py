@@ -1,4 +1,13 @@
-"""Describes what a server sends as the messages of Figure 2, and pairs replies with requests."""
+"""Translates what a server of a user's Raft sends into the messages of Figure 2, for the checker.
+
+Each transport passes the decoded content of an outgoing message to `MessageReader.describe`. That
+decides whether it is a RequestVote, an AppendEntries, a snapshot, a reply or none of these, by the
+fields that `message_fields` finds in it.
+
+Real messages often say less than the paper's. A reply may have only a term and a flag, so the
+reader remembers the requests that the server has received, and pairs the reply with one. Fields
+that a simplified Raft leaves out are filled in from the server's state.
+"""
 
 from __future__ import annotations
 

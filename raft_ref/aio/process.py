@@ -1,4 +1,13 @@
-"""One start of a server, from `Server.start` to its crash."""
+"""Runs one server of a user's Python Raft, from its start to its crash, and observes what it does.
+
+A `Process` is no process of the operating system: all servers share one. It has an instance of the
+user's `Server` class, a virtual event loop and a network in memory. `Process.entered` makes the
+patched clock and file functions use this server's.
+
+`machine` causes an event, such as `Process.deliver`. `Process.settle` then runs callbacks until
+every task waits. After each callback, the Raft's state is read. Its changes and the messages sent
+go to a `StepRecorder`, which groups them into the *steps* on which the checker tests the rules.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,13 @@
-"""Names the ``await`` across which a server's state has changed under a task,
-or the line at which a thread has waited."""
+"""Explains a likely race: names the ``await`` across which a server's state has changed under a
+task.
+
+A typical bug of an asyncio Raft is to read the term, await a reply, and then act as if the term
+were still the same. So when a task resumes after other code has changed the state, `process` calls
+`race_note`. The note names the line at which the task or thread has waited, and is shown if that
+step is part of a finding. It decides no verdict.
+
+The bytecode of the waiting functions shows which of them may have read the state.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The class that tells the kit how to start a Raft, submit a command and read its state."""
+"""The class that a user subclasses to have an unchanged Python Raft checked.
+
+The subclass says how to start one server (``start``), how to submit a command (``propose``), and
+how to read its term, vote, role and log (``state``). Further methods and settings are optional, and
+let more be checked. Passed to `raft_ref.aio.serve`, it runs with simulated time, network and files.
+This package, the *kit*, does the rest.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Turns the current process into an adapter."""
+"""`serve`, the main function of an adapter for a Python Raft: the program that raft-ref starts.
+
+It patches the standard library, so that clocks, randomness, files, sockets and threads are
+simulated, and keeps the process from changing real files. It then answers raft-ref's requests on
+standard input. `_Starter` makes each server, after a first trial run has shown how this Raft
+behaves (`calibration`).
+"""
 
 from __future__ import annotations
 

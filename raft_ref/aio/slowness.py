@@ -1,4 +1,8 @@
-"""Finds the function that makes a Raft's events slow, by sampling a spare cluster."""
+"""Tells a user why the check of a Python Raft is slow, if one function takes most of the time.
+
+`slow_part` is a small sampling profiler. It runs a separate cluster for a few heartbeats, and
+returns a sentence for the report. `serving` calls it only if the first trial run has taken long.
+"""
 
 from __future__ import annotations
 

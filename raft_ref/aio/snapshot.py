@@ -1,4 +1,9 @@
-"""`Snapshot`: a server's state at one moment, in the terms of the protocol."""
+"""The Raft variables of a server at one moment: its term, vote, role, log and commit index.
+
+A `Snapshot` is such a reading, and not Raft's snapshot of the state machine. `states` makes one
+from the user's Raft after each callback, with indexes from 1 and servers as numbers. The kit
+compares two of them to see what a step has changed, and reports them to the checker.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,12 @@
-"""Translates the state, entries and server names of a Raft into the terms of the protocol."""
+"""Translates the state of a user's Raft, as its ``state()`` returns it, into a uniform `Snapshot`.
+
+Rafts differ in details. A log may begin at 0 or 1, or with a sentinel. A role may be a text or an
+enum, a vote may be a number or an address, and a command may be wrapped in any structure. The
+checker wants indexes from 1, servers as numbers, and its own commands, such as ``v3``.
+`StateReader` converts these, also where they occur in messages.
+
+The state is read after every callback, so unchanged entries are not translated again.
+"""
 
 from __future__ import annotations
 

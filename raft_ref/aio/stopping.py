@@ -1,4 +1,9 @@
-"""The end of a process whose disk has failed. Such a stop is a state, and no crash."""
+"""Lets a server stop on purpose after an injected fault of its disk, without a report of a crash.
+
+An uncaught exception is normally a finding. But after a failed write, ending the program is a
+correct reaction. `Stopping` is a context manager around each event of a `Process`. If the disk has
+failed, it turns such an exception into the state "stopped", which lasts until the next restart.
+"""
 
 from __future__ import annotations
 

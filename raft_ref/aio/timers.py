@@ -1,7 +1,9 @@
-"""Turns the protocol's timeouts into time that passes at one server.
+"""Causes a timeout, such as "the election timer fires", at a server of a user's unchanged Raft.
 
-The kit does not know which timer is which. It fires them in their order, until the server has done
-what the event stands for.
+The checker names the timeout, but the Raft has only anonymous timers on its event loop. So these
+functions let the server's virtual time pass, and fire its timers in their order, until it has done
+what the event stands for. For example, `election_timeout` ends as soon as the server asks for
+votes. `adapter` passes them to `Machine.run`. No other server's clock moves meanwhile.
 """
 
 from __future__ import annotations

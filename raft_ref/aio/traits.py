@@ -1,4 +1,10 @@
-"""The traits of a Raft that `calibration` finds out, so that the user need not declare them."""
+"""What the kit has found out about a user's Raft, so that the user need not declare it.
+
+Before a check, `calibration` runs a *trial*: a short run without faults, on servers that are then
+thrown away. It fills in one `Traits`, which all servers of the check share. For example,
+``election_timeout`` says how much time must pass for an election, and ``offsets`` whether the
+Raft's indexes begin at 0. In the docstrings below, "it" is the Raft.
+"""
 
 from __future__ import annotations
 

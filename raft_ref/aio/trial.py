@@ -1,4 +1,10 @@
-"""Runs a cluster of spare servers without faults, for `calibration` and `client_trial`."""
+"""Drives a cluster of a user's Raft without faults, to learn its `Traits` before the check.
+
+Such a run is a *trial*, and its servers are *spare*: they are thrown away afterwards. `calibration`
+and the other trials call `spare_cluster`, `elect` a leader, and `exchange` messages until none is
+left. On the way, this module notices messages that the kit cannot read. The check then stops with
+advice, since it would otherwise report a correct Raft.
+"""
 
 from __future__ import annotations
 

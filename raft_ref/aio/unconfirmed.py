@@ -1,6 +1,9 @@
-"""The guesses that would remove a check, and that the trial could not confirm.
+"""Keeps a check of a Python Raft from passing if a guess of the kit may have turned a part of it
+off.
 
-Each makes a check without findings inconclusive, and says what settles it.
+The kit guesses a Raft's `Traits` from a short trial run. If a guess would remove a check, and the
+trial could not confirm it, a run without findings is inconclusive. `declarations` sends the checker
+a sentence for each such guess, which says what the user can do to settle it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Reads the fields of a message or entry, whatever its class and its style of names."""
+"""Reads the fields of a message or log entry of a user's Raft, whatever its class and style of
+names.
+
+It may be a dict, a dataclass, a named tuple or a protocol buffer. The module also finds the
+checker's commands in such a value. Those are texts such as ``v3``, so they can be recognized
+however the Raft has wrapped or encoded them.
+"""
 
 from __future__ import annotations
 

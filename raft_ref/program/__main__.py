@@ -1,4 +1,8 @@
-"""``python -m raft_ref.program ADAPTER``, which only the kit's supervisor runs."""
+"""Starts a user's adapter for a Raft that is a Linux program:
+``python -m raft_ref.program ADAPTER``.
+
+Users do not run this. The supervisor, which traces the Raft's process, runs it beside each server.
+"""
 
 import sys
 

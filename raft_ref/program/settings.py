@@ -1,4 +1,9 @@
-"""Loads the user's `Program`, checks its settings, and describes the cluster to the world."""
+"""Loads the user's adapter for a Raft that is a Linux program, and checks its settings.
+
+The adapter is a subclass of `Program`, whose class attributes name, for example, the faults to
+inject. `description` turns them into the JSON that the *world* expects: the Go program that
+simulates the cluster. `client` calls these functions.
+"""
 
 from __future__ import annotations
 

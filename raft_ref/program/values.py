@@ -1,4 +1,9 @@
-"""Reads the values that an adapter gives, which client libraries wrap in types of their own."""
+"""Converts what a user's `Program` returns, such as a role or the result of a read, to plain
+values.
+
+Client libraries wrap numbers and texts in types of their own, and each Raft spells its roles
+differently. `client` sends the plain forms on to the simulation.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The quantities about a server that campaigns again in its current term."""
+"""Facts about a server that becomes a candidate again in a term in which it has been one before.
+
+The rules forbid that, but some libraries do it safely. Their *profiles* allow it under conditions
+that name these facts; `quantities` registers them. In the docstrings, "it" is that server.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,16 @@
-"""Checking a step of an implementation, which may be several steps of Raft at once."""
+"""Checks one step of a Raft server against all rules (`spec.rules`). Every kind of check calls
+this.
+
+Three things stand between a rule and a real implementation:
+
+- It may do several things on one event, such as win an election and append an entry. The rules
+  speak of single steps, so `atomic_steps` splits it first.
+- It may hide a field. A rule that needs the field is then *not decidable*.
+- It may deviate from a rule in a safe way. Its *profile* lists such deviations, and the conditions
+  (*promises*) that it must keep in return.
+
+`RuleChecker.verdicts` takes all three into account.
+"""
 
 from __future__ import annotations
 

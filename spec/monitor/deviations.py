@@ -1,5 +1,11 @@
-"""A deviation: the weaker rule that an implementation keeps in place of one rule, and its table in
-a profile (`spec.monitor.profiles`)."""
+"""A *deviation*: a way in which a Raft library breaks one of the rules on purpose, and is still
+safe.
+
+Such a step must not be reported. So the library's *profile*, a TOML file (`spec.monitor.profiles`),
+has a table for each deviation, which `deviations_in` reads. It says which of the forbidden steps
+are tolerated, and which further conditions, its *promises*, all steps must meet for that to be
+safe. ``spec/formats/deviations.md`` has the format.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
-"""The steps and messages that a rule does not check after a shutdown or a fault of the disk.
+"""Exempts some steps of a Raft server from some rules, after its disk has failed or it has shut
+down.
 
-The properties still check all of them.
+For example, a leader whose write has failed may step down and drop its uncommitted entries. That
+breaks a rule on logs, but is a correct reaction. `checker` asks here before it reports a step. The
+properties of the cluster still check all of these steps.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""The quantities of a step that conditions compare; see `spec.monitor.conditions`."""
+"""The named values of a Raft server's step, such as its term, that a condition can compare.
+
+A library's *profile* describes its safe deviations from the rules by conditions in a small language
+(`spec.monitor.conditions`). `QUANTITIES` is that language's vocabulary. Each has a type, the fields
+that must be observable for it, and a function that computes it from an `ObservedStep`. It may have
+several values in one step, such as one for each message sent.
+"""
 
 from __future__ import annotations
 

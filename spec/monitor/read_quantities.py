@@ -1,4 +1,9 @@
-"""The values of those `spec.monitor.quantities` that are about reads."""
+"""Facts about the reads that a server answers in a step, for libraries that confirm reads
+differently.
+
+A library's *profile* allows its safe deviations from the rules under conditions that name these
+facts; `quantities` registers them. A *round* is a numbered heartbeat, whose answers confirm a read.
+"""
 
 from __future__ import annotations
 

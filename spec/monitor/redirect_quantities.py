@@ -1,4 +1,9 @@
-"""The values of those `spec.monitor.quantities` that are about redirects."""
+"""Facts about the server to which a step redirects a client, for libraries that may name an old
+leader.
+
+A library's *profile* allows its safe deviations from the rules under conditions that name these
+facts; `quantities` registers them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The messages that can no longer affect the most general server, so that a search drops them."""
+"""Tells a search which messages can no longer affect their receiver, so that it can drop them.
+
+The search explores the *most general server*, which may do anything that Raft's rules allow
+(`server`), to show that the rules suffice. Without dropping, say, the votes of an old term, it
+would have far too many states. A message is dead only because of certain rules, so nothing is
+dropped on their account if one of them is left out.
+"""
 
 from __future__ import annotations
 

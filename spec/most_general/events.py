@@ -1,4 +1,8 @@
-"""The events of the most general server, and to which of them each of its steps belongs."""
+"""The timeouts and requests that can happen at the *most general server* (`server`).
+
+That server may do anything that Raft's rules allow, and much of it on any event. A search would
+then find each such step once for each event. So `is_enabled_by` assigns it to one.
+"""
 
 from __future__ import annotations
 

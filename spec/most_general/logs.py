@@ -1,6 +1,8 @@
-"""The logs and the applied entries that the most general server tries in a step.
+"""The logs and applied entries among which the *most general server* (`server`) chooses in a step.
 
-With all rules on them, only few can pass; if one of these rules is missing, all are tried.
+That server may do anything that Raft's rules allow: it tries candidates, and keeps those that no
+rule forbids. With all rules on logs in force, only few can pass, so only those are generated. If
+one of these rules is left out, to test whether it is needed, all logs within the bounds are tried.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""What a server tells a client about a write: a command, or a change of the members."""
+"""What a server tells a client about a write, in one form for all implementations.
+
+A *write* is a command, or a change of the members. raft-ref's own Raft (the *core*) answers by
+outputs such as `Appended`, and other Rafts through their adapters. `answers_in` gives both as
+`ClientAnswer` values, which `spec.properties.answers` compares with what is later committed.
+"""
 
 from __future__ import annotations
 

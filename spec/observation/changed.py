@@ -1,4 +1,8 @@
-"""Changing a record without copying it in vain: most steps leave most evidence as it is."""
+"""Faster forms of `dataclasses.replace` and `copy.copy`, for records that are updated in every
+step.
+
+Most steps leave most of the rule monitor's records as they are, and then no copy is made.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Events at a server, as a monitor observes them."""
+"""The events at a Raft server as an outside monitor sees them, including messages that it cannot
+read.
+
+Another implementation may send messages that Figure 2 does not have. Such a message might carry a
+vote or an acknowledgement, and so justify a step that looks wrong. A rule is then not decidable,
+instead of broken, unless the implementation has declared that kind of message harmless.
+"""
 
 from __future__ import annotations
 

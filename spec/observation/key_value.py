@@ -1,4 +1,9 @@
-"""The outputs of a step that the clients of a key-value store see. None names a log index."""
+"""What the clients of a key-value store on Raft see: writes, values read, and the store's contents.
+
+An adapter reports these among the outputs of a step. None names a log index, so they fit a Raft
+that hides how it serves reads. `spec.properties.key_value` checks them against the committed
+commands.
+"""
 
 from __future__ import annotations
 

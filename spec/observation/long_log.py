@@ -1,4 +1,9 @@
-"""Logs of thousands of entries in single runs."""
+"""A `Log` that stays fast with thousands of entries, for long simulated runs.
+
+To find its members, a server searches its log backwards for the last configuration entry, in nearly
+every step. A `LongLog` remembers where those entries are. `indexed` chooses between the two
+classes.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""A server as a monitor knows it, and how a step changes the evidence about it."""
+"""What the monitor of Raft's rules knows about one server, and how each step updates that.
+
+Many rules depend on the past: a server may become leader only if a majority has voted for it. The
+monitor does not trust the server's own count. It keeps its own record of the messages that have
+arrived, the *evidence* (`evidence`). A `MonitorState` is the server's observed state with that
+record. `observed_step.observe` calls `updated_evidence` for each step.
+"""
 
 from __future__ import annotations
 

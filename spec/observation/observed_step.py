@@ -1,4 +1,13 @@
-"""One step of a server, as a monitor observes it: everything that a rule may look at."""
+"""One step of one Raft server, as an outside monitor sees it. Each rule is a predicate on this.
+
+An `ObservedStep` has the state before, the event, the state after, and the outputs. Each state
+comes with the monitor's own record of earlier messages, its *evidence*, such as the votes received.
+`observe` builds the step. Its properties, such as ``becomes_leader`` and ``commits``, are the
+vocabulary in which `spec.rules` is written.
+
+The *base* of a log is the last entry that a snapshot has replaced. "On apply" means a Raft in which
+a configuration takes effect when it is applied, and not when it is appended.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Values of which a monitor makes several in every step."""
+"""Cheaper forms of a frozen dataclass and of `functools.cached_property`.
+
+The rule monitor creates several records in each of millions of steps, so their cost shows in every
+check.
+"""
 
 from __future__ import annotations
 

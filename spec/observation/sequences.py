@@ -1,4 +1,7 @@
-"""Searches in long tuples, without a loop in Python over their items."""
+"""Searches and updates of long tuples, such as a log or a list of pending reads, that are fast.
+
+The rule monitor needs them in every step. They avoid a loop in Python over the items.
+"""
 
 from __future__ import annotations
 

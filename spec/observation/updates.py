@@ -1,4 +1,8 @@
-"""How each group of variables of the evidence changes in a step."""
+"""Updates the rule monitor's record of a server's past, its *evidence*, after one step.
+
+The evidence has variables such as the votes received or the last entry applied (`evidence`). Each
+function here updates one group of them. `monitor_state.updated_evidence` calls them in turn.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The difference that a step makes to a disk, on which hundreds of writes may be outstanding."""
+"""Compares a server's asynchronous disk before and after a step, for the rules on durability.
+
+Such a disk has a durable state and a queue of outstanding writes, each with the messages that wait
+for it (`raft_ref.disk`). The rules need to know which messages a step has released, and which new
+states it asks to store. Hundreds of writes may be outstanding, so only the difference is looked at.
+"""
 
 from __future__ import annotations
 

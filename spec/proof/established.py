@@ -1,4 +1,8 @@
-"""The proofs of the rules, as far as `clients`, `leases` and `on_apply` build on them."""
+"""Gives the inductive proofs of Raft's safety to the modules that prove further facts from them.
+
+`clients`, `leases` and `on_apply` each add a few claims, which the proof of raft-ref's own code
+needs. They reuse the invariants and the actions of the proofs returned here.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The basic proof, as an instance of `spec.proof.induction`."""
+"""Assembles the proof that servers which obey the rules have Raft's safety properties.
+
+A `Theory` joins the `invariants` and the `actions`, the atomic changes of a server. From them,
+`spec.proof.induction` generates the *obligations*, the formulas that ``raft-ref prove`` gives to
+solvers: each invariant holds initially, each action preserves it, and together they imply the
+properties. A theory can leave out a rule or an invariant, to show that the proof then fails.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""The two facts that the proof of progress takes from the invariants, as obligations.
+"""Two facts about an arriving AppendEntries, which the proof of Raft's progress takes from safety.
 
-Both are about an AppendEntries that arrives. A server cannot check them, as in `received`.
+That proof (`model_check.proof.progress`) looks at one server at a time, which cannot know, for
+example, that no other server leads its term. So it assumes these facts. They are proved here from
+the invariants of the cluster, as *obligations* for a solver.
 """
 
 from __future__ import annotations

@@ -1,6 +1,11 @@
-"""One step of one server, symbolically: its parts are expressions.
+"""One step of one Raft server in first-order logic: each of its parts is an expression (`Expr`).
 
-`SymbolicStep` is to guards what `spec.observation.observed_step.ObservedStep` is to rules.
+The proof states each rule as a formula over a `SymbolicStep`, its *guard* (`guards`). This class is
+to guards what `spec.observation.observed_step.ObservedStep` is to the rules in Python, and has the
+same vocabulary. So "whether" in a docstring here means a formula, and not a boolean.
+
+The *evidence* is a record of the messages that have reached the server, such as its votes. The
+*base* of a log is the last entry that a snapshot has replaced.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The symbols for servers, quorums, entries and messages; and logs and persistent states.
+"""The basic symbols of first-order logic in which the proof of Raft's safety is written.
+
+Servers, quorums, entries and messages are uninterpreted sorts, and their fields are functions:
+``message_term(m)`` is the term of the message m. A log is a length and a function from indexes to
+entries. All that is assumed of quorums is in `ASSUMPTIONS`, so the proof holds for any number of
+servers. The helpers here return formulas (`Expr`), not booleans.
 
 No symbol changes with time: a message has its fields whether or not it was ever sent.
 """

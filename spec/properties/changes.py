@@ -1,7 +1,8 @@
-"""Which properties a step can affect.
+"""Lets a simulated run skip the safety properties that a step cannot affect, for speed.
 
-A property names what it observes. A step that changes none of that has no fact for the property,
-and cannot violate it, so a monitor need not evaluate it.
+Each property names the parts of a server that it observes, such as ``log``. `changes_in` lists the
+parts that a step has changed. If the two share none, the step can neither violate the property nor
+add anything to the history that it keeps.
 """
 
 from __future__ import annotations

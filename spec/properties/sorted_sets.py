@@ -1,4 +1,9 @@
-"""Sets in the memories of properties, which grow to thousands of items in a long run."""
+"""Immutable sets with fast lookup by a key, for the history that safety properties keep.
+
+For example, State Machine Safety remembers all applied entries, and looks them up by index. In a
+long run, these grow to thousands, so the set is kept sorted. An exhaustive search has only small
+sets, but hashes them all the time, so a small set stays a ``frozenset``.
+"""
 
 from __future__ import annotations
 

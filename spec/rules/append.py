@@ -1,4 +1,8 @@
-"""Rules on sending AppendEntries and acknowledging it (§5.3)."""
+"""Rules on sending AppendEntries and acknowledging it (§5.3): neither side may misstate its log.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Rules on applying committed entries (§5.3)."""
+"""Rules on applying entries to the state machine (§5.3): only committed ones, and in their order.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``. The step's
+``evidence`` is the monitor's record of what the server has applied before.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Rules on the commit index (§5.3, §5.4.2)."""
+"""Rules on the commit index (§5.3, §5.4.2): when a leader may raise it, and when a follower may.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``. Replicas are counted
+by the ``evidence``, the monitor's own record of the messages that have reached the server.
+"""
 
 from __future__ import annotations
 

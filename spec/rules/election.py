@@ -1,4 +1,9 @@
-"""Rules on becoming leader (§5.2)."""
+"""Rules on becoming leader (§5.2): only a candidate may, and only with the votes of a majority.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None; see `spec.rule_forms`. Votes are counted by the ``evidence``, the monitor's own
+record of the messages that have reached the server.
+"""
 
 from __future__ import annotations
 

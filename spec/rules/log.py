@@ -1,4 +1,9 @@
-"""Rules on how a log may change (§5.3)."""
+"""Rules on how a log may change (§5.3): a leader only appends, and a follower only follows a
+leader.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``.
+"""
 
 from __future__ import annotations
 

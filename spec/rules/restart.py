@@ -1,4 +1,9 @@
-"""Rules on what a server keeps when it restarts (§5.1 to §5.3; Figure 2, persistent state)."""
+"""Rules on what a server keeps when it restarts (Figure 2, persistent state): term, vote and log.
+
+Each function gets a restart as one observed step, and returns how it breaks the rule in the
+function's docstring, or None; see `spec.rule_forms`. With an asynchronous disk, the step begins
+with the state that was durable.
+"""
 
 from __future__ import annotations
 

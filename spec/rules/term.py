@@ -1,4 +1,8 @@
-"""Rules on the term (§5.1)."""
+"""Rules on a server's current term (§5.1): it only rises, for a reason, and ends any leadership.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``.
+"""
 
 from __future__ import annotations
 

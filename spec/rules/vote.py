@@ -1,4 +1,8 @@
-"""Rules on voting (§5.2, §5.4.1)."""
+"""Rules on voting (§5.2, §5.4.1): once a term, only for an up-to-date log, and truthfully.
+
+Each function gets one observed step of one server, and returns how that step breaks the rule in its
+docstring, or None. `spec.rule_forms.Rule` explains the arguments of ``@rule``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Strategies for malformed messages, which `raft_ref.step` refuses."""
+"""Hypothesis strategies for malformed Raft messages, such as one with a negative index.
+
+They test that a step function refuses such a message, as `raft_ref.step` does. Each is a
+well-formed message (`steps`) with one field replaced.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The actor that owns one partition of the states."""
+"""One worker of a breadth-first search that is spread over a Ray cluster.
+
+Each state belongs to one worker, by its hash; those of a worker are its *partition*. A state is a
+*row* of numbers (`model_check.kernel.engine`). In each *superstep*, the `driver` has every
+`PartitionActor` expand a batch of its rows. The actor sends the successors that others own to them,
+in a `Parcel` each, and stores the new rows among those that it gets.
+"""
 
 from __future__ import annotations
 

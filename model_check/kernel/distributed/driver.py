@@ -1,7 +1,9 @@
-"""Coordinates a search on Ray.
+"""Makes the actors of a Ray cluster the workers of the compiled breadth-first search.
 
-This module runs in the process of the command. It starts each superstep on the actors, and sends
-them the new table entries; see `model_check.kernel.distributed`.
+The search itself (`model_check.kernel.engine.search`) runs unchanged in the process of the command,
+the *driver*, and gets `ActorWorkers` in place of threads. Each `actor` owns a *partition* of the
+states. In each *superstep*, the driver sends all actors the new entries of the transition tables,
+has them expand a batch, and tells each where to fetch the successors that it owns.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The compiled engine on Ray, which goes on from its checkpoint when a worker is lost."""
+"""The entry point of ``--engine ray``: the compiled state-space search, on a Ray cluster.
+
+`explore` connects to the cluster, and runs the search with Ray's actors as its workers (`driver`).
+A lost worker takes its states with it, so the search is then resumed from its last checkpoint.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Independent calls on a Ray cluster, behind the interface of `concurrent.futures`."""
+"""A process pool on a Ray cluster, behind the interface of `concurrent.futures`.
+
+A check consists of many independent calls, such as searches with different seeds. With `actor_pool`
+in place of a local pool, the same code spreads them over several machines. A call whose worker is
+lost is repeated.
+"""
 
 from __future__ import annotations
 

@@ -60,7 +60,8 @@ def target_rows(rows: Int32s, local: Int32s, orbit_of: Callable[[int], Int32s]) 
         if not codes[each]:
             orbit = orbit_of(each)
             codes[orbit[orbit < len(codes)]] = code
-    sums, own = np.zeros(FILTER_SIZE, np.uint8), codes[locals_]
+    sums = np.zeros(FILTER_SIZE, np.uint8)
+    own = codes[locals_]
     sums[(own.sum(axis=1, keepdims=True) - own) % FILTER_SIZE] = 1
     return TargetRows(np.sort(_keys_of(rows)), np.unique(rows[:, :-1]), codes, sums)
 

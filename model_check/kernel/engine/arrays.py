@@ -1,4 +1,10 @@
-"""Arrays that grow, and a hash table that compiled functions can read."""
+"""Two containers that Python fills and Numba-compiled code reads: a growing array, and a hash
+table.
+
+The compiled search looks up its transitions in NumPy arrays, and may not allocate. But the tables
+grow as the search goes on. So Python adds entries to a `GrowingArray` or a `Lookup`, and passes
+their current arrays to each compiled call.
+"""
 
 from __future__ import annotations
 
@@ -87,12 +93,14 @@ class Lookup:
             self._length += len(self._pending)
             if 2 * self._length > len(self._keys):
                 old = self._keys != EMPTY_KEY
-                old_keys, old_values = self._keys[old], self._values[old]
+                old_keys = self._keys[old]
+                old_values = self._values[old]
                 self._keys, self._values = _empty(4 * len(self._keys), self._length)
                 put_all(self._keys, self._values, old_keys, old_values)
             new = np.array(self._pending, np.uint64)
             self.checksum = zlib.crc32(new.tobytes(), self.checksum)
-            keys, values = new[:, 0] << np.uint64(32) | new[:, 1], new[:, 2].astype(np.int32)
+            keys = new[:, 0] << np.uint64(32) | new[:, 1]
+            values = new[:, 2].astype(np.int32)
             put_all(self._keys, self._values, keys, values)
             self._pending.clear()
         return self._keys, self._values

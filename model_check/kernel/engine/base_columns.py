@@ -1,7 +1,12 @@
-"""Builds the base tables, which cache the results of calling the node and the network.
+"""Caches what the model's Python code does, in arrays of numbers that the compiled search can read.
 
-`BaseColumns` asks the system when a derivation (`model_check.kernel.engine.derived`) misses an
-entry, and stores the answer in numbers.
+These are the *base tables* (`layout.BaseTables`). They say, for example, what a node in local state
+7 does on message 3. Compiled code (`derived`) cannot call Python, so it records a *miss* if an
+entry is lacking. `tables` passes each miss to `BaseColumns.fill`, which calls the node or the
+network.
+
+An *outbox* is the messages that one node has in flight, and an *inbox* is those of them that one
+receiver can get. An *image* of a value is that value with the nodes renamed (`symmetry`).
 """
 
 from __future__ import annotations
@@ -35,20 +40,29 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         self._steps = steps
         self._node = values.system.node
         self._network = values.network
-        nodes, generators = self._node.count, len(values.group.generators)
-        self._environment, self._environment_effects = numbers(2), numbers()
+        nodes = self._node.count
+        generators = len(values.group.generators)
+        self._environment = numbers(2)
+        self._environment_effects = numbers()
         self._effects = GrowingArray(len(Effect._fields), np.int64)
-        self._choices, self._choice_effects = numbers(2), numbers()
+        self._choices = numbers(2)
+        self._choice_effects = numbers()
         self._choice_numbers: Numbering[Effects] = Numbering()
         self._effect_numbers: Numbering[Effect] = Numbering()
         self._delivery = Lookup()
-        self._inboxes, self._inbox_messages = numbers(2), numbers()
+        self._inboxes = numbers(2)
+        self._inbox_messages = numbers()
         self._inbox_numbers: Numbering[tuple[int, ...]] = Numbering()
-        self._outbox_inboxes, self._outbox_remaining = numbers(nodes), numbers(nodes)
+        self._outbox_inboxes = numbers(nodes)
+        self._outbox_remaining = numbers(nodes)
         self._remaining_outboxes = numbers()
-        self._outbox_losses, self._loss_outboxes = numbers(2), numbers()
-        self._sent, self._restarted, self._pruned = Lookup(), Lookup(), Lookup()
-        self._local_images, self._outbox_images = numbers(generators), numbers(generators)
+        self._outbox_losses = numbers(2)
+        self._loss_outboxes = numbers()
+        self._sent = Lookup()
+        self._restarted = Lookup()
+        self._pruned = Lookup()
+        self._local_images = numbers(generators)
+        self._outbox_images = numbers(generators)
         coloured = nodes if values.group.is_large else 0
         self._local_colours = GrowingArray(coloured, np.int64)
         self._outbox_colours = GrowingArray(coloured, np.int64)
@@ -80,7 +94,8 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
 
     def tables(self) -> BaseTables:
         """The current contents of the base tables, for compiled functions to read."""
-        locals_, outboxes = len(self._values.locals), len(self._values.outboxes)
+        locals_ = len(self._values.locals)
+        outboxes = len(self._values.outboxes)
         self._environment.pad(locals_)
         self._local_images.pad(locals_)
         self._local_colours.pad(locals_)

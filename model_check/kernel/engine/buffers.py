@@ -1,4 +1,10 @@
-"""Creates the arrays that a worker writes to."""
+"""Allocates the scratch arrays of one worker of the compiled search.
+
+Compiled code may not allocate, so these are made once, at their full size. The worker writes the
+successors of its states there, sorted by the worker that will store them, and its *misses*: the
+table entries that it has lacked. `layout.Buffers` describes each array. Their sizes depend on the
+symmetry *group*, the renamings of nodes and values under which states count as equal.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""How functions are compiled, and the basic operations that all of them share.
+"""The Numba decorators of the compiled search engine, and the integer helpers that its loops share.
 
-All arithmetic is on 64-bit integers. Hash tables use open addressing with linear probing.
+Every inner loop of this package is marked `compiled` or `inlined`, and so gets the same options: no
+GIL, no reference counts, and a cache on disk. All arithmetic is on 64-bit integers. Hash tables use
+open addressing with linear probing.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
-"""Components and their steps, as entries of lists.
+"""Compiled helpers that add the steps of one node to the transition tables; `derived` calls them.
 
-A *component* is the local state of a node together with its *outbox*, which is what it has in
-flight. If the base tables lack an entry, a function records a *base miss*.
+The search treats a node's local state together with its *outbox*, the messages that it has in
+flight, as one number: a *component*. The steps that are possible from it form a *list* of entries,
+each with the next component. An *effect* is what the node's step function has returned, as numbers.
+
+Effects come from the *base tables*, which Python fills. If those lack an entry, a function records
+a *base miss*, and is called again later. `layout` describes all tables.
 """
 
 from __future__ import annotations
@@ -45,7 +49,8 @@ def component_of(base: BaseTables, derived: DerivedTables, local: int, outbox: i
 
     `UNKNOWN` if the inboxes of its outbox are not yet known: every numbered component has them.
     """
-    keys, values = derived.component_keys, derived.component_values
+    keys = derived.component_keys
+    values = derived.component_values
     known = find(keys, values, local, outbox)
     if known != UNKNOWN:
         return known
@@ -54,7 +59,8 @@ def component_of(base: BaseTables, derived: DerivedTables, local: int, outbox: i
     component = derived.counts[COMPONENTS]
     derived.counts[COMPONENTS] = component + 1
     put(keys, values, pair_key(local, outbox), component)
-    derived.local[component], derived.outbox[component] = local, outbox
+    derived.local[component] = local
+    derived.outbox[component] = outbox
     derived.views[component] = base.local_view[local]
     for receiver in range(derived.inbox.shape[1]):
         derived.inbox[component, receiver] = base.outbox_inboxes[outbox, receiver]
@@ -64,7 +70,9 @@ def component_of(base: BaseTables, derived: DerivedTables, local: int, outbox: i
 @inlined
 def record_miss(misses: Int64s, missed: int, kind: int, high: int, low: int) -> int:
     """Record a miss. Returns the number of misses."""
-    misses[missed, 0], misses[missed, 1], misses[missed, 2] = kind, high, low
+    misses[missed, 0] = kind
+    misses[missed, 1] = high
+    misses[missed, 2] = low
     return missed + 1
 
 
@@ -76,7 +84,8 @@ def component_after(
 
     `UNKNOWN` if that is not known yet. Returns also the number of misses.
     """
-    after, sent = wide(base.effects[effect, 0]), wide(base.effects[effect, 1])
+    after = wide(base.effects[effect, 0])
+    sent = wide(base.effects[effect, 1])
     if sent != 0:
         extended = find(base.sent_keys, base.sent_values, outbox, sent)
         if extended == UNKNOWN:
@@ -116,7 +125,10 @@ def add_entry(
             and entries[known, 3] == flags
         ):
             return
-    entries[end, 0], entries[end, 1], entries[end, 2], entries[end, 3] = target, fact, rank, flags
+    entries[end, 0] = target
+    entries[end, 1] = fact
+    entries[end, 2] = rank
+    entries[end, 3] = flags
     derived.counts[ENTRIES] = end + 1
 
 
@@ -155,7 +167,9 @@ def derive_steps(
     # sends.
     reached = ZERO
     for at in range(found[0], found[0] + found[1]):
-        effect, rest, its_flags = wide(effects[at]), outbox, flags
+        effect = wide(effects[at])
+        rest = outbox
+        its_flags = flags
         restarts = base.effects[effect, 4] != 0
         if restarts:
             node = wide(base.local_node[derived.local[component]])
@@ -171,7 +185,8 @@ def derive_steps(
         if base.effects[effect, 6] != 0:
             add_limited(base, derived, effect, target, its_flags)
             continue
-        fact, rank = wide(base.effects[effect, 2]), wide(base.effects[effect, 3])
+        fact = wide(base.effects[effect, 2])
+        rank = wide(base.effects[effect, 3])
         if is_kept or restarts or target != component or fact != 0 or rank != NO_VIOLATION:
             if base.effects[effect, 7] != 0:
                 its_flags |= EAGER

@@ -74,9 +74,13 @@ def derive_received(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
-    first, missed_before, reached = wide(derived.counts[ENTRIES]), missed, ZERO
-    start, length = base.inboxes[inbox, 0], base.inboxes[inbox, 1]
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
+    first = wide(derived.counts[ENTRIES])
+    missed_before = missed
+    reached = ZERO
+    start = base.inboxes[inbox, 0]
+    length = base.inboxes[inbox, 1]
     transitions = ZERO
     for at in range(length):
         message = wide(base.inbox_messages[start + at])
@@ -89,7 +93,9 @@ def derive_received(
         # stay in flight, that component does not change, and deliveries with the same effect can
         # share an entry.
         flags = ZERO if keeps_delivered else wide(at)
-        effects, found, is_kept = base.choice_effects, base.choices[choice], not keeps_delivered
+        effects = base.choice_effects
+        found = base.choices[choice]
+        is_kept = not keeps_delivered
         missed, bits = derive_steps(
             base, derived, component, effects, found, outbox, flags, is_kept, first, misses, missed
         )
@@ -118,11 +124,15 @@ def derive_self_deliveries(
     Sender and receiver are one component, so these are steps in `internal`, never in `received`.
     Returns the number of misses, the number of transitions, and a bit for each milestone reached.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
     node = wide(base.local_node[local])
-    inbox, offset = base.outbox_inboxes[outbox, node], base.outbox_remaining[outbox, node]
-    start, length = base.inboxes[inbox, 0], base.inboxes[inbox, 1]
-    transitions, reached = ZERO, ZERO
+    inbox = base.outbox_inboxes[outbox, node]
+    offset = base.outbox_remaining[outbox, node]
+    start = base.inboxes[inbox, 0]
+    length = base.inboxes[inbox, 1]
+    transitions = ZERO
+    reached = ZERO
     for at in range(length):
         message = wide(base.inbox_messages[start + at])
         choice = find(base.delivery_keys, base.delivery_values, local, message)
@@ -131,7 +141,8 @@ def derive_self_deliveries(
             continue
         transitions += base.choices[choice, 1]
         remaining = wide(base.remaining_outboxes[offset + at])
-        effects, found = base.choice_effects, base.choices[choice]
+        effects = base.choice_effects
+        found = base.choices[choice]
         missed, bits = derive_steps(
             base, derived, component, effects, found, remaining, ZERO, False, first, misses, missed
         )
@@ -151,14 +162,17 @@ def derive_internal(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
-    first, missed_before = wide(derived.counts[ENTRIES]), missed
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
+    first = wide(derived.counts[ENTRIES])
+    missed_before = missed
     if base.environment[local, 0] == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_ENVIRONMENT, local, ZERO)
     missed, transitions, reached = derive_self_deliveries(
         base, derived, component, first, misses, missed
     )
-    effects, found = base.environment_effects, base.environment[local]
+    effects = base.environment_effects
+    found = base.environment[local]
     missed, bits = derive_steps(
         base, derived, component, effects, found, outbox, ZERO, False, first, misses, missed
     )
@@ -193,10 +207,13 @@ def derive_remaining(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
-    first, missed_before = wide(derived.counts[REMAINING]), missed
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
+    first = wide(derived.counts[REMAINING])
+    missed_before = missed
     inbox = base.outbox_inboxes[outbox, receiver]
-    start, length = base.outbox_remaining[outbox, receiver], base.inboxes[inbox, 1]
+    start = base.outbox_remaining[outbox, receiver]
+    length = base.inboxes[inbox, 1]
     for position in range(length):
         remaining = wide(base.remaining_outboxes[start + position])
         target = component_of(base, derived, local, remaining)
@@ -222,7 +239,8 @@ def derive_disconnected(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
     pair = node_pair(wide(base.local_node[local]), restarted)
     kept = find(base.restarted_keys, base.restarted_values, outbox, pair)
     if kept == UNKNOWN:
@@ -247,7 +265,8 @@ def derive_pruned(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
     kept = find(base.pruned_keys, base.pruned_values, outbox, dropped)
     if kept == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_PRUNED, outbox, dropped)
@@ -276,7 +295,8 @@ def derive(
     base misses, and the number of requests that were copied to ``deferred``, to be made again once
     these are filled.
     """
-    missed, deferrals = ZERO, ZERO
+    missed = ZERO
+    deferrals = ZERO
     for at in range(start, requests.shape[0]):
         counts = derived.counts
         full = (
@@ -290,7 +310,9 @@ def derive(
         )
         if full or missed + 2 * slack > misses.shape[0]:
             return at, missed, deferrals
-        kind, high, low = wide(requests[at, 0]), wide(requests[at, 1]), wide(requests[at, 2])
+        kind = wide(requests[at, 0])
+        high = wide(requests[at, 1])
+        low = wide(requests[at, 2])
         before = missed
         if kind == MISS_RECEIVED:
             missed = derive_received(base, derived, high, low, keeps_delivered, misses, missed)
@@ -309,6 +331,8 @@ def derive(
         elif kind == MISS_WORD:
             missed = derive_word(base, derived, high, low, misses, missed)
         if missed > before:
-            deferred[deferrals, 0], deferred[deferrals, 1], deferred[deferrals, 2] = kind, high, low
+            deferred[deferrals, 0] = kind
+            deferred[deferrals, 1] = high
+            deferred[deferrals, 2] = low
             deferrals += 1
     return requests.shape[0], missed, deferrals

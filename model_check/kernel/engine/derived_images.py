@@ -1,6 +1,11 @@
-"""The part of `model_check.kernel.engine.derived` that concerns symmetry.
+"""Fills the tables by which the compiled search renames nodes, for symmetry reduction.
 
-A small group needs `derive_images`; a large one needs `derive_colours` and `derive_word`.
+States that differ only by a renaming are stored once (`symmetry`). So the search needs the *images*
+of each *component*, a node's state with its messages in flight: the components that the renamings
+turn it into. With few renamings, `derive_images` stores all. With many, `labelling` picks a few by
+*colours* (`derive_colours`), and applies each as a *word* of generators (`derive_word`).
+
+`derived` calls these functions. If Python has not yet supplied a value, they record a *miss*.
 """
 
 from __future__ import annotations
@@ -27,7 +32,8 @@ def derive_images(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
     missed_before = missed
     if base.local_images[local, 0] == UNKNOWN:
         missed = record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
@@ -44,7 +50,8 @@ def derive_images(
         derived.images[component, renaming] = image
     if missed > missed_before:
         return missed
-    node, least = base.local_node[local], 0x7FFFFFFF
+    node = base.local_node[local]
+    least = 0x7FFFFFFF
     for renaming in range(renamings):
         if base.group.origins[renaming, 0] == node:
             least = min(least, wide(derived.images[component, renaming]))
@@ -55,7 +62,8 @@ def derive_images(
             end += 1
     derived.counts[LEAST_RENAMINGS] = end
     derived.least_images[component, 0] = least
-    derived.least_images[component, 1], derived.least_images[component, 2] = first, end - first
+    derived.least_images[component, 1] = first
+    derived.least_images[component, 2] = end - first
     return missed
 
 
@@ -64,7 +72,8 @@ def derive_colours(
     base: BaseTables, derived: DerivedTables, component: int, misses: Int64s, missed: int
 ) -> int:
     """Derive the colours of all nodes in a component. Returns the number of misses."""
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
     if base.local_colours[local, 0] == UNKNOWN:
         return record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
     if base.outbox_colours[outbox, 0] == UNKNOWN:
@@ -88,10 +97,12 @@ def derive_word(
 
     Returns the number of misses.
     """
-    local, outbox = wide(derived.local[component]), wide(derived.outbox[component])
+    local = wide(derived.local[component])
+    outbox = wide(derived.outbox[component])
     if base.local_images[local, 0] == UNKNOWN:  # entered for a whole orbit at once
         return record_miss(misses, missed, BASE_MISS_LOCAL_IMAGES, local, ZERO)
-    original, at = outbox, 0
+    original = outbox
+    at = 0
     while base.group.words[renaming, at] != 0:
         generator = base.group.words[renaming, at]
         local = wide(base.local_images[local, generator])
@@ -100,5 +111,6 @@ def derive_word(
             return record_miss(misses, missed, BASE_MISS_WORD, original, renaming)
         image = component_of(base, derived, local, outbox)
         derived.images[component, generator] = image
-        component, at = image, at + 1
+        component = image
+        at = at + 1
     return missed

@@ -1,6 +1,8 @@
-"""The compiled explorer: a faster replacement for `model_check.kernel.explore.explore`.
+"""The entry point of the compiled engine: a faster replacement for `model_check.kernel.explore`.
 
-The figures have the same meaning and the same values, whatever the number of workers.
+`explore` checks its options, chooses the symmetry group, and runs the breadth-first `search`. If
+the system turns out not to be symmetric, the search begins again without that reduction. The counts
+of states and transitions are those of the reference engine, whatever the number of workers.
 """
 
 from __future__ import annotations
@@ -97,7 +99,8 @@ def _explore(
     start_workers: StartWorkers,
 ) -> Exploration[E, M]:
     """Search with symmetry; if that turns out to be impossible, from the beginning without it."""
-    saved, search = saved_mark(directory), None
+    saved = saved_mark(directory)
+    search = None
     if saved is not None and saved.renamings == 1:
         options = replace(options, symmetry=False)
     try:

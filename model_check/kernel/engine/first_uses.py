@@ -1,4 +1,9 @@
-"""For each local step that an exploration found, the first stored state in which it is enabled."""
+"""Finds, for each distinct step of a single node, the first global state of a search that enables
+it.
+
+A search stores states breadth-first, so the run to that state is a shortest one.
+`model_check.raft.cover` uses this to make a few short runs that together take every step.
+"""
 
 from __future__ import annotations
 

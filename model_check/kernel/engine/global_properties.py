@@ -1,4 +1,10 @@
-"""Global properties, which no table can answer: they are evaluated in Python, state by state."""
+"""Checks the properties of the compiled search that need a whole global state.
+
+Most properties concern one step, one or two nodes, or a recorded history, so their results are
+cached in tables that compiled code reads. A *global* property reads all nodes at once, and no table
+could hold its results. So `search` has each newly stored state decoded and checked here, in Python.
+Of several violations, that with the lowest *rank* is reported.
+"""
 
 from __future__ import annotations
 
@@ -30,8 +36,10 @@ class GlobalChecks(Generic[S, E, O, M, Q, H]):
         """Check all states that were stored since the last call."""
         monitor = self.system.monitor
         for owner, partition in enumerate(self.partitions):
-            first, end = at.checked[owner], partition.stored
-            rows, parents = partition.rows(np.arange(first, end)), partition.parents_of(first, end)
+            first = at.checked[owner]
+            end = partition.stored
+            rows = partition.rows(np.arange(first, end))
+            parents = partition.parents_of(first, end)
             for row, parent in zip(rows, parents, strict=True):
                 self.check_deadline()
                 violation = monitor.check_global(self.tables.states_of(row))

@@ -1,4 +1,9 @@
-"""Creates the derived tables, and gives them more room."""
+"""Allocates the transition tables of the compiled search, and enlarges them as it goes on.
+
+Compiled code (`derived`) writes to these arrays, `layout.DerivedTables`, without allocating or
+checking for room. So `tables` calls `with_room` before it, which copies the arrays that are nearly
+full, and rehashes the hash tables among them.
+"""
 
 from __future__ import annotations
 
@@ -78,17 +83,20 @@ def with_room(tables: DerivedTables, room: int) -> DerivedTables:
     """The same tables, each with room for at least ``room`` more rows."""
     grown = {}
     for name, counted in _COUNTED.items():
-        old, used = getattr(tables, name), int(tables.counts[counted])
+        old = getattr(tables, name)
+        used = int(tables.counts[counted])
         if used + room > len(old):
             new = np.full((2 * (used + room), *old.shape[1:]), UNKNOWN, old.dtype)
             new[:used] = old[:used]
             grown[name] = new
     for name, counted in (("component", COMPONENTS), ("pruned", PRUNED)):
         needed = 2 * (int(tables.counts[counted]) + room)
-        old_keys, old_values = getattr(tables, f"{name}_keys"), getattr(tables, f"{name}_values")
+        old_keys = getattr(tables, f"{name}_keys")
+        old_values = getattr(tables, f"{name}_values")
         if needed > len(old_keys):
             known = old_keys != EMPTY_KEY
-            keys, values = np.full(_size(needed), EMPTY_KEY), np.empty(_size(needed), np.int32)
+            keys = np.full(_size(needed), EMPTY_KEY)
+            values = np.empty(_size(needed), np.int32)
             put_all(keys, values, old_keys[known], old_values[known])
             grown |= {f"{name}_keys": keys, f"{name}_values": values}
     needed = 2 * (int(tables.counts[RECEIVED]) + room)

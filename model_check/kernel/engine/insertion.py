@@ -83,7 +83,8 @@ def _position(bucket: Bits, slot: Bits) -> Bits:
 @inlined
 def _enter(index: HashIndex, bucket: Bits, hashed: Bits, place: int) -> None:
     slot = _used(index, bucket)
-    index.tags[bucket + slot], index.tags[bucket + SLOTS] = _tag_of(hashed), slot + ONE
+    index.tags[bucket + slot] = _tag_of(hashed)
+    index.tags[bucket + SLOTS] = slot + ONE
     index.places[_position(bucket, slot)] = place
 
 
@@ -131,7 +132,9 @@ def insert(
     Stops when ``limit`` rows are stored and there is another new one. Returns the position reached,
     the number of stored rows, and the number of states that the new ones represent.
     """
-    found, hashes, end = buffers.rows[owner], buffers.hashes[owner], buffers.counts[owner]
+    found = buffers.rows[owner]
+    hashes = buffers.hashes[owner]
+    end = buffers.counts[owner]
     states = 0
     for at in range(natural(start), natural(end)):
         if at + AHEAD < end:

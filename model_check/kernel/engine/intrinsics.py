@@ -1,4 +1,9 @@
-"""Three instructions that numba has no functions for. LLVM provides them on every processor."""
+"""Three processor instructions for the compiled search's hash table, which Numba has no functions
+for.
+
+They prefetch a cache line, compare 16 bytes at once, and find the lowest set bit; `insertion`
+probes its buckets with them. Each is written in LLVM's IR, and so works on every processor.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +17,9 @@ from numba.extending import intrinsic
 
 from model_check.kernel.engine.compiled import Bits, UInt8s
 
-_BYTE, _INT, _LONG = ir.IntType(8), ir.IntType(32), ir.IntType(64)
+_BYTE = ir.IntType(8)
+_INT = ir.IntType(32)
+_LONG = ir.IntType(64)
 _LANES = 16
 _intrinsic: Any = intrinsic
 _declare: Any = cgutils.get_or_insert_function

@@ -82,8 +82,12 @@ def gather(
     that these stand for, and of misses recorded so far.
     """
     nodes = row.shape[0] - 1
-    enabled, misses = buffers.enabled, buffers.misses
-    count, entries, transitions, before = 0, 0, 0, missed
+    enabled = buffers.enabled
+    misses = buffers.misses
+    count = 0
+    entries = 0
+    transitions = 0
+    before = missed
     reached = buffers.reached[0]
     for node in range(nodes):
         component = natural(row[node])
@@ -95,22 +99,28 @@ def gather(
                 continue
             if sender < 0:
                 first = tables.internal[component, 0]
-                size, bits = tables.internal[component, 1], tables.internal[component, 2]
-                kind, key = MISS_INTERNAL, 0
+                size = tables.internal[component, 1]
+                bits = tables.internal[component, 2]
+                kind = MISS_INTERNAL
+                key = 0
             else:
                 inbox = wide(tables.inbox[natural(row[sender]), node])
                 if inbox == 0:
                     continue
                 slot = find_received(tables.received, component, inbox)
-                first, size = tables.received[slot, 1], tables.received[slot, 2]
+                first = tables.received[slot, 1]
+                size = tables.received[slot, 2]
                 bits = tables.received[slot, 3]
-                kind, key = MISS_RECEIVED, inbox
+                kind = MISS_RECEIVED
+                key = inbox
             if first == UNKNOWN:
                 missed = record_miss(misses, missed, kind, component, key)
                 continue
             prefetch(tables.entries[natural(first)], np.uint64(0))
-            enabled[count, 0], enabled[count, 1] = first, first + (size >> 32)
-            enabled[count, 2], enabled[count, 3] = node, sender
+            enabled[count, 0] = first
+            enabled[count, 1] = first + (size >> 32)
+            enabled[count, 2] = node
+            enabled[count, 3] = sender
             count = natural(count + (size >> 32 != 0))  # many lists have no entries
             entries += size >> 32
             transitions += size & 0xFFFFFFFF
@@ -187,7 +197,8 @@ def successor(
     for position in range(nodes + 1):
         after[position] = row[position]
     target = natural(tables.entries[entry, 0])
-    fact, rank = tables.entries[entry, 1], wide(tables.entries[entry, 2])
+    fact = tables.entries[entry, 1]
+    rank = wide(tables.entries[entry, 2])
     flags = tables.entries[entry, 3]
     if sender >= 0 and not keeps_delivered:
         offset = tables.remaining[row[sender], node]
@@ -306,13 +317,18 @@ def emit_successors(
     lowest rank of the violations, the size of the orbit of ``row``, whether only an eager step was
     taken, and the number of steps that are not enabled because they exceed a limit.
     """
-    enabled, after, least = buffers.enabled, buffers.scratch[0], buffers.scratch[1]
-    misses, stabilizer = buffers.misses, 1
+    enabled = buffers.enabled
+    after = buffers.scratch[0]
+    least = buffers.scratch[1]
+    misses = buffers.misses
+    stabilizer = 1
     if renamings > 1:
         stabilizer, kind, key = canonical(tables, buffers.labelling, row, least)
         if stabilizer == 0:
             return record_miss(misses, missed, kind, key, ZERO), ZERO, ZERO, ZERO, ZERO
-    lowest, orbit, over_limit = wide(NO_VIOLATION), renamings // stabilizer, ZERO
+    lowest = wide(NO_VIOLATION)
+    orbit = renamings // stabilizer
+    over_limit = ZERO
     if eager:
         is_eager, kind, high, low = eager_successor(tables, buffers, row, count, prunes, after)
         if is_eager == 1:
@@ -322,7 +338,8 @@ def emit_successors(
         if is_eager:
             return missed, lowest, orbit, wide(1), ZERO
     for at in range(count):
-        node, sender = natural(enabled[at, 2]), wide(enabled[at, 3])
+        node = natural(enabled[at, 2])
+        sender = wide(enabled[at, 3])
         for entry in range(natural(enabled[at, 0]), natural(enabled[at, 1])):
             rank, kind, high, low = successor(
                 tables, keeps_delivered, prunes, row, entry, node, sender, after
@@ -361,9 +378,12 @@ def expand(
     deferred, of misses, and of transitions from the others.
     """
     owners = buffers.counts.shape[0]
-    room, most_misses = buffers.parents.shape[1], buffers.misses.shape[0]
+    room = buffers.parents.shape[1]
+    most_misses = buffers.misses.shape[0]
     counts_before = buffers.counts_before
-    deferred, missed, transitions = ZERO, ZERO, ZERO
+    deferred = ZERO
+    missed = ZERO
+    transitions = ZERO
     for taken in range(batch.shape[0]):
         row = rows[taken]
         if taken + 2 < batch.shape[0]:
@@ -383,7 +403,8 @@ def expand(
         if fullest + entries > room:
             return taken, deferred, missed, transitions
         parent = batch[taken] * owners + worker
-        missed_before, unlabelled = missed, buffers.labelling.missed[0]
+        missed_before = missed
+        unlabelled = buffers.labelling.missed[0]
         missed, lowest, orbit, is_eager, over_limit = emit_successors(
             tables, buffers, row, count, parent, keeps_delivered, prunes, renamings, eager, missed
         )
@@ -398,5 +419,6 @@ def expand(
         if lowest < NO_VIOLATION:
             buffers.ranks[taken] = lowest
             if lowest < buffers.violation[0]:
-                buffers.violation[0], buffers.violation[1] = lowest, parent
+                buffers.violation[0] = lowest
+                buffers.violation[1] = parent
     return batch.shape[0], deferred, missed, transitions

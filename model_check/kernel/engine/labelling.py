@@ -35,7 +35,9 @@ from model_check.kernel.engine.layout import (
 def _miss(work: LabellingBuffers, kind: int, high: int, low: int) -> None:
     """Record a miss. Without room, it replaces another, which will then be missed again."""
     at = work.missed[0] % work.misses.shape[0]
-    work.misses[at, 0], work.misses[at, 1], work.misses[at, 2] = kind, high, low
+    work.misses[at, 0] = kind
+    work.misses[at, 1] = high
+    work.misses[at, 2] = low
     work.missed[0] += 1
 
 
@@ -46,11 +48,15 @@ def _image_at(
     """One number of the image of ``row``; `UNKNOWN` after a miss."""
     words = tables.group.words
     if position == row.shape[0] - 1:
-        images, kind, value = tables.memory_images, MISS_MEMORY_IMAGES, wide(row[position])
+        images = tables.memory_images
+        kind = MISS_MEMORY_IMAGES
+        value = wide(row[position])
     else:
-        images, kind = tables.images, MISS_WORD
+        images = tables.images
+        kind = MISS_WORD
         value = wide(row[tables.group.origins[renaming, position]])
-    image, at = value, 0
+    image = value
+    at = 0
     while words[renaming, at] != 0:
         before, image = image, wide(images[image, words[renaming, at]])
         if image == UNKNOWN:
@@ -95,9 +101,11 @@ def _find_twins(tables: LabellingTables, work: LabellingBuffers, row: Int32s) ->
             if is_twin:
                 work.twins[node] = other
                 break
-        twin, count = work.twins[node], 1
+        twin = work.twins[node]
+        count = 1
         while twin != UNKNOWN:
-            twin, count = work.twins[twin], count + 1
+            twin = work.twins[twin]
+            count = count + 1
         orders *= count
     return orders
 
@@ -111,18 +119,23 @@ def _find_candidates(tables: LabellingTables, work: LabellingBuffers, row: Int32
     The first node is the one with most messages in flight, and the others are ordered by their
     colours in its component. So of the largest orbits of components, few members are ever stored.
     """
-    origins, sizes = tables.group.origins, tables.group.blocks
-    work.blocks[0, 0], count = 0, 1
+    origins = tables.group.origins
+    sizes = tables.group.blocks
+    work.blocks[0, 0] = 0
+    count = 1
     for position in range(row.shape[0] - 1):
         chosen = 0
         for at in range(count):
             block = work.blocks[position, at]
-            first, end, best = chosen, block + sizes[position], (wide(UNKNOWN), ZERO)
+            first = chosen
+            end = block + sizes[position]
+            best = (wide(UNKNOWN), ZERO)
             while block < end:
                 node = origins[block, position]
                 colour = tables.colours[row[origins[block, 0]], node], work.colours[node]
                 if colour > best:
-                    chosen, best = first, colour
+                    chosen = first
+                    best = colour
                 if colour == best:
                     is_next = work.twins[node] == UNKNOWN
                     for earlier in range(0 if is_next else position):
@@ -141,7 +154,8 @@ def label(tables: LabellingTables, work: LabellingBuffers, row: Int32s, least: I
 
     Returns the size of its stabilizer; after a miss, any positive number.
     """
-    nodes, missed = row.shape[0] - 1, work.missed[0]
+    nodes = row.shape[0] - 1
+    missed = work.missed[0]
     _colour(tables, work, row)
     if work.missed[0] != missed:
         return 1

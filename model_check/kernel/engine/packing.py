@@ -27,7 +27,8 @@ class PackedRows(NamedTuple):
 
 @inlined
 def _read(words: UInt64s, bit: Bits, width: Bits) -> Bits:
-    at, shift = bit // WORD, bit % WORD
+    at = bit // WORD
+    shift = bit % WORD
     # In two steps, since a shift by 64 is undefined.
     value: Bits = (words[at] >> shift) | ((words[at + ONE] << ONE) << (WORD - ONE - shift))
     return value & ((ONE << width) - ONE)
@@ -56,15 +57,18 @@ def has_row(rows: PackedRows, place: Bits, row: Int32s) -> bool:
 @inlined
 def write_row(rows: PackedRows, place: Bits, row: Int32s) -> None:
     """Write ``row`` at ``place``. This clears the rest of the word in which it ends."""
-    at, used = place * rows.row_bits // WORD, place * rows.row_bits % WORD
+    at = place * rows.row_bits // WORD
+    used = place * rows.row_bits % WORD
     word = rows.words[at] & ((ONE << used) - ONE)
     for position in range(row.shape[0]):
-        value, width = np.uint64(row[position]), rows.widths[position]
+        value = np.uint64(row[position])
+        width = rows.widths[position]
         word |= value << used
         used += width
         if used > WORD - ONE:
             rows.words[at] = word
-            at, used = at + ONE, used - WORD
+            at = at + ONE
+            used = used - WORD
             word = value >> (width - used)
     if used:
         rows.words[at] = word

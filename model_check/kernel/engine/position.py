@@ -1,4 +1,9 @@
-"""The progress of a search: its state apart from the tables and the stored rows."""
+"""How far a compiled breadth-first search has come: its level, its counters and any violation.
+
+With the stored states and the tables, this is all that a checkpoint needs (`resuming`). Each worker
+stores its own *partition* of the states, in the order in which they were found. A state's *place*
+is its index there, so a level of the search is one range of places in each partition.
+"""
 
 from __future__ import annotations
 

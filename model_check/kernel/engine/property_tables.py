@@ -1,5 +1,10 @@
-"""Evaluates the monitor's properties on numbered memories, facts and views, to fill the tables.
-`model_check.kernel.monitor` defines these terms."""
+"""Evaluates the safety properties in Python, so that the compiled search can look their results up.
+
+There are two kinds of question. A property on history keeps a *memory*, to which a step may add a
+*fact*, such as "node 2 leads term 3": what is the new memory, and is it a violation? A property on
+pairs compares a *view* of each of two nodes: are these two a violation? `tables` asks each question
+once, by the numbers of the values. The answer has the *rank* of the violated property, if any.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,8 @@ class PropertyTables(Generic[S, E, O, M, Q, H]):
         images = values.memory_images[memory]
         fact_images = values.alternative_images[values.alternatives.number(alternatives)]
         for renaming in values.group.representatives(images, fact_images, *after):
-            image, facts = int(images[renaming]), int(fact_images[renaming])
+            image = int(images[renaming])
+            facts = int(fact_images[renaming])
             memories = sorted(self._remember(image, fact) for fact in values.alternatives[facts])
             if memories != sorted(int(row[renaming]) for row in after):
                 described = " or ".join(str(values.facts[fact]) for fact in alternatives)
@@ -49,7 +55,8 @@ class PropertyTables(Generic[S, E, O, M, Q, H]):
         """The rank of the violation by two nodes with these views."""
         rank = self._check_pair(view, other)
         if self._values.is_symmetric and (view, other) not in self._symmetric_pairs:
-            ones, others = self._values.view_images[view], self._values.view_images[other]
+            ones = self._values.view_images[view]
+            others = self._values.view_images[other]
             chosen = self._values.group.representatives(ones, others)
             images = list(zip(ones[chosen].tolist(), others[chosen].tolist(), strict=True))
             if {self._check_pair(*pair) for pair in images} != {rank}:

@@ -147,7 +147,9 @@ class Checkpointer(Generic[S, E, O, M, Q, H]):
         Raises:
             CheckpointError: if that fails. The checkpoint before remains valid.
         """
-        mark, path, old = self._mark, self._directory.path, self._directory.manifest.logs
+        mark = self._mark
+        path = self._directory.path
+        old = self._directory.manifest.logs
         if mark is None:
             return
         with reporting("write a checkpoint to", path):
@@ -167,7 +169,8 @@ class Checkpointer(Generic[S, E, O, M, Q, H]):
         Raises:
             CheckpointError: if a log is damaged, or the system has changed.
         """
-        path, logs = self._directory.path, self._directory.manifest.logs
+        path = self._directory.path
+        logs = self._directory.manifest.logs
         journal = b"".join(read_log(path / JOURNAL, logs[JOURNAL]))
         if not self._replays(np.frombuffer(journal, "<i8")):
             raise changed_system(path)

@@ -1,6 +1,11 @@
-"""Rows: hashing, comparing, and the canonical representative of an orbit.
+"""Compiled functions that hash and compare global states, and reduce them by symmetry.
 
-A *row* stands for a global state: the component of each node, then the memory.
+A state is a *row* of numbers: one for each node, which stands for its local state and its messages
+in flight, and one for the history that the properties remember. A renaming of the nodes turns a row
+into an *image* of it, and all images form its *orbit*. Only one row of each orbit is stored:
+`canonical` computes it for each successor.
+
+A *miss* says that a table lacks an entry. Python fills it in, and the row is tried again.
 """
 
 from __future__ import annotations
@@ -54,7 +59,8 @@ def least_image(tables: KernelTables, row: Int32s, least: Int32s) -> tuple[int, 
     have when it is renamed to node 1. So only the renamings that yield that component need to be
     compared (`KernelTables.least_images`).
     """
-    nodes, symmetry = row.shape[0] - 1, tables.symmetry
+    nodes = row.shape[0] - 1
+    symmetry = tables.symmetry
     smallest = 0x7FFFFFFF
     for node in range(nodes):
         component = natural(row[node])

@@ -1,7 +1,8 @@
-"""Reconstructs runs to stored states.
+"""Turns a violation that the compiled search has found into a counterexample: a list of actions.
 
-A stored state only has a number, a row and a parent. The actions that lead to it are found again on
-the system itself, by expanding each parent.
+To save memory, a stored state has only its *row* of numbers and the number of its parent. So `Runs`
+follows the parents back to the initial state. It then goes forward on the system itself, in Python,
+and picks at each state an action that leads to the next row.
 """
 
 from __future__ import annotations
@@ -54,7 +55,8 @@ class Runs(Generic[S, E, O, M, Q, H]):
 
         ``ancestors`` are the rows that such runs pass, for each level after the initial state.
         """
-        actions, state = [], self._system.initial()
+        actions = []
+        state = self._system.initial()
         for rows in ancestors:
             steps = deliveries_first(self._system.successors(state))
             action, state = self._step_to(state, steps, set(map(tuple, rows.tolist())))

@@ -165,7 +165,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         return found
 
     def _run(self) -> None:
-        found, ancestors = self.found, None
+        found = self.found
+        ancestors = None
         try:
             self._begin()
             self._search()
@@ -196,7 +197,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
     def _ancestors(self) -> list[Int32s]:
         """For each level after the first: its rows on shortest runs to the violation."""
-        at, count = self._at, len(self.partitions)
+        at = self._at
+        count = len(self.partitions)
         places, owners = np.divmod(np.unique(at.violators), count)
         starts = np.reshape(at.levels + at.first, (-1, count))
         depth = int(starts[:, owners[0]].searchsorted(places[0], "right")) - 1
@@ -204,7 +206,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
         found = []
         for before in reversed(range(depth)):
             found.append(np.concatenate(parts))
-            targets, parts = self.tables.targets(found[-1]), []
+            targets = self.tables.targets(found[-1])
+            parts = []
             level = list(map(range, starts[before], starts[before + 1]))
             step = BATCHES_BACK * self._batch
             for done in range(0, max(map(len, level)), step):
@@ -259,7 +262,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
     def _search(self) -> None:
         """Expand level after level; a level is all states at the same distance from the start."""
-        found, at = self.found, self._at
+        found = self.found
+        at = self._at
         # A level that was begun before a checkpoint is completed, even after a violation.
         while found.violation is None and (at.done or not at.is_violated):
             level = self._chosen_states()
@@ -280,7 +284,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
     def _chosen_states(self) -> list[range | Int64s]:
         """The states of the current level to expand, by partition."""
-        at, beam = self._at, self._options.beam
+        at = self._at
+        beam = self._options.beam
         level: list[range | Int64s] = list(map(range, at.first, at.end))
         if beam is None:
             return level
@@ -299,7 +304,9 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
         Rows that lacked an entry in a table are expanded again once it has been filled in.
         """
-        found, at, tables = self.found, self._at, self.tables
+        found = self.found
+        at = self._at
+        tables = self.tables
         while any(len(batch) for batch in batches) and found.stopped_by is None:
             results = self._workers.expand(batches)
             for batch, result in zip(batches, results, strict=True):
@@ -325,7 +332,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             self._checkpointer.record(misses)
 
     def _store(self) -> None:
-        why_full, most = self._workers.store(), self._budget.max_states or HIGHEST_NUMBER
+        why_full = self._workers.store()
+        most = self._budget.max_states or HIGHEST_NUMBER
         if why_full is None:
             self.found.stopped_by = self._workers.exhausted()
         else:
@@ -333,7 +341,8 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
             self.found.stopped_by = out_of_states(most) if is_spent else why_full
 
     def _update_figures(self) -> None:
-        found, partitions = self.found, self.partitions
+        found = self.found
+        partitions = self.partitions
         found.seconds = time.monotonic() - self._started
         found.states = (
             sum(partition.states for partition in partitions) - self._at.global_violations

@@ -1,6 +1,12 @@
-"""The local steps of a system as numbers. Each costs one call of the node's step function.
+"""Calls a node's step function for the compiled search, and caches each result as numbers.
 
-The node's claim that a step is the same under every renaming is verified here.
+Millions of global states have only thousands of distinct *local steps*: one node's state, and an
+event or a message. Each is computed once, and becomes an `Effect`: the numbers of the next state,
+of the messages sent, and of the *fact* that the properties must remember. `base_columns` copies
+these into arrays.
+
+Symmetry reduction is sound only if a step is the same under every renaming of the nodes. That is
+verified here, by also computing the renamed steps, its *images*.
 """
 
 from __future__ import annotations
@@ -145,7 +151,8 @@ class Steps(Generic[S, E, O, M, Q, H]):
             for image in self.images(key):
                 if image not in self.delivered:
                     self.delivered[image] = self._delivery_effects(*image)
-            values, (local, message) = self._values, key
+            values = self._values
+            (local, message) = key
             self._require_symmetric(
                 values.messages[message],
                 values.local_images[local],
@@ -179,7 +186,8 @@ class Steps(Generic[S, E, O, M, Q, H]):
 
     def images(self, key: tuple[Number, Number]) -> list[tuple[Number, Number]]:
         """The distinct images of a local state and a message."""
-        locals_, messages = self._values.local_images[key[0]], self._values.message_images[key[1]]
+        locals_ = self._values.local_images[key[0]]
+        messages = self._values.message_images[key[1]]
         chosen = self._values.group.representatives(locals_, messages)
         return list(zip(locals_[chosen].tolist(), messages[chosen].tolist(), strict=True))
 
@@ -204,7 +212,8 @@ class Steps(Generic[S, E, O, M, Q, H]):
             renamed = self._by_kind(effects_of(int(locals_[number]), int(events[number])))
             is_same = len(renamed) == len(original)
             for kind, facts in original.items():
-                after, sent = int(afters[kind.after][number]), int(sents[kind.sent][number])
+                after = int(afters[kind.after][number])
+                sent = int(sents[kind.sent][number])
                 image = renamed.get(kind._replace(after=after, sent=sent), ())
                 is_same &= len(image) == len(facts)
                 images[kind].append(values.alternatives.number(image))
@@ -239,7 +248,8 @@ class Steps(Generic[S, E, O, M, Q, H]):
         calls = self.calls
         for local in sample(tuple(self.environment), REPEATED_CALLS):
             check_deadline()
-            known, again = self.environment[local], self._environment_effects(local)
+            known = self.environment[local]
+            again = self._environment_effects(local)
             if known != again:
                 node, state = self._values.locals[local]
                 raise impure_step(node, state, _differing(known, again))
@@ -294,7 +304,8 @@ class CompiledForgetting(Forgetting[Number, S, M]):
         self, values: Values[S, E, O, M, Q, H], steps: Steps[S, E, O, M, Q, H], policy: DropPolicy
     ) -> None:
         super().__init__(values.system, policy)
-        self._values, self._steps = values, steps
+        self._values = values
+        self._steps = steps
 
     def receiver(self, local: Number) -> tuple[NodeNumber, S]:
         """The node and the state of a local state."""

@@ -1,4 +1,10 @@
-"""The state store: rows, parents and a hash index, in one partition for each worker."""
+"""The set of visited states of the compiled search, which takes most of its memory.
+
+A state is a *row* of numbers. Each worker stores its own *partition* of them, in three arrays: the
+rows, bit-packed in the order of their discovery (`packing`); the parent of each, for
+counterexamples; and a hash index, which tells whether a row is new (`insertion`). A row's *place*
+is its position in its partition. `StorageBudget` stops the search before memory or disk runs out.
+"""
 
 from __future__ import annotations
 
@@ -136,7 +142,8 @@ class StatePartition(StoredStates):
 
         Returns False if there is no room, or if more than ``limit`` would be stored in total.
         """
-        position, end = 0, int(found.counts[owner])
+        position = 0
+        end = int(found.counts[owner])
         limit = min(limit, self._capacity(self._rows))
         while position < end:
             buckets = len(self._index.tags) // int(BUCKET_BYTES)
@@ -164,7 +171,8 @@ class StatePartition(StoredStates):
         if end > self._capacity(self._rows):
             return False
         pack(self._rows, self.stored, rows)
-        self.parents[self.stored : end], self.stored = parents, end
+        self.parents[self.stored : end] = parents
+        self.stored = end
         return True
 
     def reindex(self) -> None:
@@ -194,7 +202,8 @@ class StorageBudget:
         """``count`` empty partitions that share the room, of ``owners`` in the whole search."""
         size = self._memory if self._spill is None else shutil.disk_usage(self._spill).free
         if (allowed := reservable(size)) < size:
-            size, self._of_rows = allowed, "the limit on address space (ulimit -v)"
+            size = allowed
+            self._of_rows = "the limit on address space (ulimit -v)"
         most = HIGHEST_NUMBER // owners
         share = min(size // count, 4 * width * most)
         return [StatePartition(width, share, most, self._spill) for _ in range(count)]

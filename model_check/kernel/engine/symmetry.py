@@ -58,7 +58,8 @@ class RenamingGroup:
         points = _permutations(self.renamings, nodes)
         if self.is_large:  # see `GroupTables.blocks`
             order = np.argsort(_keys(np.argsort(points)))
-            self.renamings, points = tuple(self[each] for each in order.tolist()), points[order]
+            self.renamings = tuple(self[each] for each in order.tolist())
+            points = points[order]
         self.checksum = zlib.crc32(points.tobytes())
         levels = _transversals(points) if self.is_large else [list(range(len(self)))]
         generators = sorted({each for level in levels for each in level})
@@ -109,12 +110,15 @@ class RenamingGroup:
             rows = list(zip(*(each.tolist() for each in images), strict=True))
             places = {row: place for place, row in enumerate(dict.fromkeys(rows))}
             return [*map(rows.index, places)], np.array([places[row] for row in rows], np.int64)
-        keys, bound = np.zeros(len(self), np.int64), 1
+        keys = np.zeros(len(self), np.int64)
+        bound = 1
         for each in images:
             radix = int(each.max()) + 1
             if bound * radix >= 1 << 63:
-                keys, bound = np.unique(keys, return_inverse=True)[1], len(self)
-            keys, bound = keys * radix + each, bound * radix
+                keys = np.unique(keys, return_inverse=True)[1]
+                bound = len(self)
+            keys = keys * radix + each
+            bound = bound * radix
         _, first, inverse = np.unique(keys, return_index=True, return_inverse=True)
         order = first.argsort()
         return first[order].tolist(), order.argsort()[inverse]

@@ -64,7 +64,9 @@ class Tables(Generic[S, E, O, M, Q, H]):
         self._prunes = forget is not None
         self.forgetting = CompiledForgetting(self._values, self.steps, forget or DropPolicy())
         self._check_deadline = check_deadline
-        self._memories_after, self._pair_ranks, self._dropped = Lookup(), Lookup(), Lookup()
+        self._memories_after = Lookup()
+        self._pair_ranks = Lookup()
+        self._dropped = Lookup()
         self._memory_images = numbers(len(group.generators))
         self._memory_colours = GrowingArray(system.node.count, np.int64)
         self._labelling = labelling_buffers(shape_of(group))

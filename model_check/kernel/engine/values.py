@@ -62,7 +62,8 @@ class Values(Generic[S, E, O, M, Q, H]):
         self._milestones: Numbering[str] = Numbering()
         self.nothing_sent = self.sent.number(())
         self.no_fact = self.step_fact(self.facts.number(None), ())
-        self.local_node, self.local_view = numbers(), numbers()
+        self.local_node = numbers()
+        self.local_view = numbers()
         """By local state: its node, from 0; and its view."""
         self.memory_rank = numbers()
         """By memory: see `KernelTables.memory_rank`."""

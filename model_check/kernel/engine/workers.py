@@ -1,4 +1,13 @@
-"""The interface of a search's workers, and its default implementation with threads."""
+"""Runs the compiled breadth-first search on several threads, without locks.
+
+Each worker owns the *partition* of the states that hash to it. `search` alternates between two
+calls. In ``expand``, each worker computes the successors of a batch of its states, into buffers of
+its own. In ``store``, each takes the successors that it owns from all buffers. All workers finish
+one phase before the next begins.
+
+`SearchWorkers` is that interface, which `model_check.kernel.distributed` also implements for Ray. A
+state is a *row* of numbers, and its *place* is its index in its partition.
+"""
 
 from __future__ import annotations
 
@@ -165,7 +174,9 @@ class ThreadWorkers:
     def __init__(
         self, setup: WorkerSetup, tables: AnyTables, budget: Budget, found: Figures
     ) -> None:
-        self._setup, self._tables, self._counters = setup, tables, found.kernels
+        self._setup = setup
+        self._tables = tables
+        self._counters = found.kernels
         self._most = budget.max_states or HIGHEST_NUMBER
         self._room = StorageBudget(budget)
         self.partitions = self._room.partitions(setup.group.nodes + 1, setup.owners, setup.owners)
@@ -178,10 +189,12 @@ class ThreadWorkers:
 
     def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
         """Let each thread expand its batch into its buffers."""
-        tables, self._widths = self._tables.kernel_tables(), self._tables.widths
+        tables = self._tables.kernel_tables()
+        self._widths = self._tables.widths
 
         def work(owner: int, batch: Int64s) -> ExpandedBatch:
-            buffers, partition = self._buffers[owner], self.partitions[owner]
+            buffers = self._buffers[owner]
+            partition = self.partitions[owner]
             return expand_batch(self._setup, tables, buffers, partition, owner, batch)
 
         results, seconds = in_parallel(self._pool, work, batches)
@@ -191,7 +204,8 @@ class ThreadWorkers:
     def store(self) -> str | None:
         """Let each partition store its rows from all buffers."""
         offered = sum(int(buffers.counts.sum()) for buffers in self._buffers)
-        owners, renamings = range(self._setup.owners), self._setup.group.renamings
+        owners = range(self._setup.owners)
+        renamings = self._setup.group.renamings
 
         def store(_: int, in_turn: Iterable[int]) -> bool:
             is_complete = True
@@ -215,7 +229,8 @@ class ThreadWorkers:
         tables = self._tables.kernel_tables()
 
         def work(owner: int, own: range) -> Int32s:
-            buffers, partition = self._buffers[owner], self.partitions[owner]
+            buffers = self._buffers[owner]
+            partition = self.partitions[owner]
             return predecessors_in(self._setup, tables, buffers, partition, own, targets)
 
         return in_parallel(self._pool, work, places)[0]

@@ -1,4 +1,10 @@
-"""A state graph in arrays. Each edge carries *marks*: up to 63 facts about it, as bits."""
+"""A state graph in NumPy arrays, for checks of liveness, which need the edges as well as the
+states.
+
+`explore_graph` builds it breadth-first. Each edge carries *marks*: up to 63 facts about it, as
+bits, such as "a message is delivered". `fair_cycles` states its conditions of fairness by these
+marks.
+"""
 
 from __future__ import annotations
 

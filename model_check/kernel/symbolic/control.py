@@ -1,5 +1,11 @@
-"""Control states (the local states and the monitor's memory, without the messages in flight), their
-steps, and the effect of each step on the links."""
+"""The steps of the symbolic search, which stores nodes explicitly and links as sets.
+
+A *control state* is a global state without its messages in flight: the local state of each node,
+and the history that the properties remember. With it, the search keeps a set of *vectors*, each of
+which has the contents of every link (`diagrams`). `ControlGraph.steps` returns the steps that are
+possible from there. Each has its next control state, and a *relation* that says how it changes the
+links.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
-"""Numbers the possible contents of one link, and computes a step's effect on a set of contents.
+"""One network link in the symbolic search, which handles many contents of a link at once.
 
-A *link* holds the messages in flight from one node to another.
+A *link* holds the messages in flight from one node to another, and its *content* is that queue.
+Each content gets a number when it is first seen, so a set of contents is a bit mask. `LinkContents`
+computes the *image* of such a set under a step: the contents after its delivery, restart and sends,
+and after any losses that may follow. `diagrams` combines the links.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""The symbolic search: control states are expanded until none of their sets grows any more."""
+"""The main loop of ``--engine symbolic``, for systems whose states differ mostly in their messages.
+
+A *control state* is a global state without its messages in flight. Each is stored once, with the
+set of all *vectors* of link contents that are reachable with it, as a decision diagram. A step maps
+a whole set to the next control state. If that one's set grows, it is expanded again, until a fixed
+point is reached or a property is violated. The package's docstring says why this is exact.
+"""
 
 from __future__ import annotations
 

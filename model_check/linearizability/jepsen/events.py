@@ -1,4 +1,13 @@
-"""Finds Jepsen's events in EDN, in JSON, and in the lines of ``history.txt`` or of a log."""
+"""Reads the *events* of a Jepsen history from a file, in any of the forms in which tools write
+them.
+
+An event is the invocation or the completion of an operation. In EDN, Clojure's notation, it is a
+map such as ``{:process 0, :type :invoke, :f :write, :value 3}``. The same fields may come as JSON,
+or as the columns of ``history.txt`` or of a log. Each form has its generator here, which
+`model_check.linearizability.files` chooses. `calls` then pairs the events.
+
+A line that seems to be a damaged event is an error, since skipping it could change the verdict.
+"""
 
 from __future__ import annotations
 

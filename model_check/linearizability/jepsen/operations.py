@@ -1,4 +1,13 @@
-"""Says which operation each of Jepsen's calls is. A history does not name its model."""
+"""Translates each call in a Jepsen history into an operation that the checker knows.
+
+A *call* is an invocation with its completion (`calls`). Jepsen does not say which data type a test
+has used, and tests name their functions freely. So the name ``:f`` and the form of the value
+decide: ``:f :cas, :value [1 2]`` is a compare-and-set from 1 to 2, and ``:w`` or ``:put`` is a
+write. The result is a *line* of `model_check.linearizability.format`.
+
+A history is *independent* if each of its values is a pair of a key and a value, as in Jepsen's
+``independent`` workloads.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Checks the operations of a file, key by key."""
+"""Checks whether the operations on a store are linearizable, key by key, with the fast search.
+
+`check_lines` is this package's entry point; a *line* is one operation from a file. Keys are
+independent, so each is searched by itself, within a share of the budget, and `replay` verifies each
+order that is found. If a key has none, the result has an *impasse*: an order up to the first answer
+that cannot be explained.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The operations on one key, as the search takes them."""
+"""The input of the search for a linearization: the operations on one key, numbered and sorted.
+
+Each operation is already reduced to the state that it *needs* and the state that it *puts*
+(`steps`). A `KeyProblem` adds their times, and tells `search` which operations are in progress at
+each response. An operation without an answer is *optional*: it may never have taken effect.
+"""
 
 from __future__ import annotations
 

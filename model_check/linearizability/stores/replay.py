@@ -1,4 +1,11 @@
-"""Replays an order of operations by their definitions, independently of the search."""
+"""Executes operations in a given order, by their definitions, to verify or explain a search's
+result.
+
+The search for a linearization takes many shortcuts, and this module shares none of them.
+`order_error` confirms an order that was found. If there is none, `impasse_after` continues a
+partial order until no operation can come next, and says why each cannot. A *line* is one operation
+from a file.
+"""
 
 from __future__ import annotations
 

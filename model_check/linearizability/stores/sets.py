@@ -1,4 +1,9 @@
-"""Finds an order of the operations on a set that only grows, without backtracking."""
+"""Checks linearizability for a set whose only operations are to insert an element and to read all.
+
+Such a set only grows, so the sizes of the reads fix their order, and no backtracking is needed.
+`check` calls `set_order` in place of the general search. If there is no order, `set_harms` says
+which elements were lost, repeated or invented. A *line* is one operation from a file.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Compares the interpreter's result for a call with Python's own."""
+"""Tests that the formulas made from a piece of Python code say what that code really does.
+
+The proof runs the Raft core symbolically, which gives its result as formulas over unknown inputs.
+An `InterpretedCall` keeps these beside the real function. Given concrete arguments,
+`InterpretedCall.agrees` evaluates the formulas, calls the function, and compares the results.
+`cross_check` does that for every part of the proof, since a bug in the interpreter would make the
+proof worthless.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,11 @@
-"""Proves one case of the core's step, or else searches for a run that refutes it.
+"""Proves one *case* of the Raft core's step function, or else searches for a run that refutes it.
 
-The case is interpreted, and solvers are asked for its goals. A goal that is not proved is *open*.
+A case is a role and a kind of event, such as "a follower receives AppendEntries". `prove` calls
+`prove_case` for each. The step is run symbolically (`cases`), and SMT solvers are asked for its
+*goals*: that it obeys each rule, keeps the invariants, and raises nothing unexpected (`goals`).
+
+A goal that is not proved is *open*. That may be a bug, or just too hard for the solver. So it
+counts as a violation only if `refutation` finds a real run that breaks a rule.
 """
 
 from __future__ import annotations

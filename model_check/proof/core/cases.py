@@ -1,6 +1,12 @@
-"""Runs `raft_ref.step` symbolically for one case: a role and a kind of event.
+"""Runs `raft_ref.step` symbolically, so that a solver can reason about all its inputs at once.
 
-The configuration, the rest of the state, and the event's fields are arbitrary.
+The proof is split into *cases*, each a role and a kind of event, such as "a leader receives a
+RequestVote". The configuration, the rest of the state, and the event's fields are unknowns
+(`shapes`). `interpreted` returns the new state and the outputs as formulas over these, and `goals`
+states what must hold of them.
+
+With membership changes, a step is too large for that. It is cut into a *head*, which handles the
+event, and *stages*, the functions that follow it; see `stages`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Translates the symbols of `spec.proof.extended` for a step with membership changes.
+"""Relates the abstract proof of Raft with membership changes to one symbolic step of the real code.
+
+`spec.proof.extended` states its rules over abstract symbols, such as "the voters in force at this
+server". `step_translation` says what each symbol means in terms of the core's own fields, so that
+`goals` can ask a solver whether the code obeys those rules. `translation` does the same for fixed
+members.
 
 The disk is synchronous in such a step; `disks` reduces an asynchronous disk to that case.
 """

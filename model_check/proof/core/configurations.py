@@ -1,6 +1,13 @@
-"""Formulas for the configurations in a symbolic log, and for their quorums (§6).
+"""Formulas that say who the members of a cluster are, given a symbolic log, and what a quorum is
+(§6).
 
-They do not call the core's own methods, since those are being proved.
+The members are those of the last configuration entry in the log. In the proof, the log has an
+unknown length and unknown entries, so each function here returns a term for a solver, not a value.
+An argument ``named`` is the members that an entry names, or None; ``holds`` is a formula about one
+server.
+
+The proof's goals are written with these functions. They do not call the core's own methods, since
+those are being proved.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Proof goals for the safety rules that `spec.proof` does not need, and so has no formulas for."""
+"""States, as formulas for a solver, the rules that the proof of safety does not rely on.
+
+`spec.proof` has a formula only for each rule that Raft's safety needs. But ``raft-ref prove core``
+shows that the core obeys the other rules too, such as "entries are applied in order". Each function
+here takes a symbolic step or output of the core, and returns the condition that it obeys one of
+them. `goals` adds these to the goals of each case.
+"""
 
 from __future__ import annotations
 

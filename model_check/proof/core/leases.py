@@ -1,4 +1,9 @@
-"""Leases in one step: the ghost variables and guards of `spec.proof.leases`, and local invariants.
+"""The proof goals for reads by a leader's lease (dissertation §6.4.1), on one symbolic step.
+
+`spec.proof.leases` proves such reads linearizable, if each step meets some conditions (*guards*).
+These speak of ghost variables, the *evidence*, such as the last numbered heartbeat (*round*) that a
+peer has answered. `at_start` and `at_end` update them for a step of the core, `lease_goals` states
+the guards, and `lease_invariant` ties the server's fields to its evidence.
 
 They bind only a server with ``lease_reads``. All other goals hold whenever its timers fire.
 """

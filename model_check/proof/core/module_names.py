@@ -1,4 +1,10 @@
-"""Resolves the global names of a module's source to the objects that they may stand for."""
+"""Finds the objects that the global names in a module's source may stand for.
+
+A proof about source code holds only if that code cannot depend on its environment. `module_state`
+checks this, and asks `ModuleNames` what each name means. For example, after
+``from os import environ as env``, the name ``env`` stands for ``os.environ``, and is refused. A
+name that is bound in several places has several meanings, and all of them are checked.
+"""
 
 from __future__ import annotations
 import __future__

@@ -1,4 +1,10 @@
-"""Lets `model_check.runs` take random runs of the code under proof, to refute an open goal."""
+"""Lets the simulator (`model_check.runs`) take random runs of the code under proof.
+
+If a solver cannot prove a goal, `random_runs` searches a small cluster for a step that really
+breaks a rule. The result must be one server's events, which repeat the bug by themselves. So each
+simulated state here carries its server's history, with the monitor that checks the rules on it
+(`replay.MonitoredServerRun`).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Chooses the cases whose paths ``raft-ref prove paths`` lists, and the real code of each case."""
+"""Chooses the parts of the Raft core for which ``raft-ref prove paths`` lists every execution path.
+
+That command finds a concrete input for each path through the step function (`paths`). With all
+features on, there would be too many. So a `PathQuestion` names one *case* (a role and a kind of
+event) with some features, and asks either for all its paths, or only for each outcome of each
+branch. `call_of` pairs a symbolic case with the real code, on which the inputs are then run.
+"""
 
 from __future__ import annotations
 

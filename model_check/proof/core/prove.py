@@ -1,4 +1,12 @@
-"""Proves all cases of the core in order, and decides the verdict of ``raft-ref prove core``."""
+"""Runs the whole proof that the Raft core obeys the rules, for ``raft-ref prove core``.
+
+The proof is an induction over the steps of a server, split into *cases*: a role and a kind of
+event. `prove_core` proves them in worker processes (`case_proofs`), the simplest group first. The
+*subject* is the code under proof: the core, or a changed form of it.
+
+The verdict is ``proved`` if every solver has proved every goal, ``violated`` if a real run breaks a
+rule, and otherwise ``unknown``.
+"""
 
 from __future__ import annotations
 
@@ -71,9 +79,9 @@ class CoreProof:
     """The reason why the cases do not suffice for a proof; None if they do."""
     seconds: float = 0.0
     is_asynchronous: bool = False
+    """Whether it includes `disks`."""
     stopped_by: str | None = None
     """The deadline or interrupt, if that is the `obstacle`."""
-    """Whether it includes `disks`."""
     random_breach: RuleBreach | None = None
     """A breach from `random_runs`, `backlogs` or `intersection`."""
     quorums: str | None = None

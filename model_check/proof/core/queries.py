@@ -1,4 +1,13 @@
-"""Asks a solver whether the goals of a case hold, in batches and with growing effort."""
+"""Asks an SMT solver whether the goals of the proof hold, in batches and with growing effort.
+
+A *goal* is a claim with its assumptions. It holds if these contradict the negated claim. The
+formulas have *binders*, such as "for some entry of the log". The solver gets these as constants,
+with some instances of the facts that define them, their *laws*
+(`model_check.proof.interpreter.laws`).
+
+More instances prove more, but take longer. So `GoalQueries` first tries without laws, then asks
+small goals together, and spends more effort only on a single goal that is left.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Random steps of small clusters, on which the interpreter is compared with Python."""
+"""Generates random inputs for the core's step function, by running small clusters.
+
+The proof relies on a symbolic interpreter of Python, which is tested by comparing it with the real
+code on concrete inputs (`cross_check`). States from real runs reach the deep branches, and some
+messages are garbled to reach the refusals too. `real_steps` selects among these inputs.
+"""
 
 from __future__ import annotations
 

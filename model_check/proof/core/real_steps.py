@@ -1,4 +1,10 @@
-"""Seeded steps of the real code under proof, chosen to cover its branches, by case."""
+"""Selects the concrete inputs on which the symbolic interpreter is compared with real Python.
+
+That comparison (`cross_check`) is part of every proof, so it should take few inputs that still run
+every branch. `covering_steps` traces the code under proof on seeded `random_steps`, and keeps a
+step if it takes an *arc*, a move from one line to the next, that too few others have taken. The
+result is grouped by *case*: a role and a kind of event. `stages` explains a step's head and stages.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Runs of one server, by the real step and under the real monitor.
+"""Confirms a counterexample of the proof, by giving its events to one real server.
+
+A solver's model may describe a state that no run reaches. So a bug is reported only as a
+`RuleBreach`: events that lead a new server to break a rule. `MonitoredServerRun` takes them with
+the real step function, and checks each step with the *monitor* of the rules, as the model checker
+does. `first_breach` repeats a reported run:
 
 >>> from raft_ref import Config, ElectionTimeout
 >>> first_breach(Config(id=1, servers=frozenset({1, 2, 3})), [ElectionTimeout()]) is None

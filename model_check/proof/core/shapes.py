@@ -1,5 +1,12 @@
-"""Creates arbitrary symbolic values of the core's types, and checks that results have these
-types."""
+"""Makes the arbitrary inputs of the proof: symbolic values that stand for all values of a type.
+
+A *shape* describes one of the core's types. `ArbitraryValues` gives each number in it an unknown of
+the solver, and each tuple an unknown length. For example, an arbitrary log has a length n, and a
+function from indexes to terms.
+
+The proof is an induction, so the state after a step must be such a value again. `TypeCheck` returns
+the formula that says so.
+"""
 
 from __future__ import annotations
 

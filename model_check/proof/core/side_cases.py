@@ -1,4 +1,9 @@
-"""The cases of the proof that are not steps: the initial state, the contracts, and the disk."""
+"""The parts of the proof of the core that are not about one step on one event.
+
+They are the base of the induction (the initial state meets the invariant), the `contracts` of two
+functions that search a log, and the argument that an asynchronous disk behaves like a synchronous
+one (`disks`). Each `SideCase` builds its own goals, and `case_proofs` asks the solvers for them.
+"""
 
 from __future__ import annotations
 

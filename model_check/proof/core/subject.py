@@ -1,4 +1,9 @@
-"""Names and loads the code under proof: the core, a mutant of it, or a user's step function."""
+"""Names and loads the code that ``raft-ref prove core`` is about, the *subject*.
+
+That is raft-ref's own Raft (the *core*), the core with some functions replaced (a *mutant*, from
+``--mutant``), or a user's step function (``--core``). A `ProofSubject` holds only these names, so
+that it can be sent to a worker process. `ProofSubject.in_force` loads the code there.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The witnesses of all paths as test vectors; see ``spec/formats/vectors.md``."""
+"""Writes the inputs that ``raft-ref prove paths`` has found as test vectors for other Rafts.
+
+The solver finds a concrete state and event, a *witness*, for each execution path of the core's step
+function. Each becomes a test case, with the core's result as the expected one.
+``spec/formats/vectors.md`` has the format.
+"""
 
 from __future__ import annotations
 

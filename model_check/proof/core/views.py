@@ -1,4 +1,9 @@
-"""Reads the fields of symbolic states and messages, for the formulas of the proof.
+"""Convenient access to the fields of a symbolic Raft state, for writing the formulas of the proof.
+
+The interpreter represents a server's state as nested objects whose numbers are a solver's terms
+(`Sym`). `ServerView`, `ConfigView` and `StepView` wrap these. So a goal can say
+``step.after.term_at(index)``, and gets a term, not a number. Likewise, "whether" in a docstring
+here means a formula, and ``holds`` is a function that returns one.
 
 The core's own methods are being proved, so none of them is called here.
 """

@@ -1,7 +1,9 @@
-"""Conditions that make a solver's counterexample realistic and easy to read.
+"""Soft constraints that make a solver's counterexample realistic and easy to read.
 
-A *wish* is a condition that the solver satisfies if it can, such as that a real cluster can reach
-the state. No proof depends on this module.
+If a goal of the proof fails, the solver's first model may have a state that no cluster reaches, or
+the term 8,191. A *wish* is a formula that the solver satisfies if it can, such as "the terms in the
+log never decrease". `models` adds them, the most important first. A realistic state can then be
+turned into a real run (`refutation`). No proof depends on this module.
 """
 
 from __future__ import annotations

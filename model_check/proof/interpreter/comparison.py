@@ -1,4 +1,9 @@
-"""Equality and order of values."""
+"""Python's ``==``, ``is`` and ``<`` on symbolic values (`values`).
+
+Each function returns a formula that is true for exactly those inputs for which Python's result is.
+For example, ``equal`` of the tuples ``(x, 1)`` and ``(y, 1)`` is the formula ``x = y``. A
+comparison that the interpreter cannot express is refused, by `OutsideSubset`.
+"""
 
 from __future__ import annotations
 

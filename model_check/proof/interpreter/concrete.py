@@ -1,4 +1,9 @@
-"""Converts symbolic values to ordinary Python values, given concrete inputs."""
+"""Turns a symbolic value back into an ordinary Python value, given numbers for all its unknowns.
+
+For example, with a solver's model in which n is 2, a log of the unknown length n becomes a real
+`Log` with two entries. The prover uses this to run a counterexample on the real code, and to
+compare the interpreter's results with Python's.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The value of a term for concrete inputs: the meaning of each operator."""
+"""Evaluates a symbolic term (`terms`) for concrete inputs. This defines what each operator means.
+
+For example, if ``xs`` is (4, 5), the term for "the sum of ``xs[k]`` over all positions k" has the
+value 9. A term that binds a variable such as k (`binders`) is evaluated by trying its values. The
+prover uses this to read a solver's model, and to compare the interpreter with real Python.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Evaluates Python expressions symbolically, and binds the targets of assignments."""
+"""Evaluates Python expressions symbolically, and binds the targets of assignments.
+
+`evaluate` takes a node of the syntax tree and the `NameScope` with its variables, and returns one
+symbolic value for all inputs. For example, ``a if c else b`` evaluates both sides, and merges them
+into "if c then a else b" (`machine`). `statements` calls it. The table ``_EXPRESSIONS`` at the end
+has the function for each supported kind of node; any other kind is refused.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""Recognizes the ``__hash__`` methods that need not be interpreted.
+"""Makes sure that the interpreter may treat a value as a member of a set, or as a key of a dict.
 
-Hashes are never computed. It is enough that they exist, and are the same for equal values.
+It models these collections by equality alone, and never computes a hash. That agrees with Python
+only if the value has a hash, which is the same for equal values. So a class's ``__hash__`` must be
+one that is plainly of this kind, and any other is refused.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
-"""Symbolic implementations of the supported built-in and standard library functions.
+"""Symbolic implementations of the built-in and standard library functions that proved code may
+call.
 
-Each takes the machine, and then the parameters of Python's function.
+The interpreter reads Python source, but ``len``, ``sorted`` or ``zip`` have none. So `LIBRARY` maps
+each of them to a function on symbolic values (`values`), which takes the interpreter's state, the
+*machine*, and then the parameters of Python's function. A call of any other built-in is refused.
 """
 
 from __future__ import annotations

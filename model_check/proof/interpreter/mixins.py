@@ -1,5 +1,8 @@
-"""Python implementations of `Mapping`'s mixin methods and of some built-in functions. They use only
-the supported subset, and are interpreted in place of the originals."""
+"""Plain Python versions of `Mapping`'s inherited methods, and of ``getattr`` and ``hasattr``.
+
+The symbolic interpreter reads only a subset of Python. If the code under proof calls one of the
+originals, it interprets the function here instead, which stays within that subset.
+"""
 
 from __future__ import annotations
 

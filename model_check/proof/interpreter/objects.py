@@ -1,5 +1,10 @@
-"""Python's object model for symbolic values: classes, attributes, truth values, the construction of
-dataclasses, and iteration."""
+"""Python's object model, for the symbolic interpreter.
+
+These functions answer what Python would do with a symbolic value (`values`): its class, its
+attributes and special methods, its truth, its elements, and the construction of a dataclass.
+`expressions` calls them. The ``machine`` is the interpreter's state, by which they run the methods
+of the code under proof.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Arithmetic, subscripts, attributes, and the methods of the built-in collections."""
+"""Python's operators on symbolic values: arithmetic, ``in``, subscripts, slices and attributes, and
+the methods of lists, sets and dicts.
+
+`expressions` evaluates the operands, and then calls these functions. Symbolic values never change,
+so a list is a reference to a *cell* of the interpreter's state, the ``machine``. For example,
+``xs.append(x)`` puts a longer sequence into that cell.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The patterns of ``match``."""
+"""Interprets the patterns of Python's ``match`` statement on symbolic values.
+
+`statements` calls `matches` for each ``case``, and gets the formula under which it matches. For
+example, ``case Entry(term=0)`` gives "the value is an Entry, and its term is 0".
+"""
 
 from __future__ import annotations
 

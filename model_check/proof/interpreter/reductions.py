@@ -1,5 +1,9 @@
-"""The built-in functions that reduce a collection to one value, such as ``len``, ``any`` and
-``max``."""
+"""Symbolic forms of the built-ins that reduce a collection to one value: ``len``, ``any``, ``max``.
+
+The collection may have an unknown size, so the result is a term that binds a variable (`binders`).
+For example, ``any(x > 0 for x in xs)`` becomes "there is a position k with ``xs[k] > 0``".
+`library` registers these functions.
+"""
 
 from __future__ import annotations
 

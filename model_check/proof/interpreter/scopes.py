@@ -1,4 +1,10 @@
-"""The meaning of names: local variables, closures, globals; and the binding of arguments."""
+"""Resolves names for the symbolic interpreter, as Python does: locals, closures, globals,
+built-ins.
+
+Each interpreted call gets a `NameScope`. It maps a local name to a *cell*, whose value is kept by
+the machine (`machine`), so that the two sides of a branch can assign to it and be merged
+afterwards. `bind` matches the arguments of a call to the parameters.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""Operations on sequences of any length. Positions count from 0."""
+"""Length, indexing, slicing and other operations on symbolic sequences, whose length may be
+unknown.
+
+A `SymSequence` is a concatenation of *parts*. A `Single` is one element, which may be present only
+under a condition. A `Stretch` is a comprehension: a value for each *key* in a range that meets a
+condition. For example, ``log + (entry,)`` is a stretch and a single, and its length is the term
+``n + 1``. A stretch is *dense* if no key in its range is left out; only then can it be indexed.
+
+Positions count from 0. A few functions at the end build symbolic sets and dicts.
+"""
 
 from __future__ import annotations
 

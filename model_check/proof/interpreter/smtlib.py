@@ -1,4 +1,9 @@
-"""Facts without quantifiers in SMT-LIB. A binder is written as a constant; see `laws`."""
+"""Writes the interpreter's terms (`terms`) in SMT-LIB, the input language of z3 and cvc5.
+
+Terms share their subterms, and would grow exponentially as text. So each is defined once, and is
+then referred to by its name. The output has no quantifiers: a term that binds a variable is written
+as a constant, about which `laws` supplies the facts.
+"""
 
 from __future__ import annotations
 

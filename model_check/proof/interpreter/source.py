@@ -1,7 +1,7 @@
-"""The syntax tree of a function, from the file that it was loaded from.
+"""Finds the syntax tree of a Python function, for the symbolic interpreter, and its local names.
 
-The file is compiled again, and the result compared with the function's code. So the text that is
-interpreted is the text that runs.
+A proof about the source is worthless if other code runs, as after an edit of the file or from a
+stale ``.pyc``. So the file is compiled again, and the result is compared with the function's code.
 """
 
 from __future__ import annotations

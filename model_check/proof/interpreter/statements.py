@@ -1,4 +1,11 @@
-"""Interprets Python statements and function bodies symbolically."""
+"""Runs Python statements symbolically: assignments, ``if``, ``match``, loops, ``try`` and
+``return``.
+
+`run_body` interprets the body of a function for all inputs at once. An ``if`` runs both its
+branches, and the interpreter's state merges their variables (`machine`). A loop is run once, for an
+arbitrary element (`loops`). The table ``_STATEMENTS`` at the end has the function for each
+supported kind of node; any other kind is refused.
+"""
 
 from __future__ import annotations
 import __future__

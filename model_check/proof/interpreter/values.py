@@ -1,7 +1,15 @@
-"""Symbolic representations of Python's values.
+"""The values of the symbolic interpreter. Each stands for a Python value that depends on unknowns.
 
-An ``int`` or a ``bool`` is a term, and None is None. All values are immutable: a list is a
-`SymReference` to a cell of the machine.
+The interpreter runs code once for all inputs, so a number is a solver's *term* (`Sym`), such as
+``x + 1``, and so is a ``bool``. None is None. The classes here build the other values from terms:
+
+- a dataclass is a `SymObject`, with a value for each field;
+- a tuple is a `SymSequence`, whose length may be unknown;
+- a set or a dict is a formula that says which keys it has;
+- a value whose type depends on the input, such as "None or a number", is a `SymChoice`.
+
+All values are immutable: a list is a `SymReference` to a cell of the interpreter's state
+(`machine`). `lifted` turns an ordinary Python value into one of these.
 """
 
 from __future__ import annotations

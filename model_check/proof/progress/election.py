@@ -1,6 +1,12 @@
-"""The lemmas on terms, timers and elections (§5.2), by which a majority gets a lasting leader.
+"""The lemmas for the proof that Raft elects a lasting leader among a connected majority (§5.2).
 
-The rank of an election is the number of the majority's servers whose vote the candidate lacks.
+Each public function is a lemma about a single step of the core. It takes that step in symbolic form
+(`steps.ProgressStep`), and returns a formula, which `prove` asks solvers to prove for all states
+and events. Its docstring says the lemma in words. ``docs/explanation/progress.md`` joins the
+lemmas.
+
+The argument is by a *rank* that only falls. That of an election is the number of the majority's
+servers whose vote the candidate lacks.
 """
 
 from __future__ import annotations

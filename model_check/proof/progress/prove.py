@@ -1,4 +1,12 @@
-"""Proves the lemmas on progress in all cases, and decides the verdict of ``prove progress``."""
+"""Runs the proof that the Raft core makes progress, for ``raft-ref prove progress``.
+
+The argument (``docs/explanation/progress.md``) rests on lemmas about single steps, in `election`
+and `replication`. `prove_progress` asks SMT solvers for each lemma in each *case*: a role and a
+kind of event. The *subject* is the code under proof, which may be a changed core.
+
+A lemma that stays unproved shows no bug. The verdict is ``violated`` only if a concrete run
+(`runs`) gets stuck.
+"""
 
 from __future__ import annotations
 

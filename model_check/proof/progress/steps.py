@@ -1,4 +1,9 @@
-"""One interpreted step, in the words that the lemmas on progress use."""
+"""The vocabulary in which the lemmas on progress (`election`, `replication`) speak of a step.
+
+A `ProgressStep` wraps the result of running the Raft core symbolically, for one role and one kind
+of event. Its methods, such as ``receives`` and ``sends``, return formulas for a solver, not
+booleans.
+"""
 
 from __future__ import annotations
 

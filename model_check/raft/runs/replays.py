@@ -1,4 +1,8 @@
-"""Replays the stored runs that expose the mutants."""
+"""Replays the stored counterexample of a planted bug (a *mutant*), to show it or to guide a search.
+
+Finding such a run takes minutes, so its actions are stored (`stored`). They are taken again on the
+mutant's code each time, so a run that no longer ends in its violation is an error.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The file of stored runs, and their actions."""
+"""Reads ``runs.json``, which has a counterexample for each planted bug and for each needed rule.
+
+That of a bug (a *mutant*) leads to a violated property, and that of a rule shows what goes wrong
+without it. Only the actions are stored. `replays` takes them again, and checks of other
+implementations play them as tests.
+"""
 
 from __future__ import annotations
 

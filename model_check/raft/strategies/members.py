@@ -1,4 +1,9 @@
-"""Strategies for members, and for logs and states in which the members change (§6)."""
+"""Hypothesis strategies for the members of a Raft cluster, and for logs in which they change (§6).
+
+`states` first draws a state for fixed members. `with_changing_members` then puts configuration
+entries into its log, each a legal successor of the one before, and recounts its votes and
+acknowledgements by the members in force.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Strategies for configurations, logs and consistent states."""
+"""Hypothesis strategies for a Raft server's configuration, log and state, for property-based tests.
+
+A state is *consistent* if a server can reach it, as far as that state alone shows. For example, the
+terms in its log never decrease, and a leader has voted for itself. The package's docstring has the
+full list. Such states are built part by part, without filters.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Strategies for messages, events, outputs and transitions."""
+"""Hypothesis strategies for the inputs and outputs of a Raft server's step, for property-based
+tests.
+
+`messages` and `events` are merely well formed. `messages_to` and `events_at` fit a given state:
+their terms and indexes are close to the server's own, so that they reach the interesting branches,
+and they contradict nothing that it has committed. `situations` draws a state with such an event.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The interface through which a comparison starts the servers of either build."""
+"""The interface by which two builds of a Raft are started, to see whether a violation is new.
+
+``--against`` compares a changed build with the *base*, the build before the change. `comparison`
+repeats each violating run on both. `model_check.stepped.servers.against` implements this interface
+for adapters.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
-"""Gives one server of the base the inputs that it had in the changed build's run.
+"""Tests whether a violation is old, by giving the same inputs to one server of the earlier build.
 
-A broken rule or a crash depends on these alone, however the builds differ in timing.
+A search has found it in a changed build of a Raft, and the *base* is the build before the change.
+Replaying the whole run there may fail, since the builds time their messages differently. But a
+broken rule or a crash depends only on the events and messages that one server got. So `InputReplay`
+feeds just these to that server of the base. `comparison` decides when to rely on the result.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
-"""Tells the violation in a run's last step from others of the same rule on the same kind of event.
+"""Shortens a failing run without changing which bug its last step shows.
 
-Ordinary shortening keeps any violation of the rule, and so may trade a new bug for an old one.
+When a changed build of a Raft is compared with an earlier one, each violation must be classed as
+new or old. `similar` shortens the run for that. Ordinary shortening keeps any violation of the same
+rule, and so may trade a new bug for an old one. Here the last step must also keep its `StepEffect`:
+which parts of the state it changes, and which kinds of messages it sends.
 """
 
 from __future__ import annotations

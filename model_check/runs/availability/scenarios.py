@@ -1,4 +1,10 @@
-"""The lasting faults that a search tries, each with the state of the cluster in which it begins."""
+"""The permanent faults under which a Raft's availability is tested, such as a link that stays cut.
+
+Each `Scenario` leaves a healthy, connected majority, which could go on committing. It also says
+what has happened before the fault, such as that a server has missed the last command. `search`
+prepares a cluster by each, and looks whether it stalls. Some scenarios are known to stall real
+Rafts, and the others are random.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,12 @@
-"""Scenes that test what Raft itself guarantees (§2). Unlike others, they draw no details.
+"""Scripted runs (*scenes*) that test what Raft itself guarantees (§2), such as "any majority
+commits".
 
-A scene only brings a situation about. The rules, the properties and a final healing phase judge it.
+Random runs reach such a situation only by luck. Each method of `GuaranteeEnvironment` under
+"scenes" yields the moves that bring one about, and draws nothing at random.
+`model_check.runs.guided.guarantees` plays each once.
+
+A scene asserts nothing itself. Its steps are checked against the rules and properties like those of
+any run, and it ends with a *healing phase* without faults, in which the cluster must recover.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
-"""The network faults of a random run: partitions, and messages that arrive late or twice.
+"""Draws the network faults of a random run of a Raft cluster: partitions, and late or repeated
+messages.
 
+`NetworkChooser` is a base class of the strategies that choose a run's moves. It keeps the links
+that are cut, and holds their messages back, so that they can arrive much later.
 `model_check.runs.choosers.environment` decides when each fault happens.
 """
 

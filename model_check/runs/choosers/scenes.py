@@ -1,4 +1,9 @@
-"""The parts of scenes: scripts that name their servers, and draw their details."""
+"""Helpers for writing *scenes*: short scripted runs that steer a Raft cluster into one situation.
+
+A scene is a generator of moves, such as "write at S1, hold its messages back, elect S2". Unlike a
+fixed script (`actions`), it picks its servers and counts as it goes, by the state of the run and at
+random. The scenes are in `clients`, `disks` and `guarantees`, which subclass `SceneEnvironment`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""A search that takes only the scenes of `model_check.runs.choosers.clients`."""
+"""Searches for wrong answers to clients of a key-value store on Raft, such as stale reads.
+
+Random runs seldom provoke one. So `ClientSearch` replaces the random runs of `ContinuingSearch` by
+the scripted *scenes* of `model_check.runs.choosers.clients`, and keeps its checks and its record of
+violations. It is one of the searches of a check's plan (`model_check.plan`).
+"""
 
 from __future__ import annotations
 

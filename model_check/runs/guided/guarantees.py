@@ -1,4 +1,10 @@
-"""A search that plays each scene of `model_check.runs.choosers.guarantees` once."""
+"""Plays a fixed list of scripted runs that test Raft's basic guarantees, as one search of a check.
+
+Each *scene* (`model_check.runs.choosers.guarantees`) brings about one situation, such as a power
+loss of all servers after a commit. `GuaranteeSearch` plays those for which the implementation has
+the events and features, and ends each with a fault-free phase in which the cluster must recover. It
+records the situations that were really reached, so that a pass can say what was tested.
+"""
 
 from __future__ import annotations
 

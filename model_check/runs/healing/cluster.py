@@ -1,7 +1,9 @@
-"""The running servers of a cluster, with their leader and their quorums.
+"""Says who leads a simulated Raft cluster, and whether enough of its servers run for it to
+progress.
 
-The cluster must make progress even though some servers stay down. This module says who leads then,
-and whether enough servers run.
+A test run ends with a fault-free phase, in which the cluster must recover although some servers
+stay down. The code that checks this asks a `RunningCluster` about the others. With membership
+changes, the answers are not obvious: servers may disagree on the configuration.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""A goal that a cluster has not reached yet, with the request that would lead to it.
+"""A progress goal that a Raft cluster has not reached yet, such as "S2 applies entry 5".
 
-A healing phase sends the request of the first unmet goal, and reports that goal if its time runs
-out.
+A test run ends with a fault-free *healing phase*, in which the cluster must reach a list of
+`goals`. Some need a request first, such as a client's command. `healer` sends the request of the
+first unmet goal, and reports that goal if the time runs out.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Replays a saved run, and continues past the violations that the user's baseline accepts."""
+"""Replays a saved run, and continues past the violations that the user has accepted.
+
+A *baseline* is the user's list of known findings, which should not fail a check. But a replay stops
+at the first violated property, and an accepted one would hide whatever follows it. So
+``raft-ref conform`` has `ReplayBaseline` play the run again with that property ignored.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
-"""Confirms a run by repeating it on a new adapter process, where each step must be the same.
+"""Repeats a violating run on a new process of the Raft under test, before it is reported.
 
-No finding is reported before that, so a faulty adapter is never taken for a faulty Raft.
+The Raft runs behind an *adapter*, a program that feeds it one event at a time. Searches take
+shortcuts: they reset servers, cache steps, and trust the adapter's *fingerprint* of a state. If the
+adapter is wrong, they may find a run that cannot happen. So `confirm` takes the run from the start,
+without shortcuts. If a step differs, the adapter is blamed, and not the Raft.
 """
 
 from __future__ import annotations

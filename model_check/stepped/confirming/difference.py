@@ -1,4 +1,9 @@
-"""Describes the fields in which an adapter's two replies to the same request differ."""
+"""Tells the author of an adapter where two of its replies to the same request differ.
+
+A Raft under test must be deterministic, since searches return to a state by repeating its events.
+If a repeated step has another result, the error message has the paths of the fields from here, such
+as ``state.log[1].term: 2, before: 1``.
+"""
 
 from __future__ import annotations
 

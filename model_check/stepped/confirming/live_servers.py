@@ -1,4 +1,8 @@
-"""Takes steps on the servers of a running adapter process, without a cache, to confirm a run."""
+"""Takes each step of a run directly on the process of the Raft under test, without any cache.
+
+Searches answer most steps from what the adapter has replied before. `confirm` uses `LiveServers`
+instead, to make sure that a violating run really happens.
+"""
 
 from __future__ import annotations
 

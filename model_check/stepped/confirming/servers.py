@@ -1,6 +1,9 @@
-"""Presents the servers behind an adapter as nodes of a system that the kernel can check.
+"""Lets the generic model checker (`model_check.kernel`) treat another Raft's servers as its nodes.
 
-Subclasses decide how a step is taken: on a running process, or from a table of learnt steps.
+That Raft runs behind an *adapter*, a program that feeds it one event at a time. `AdapterNode` is
+the kernel's `Node` for such servers. Subclasses decide how a step is taken: on a running process,
+or from a table of earlier replies. `AdapterMonitor` translates each step into the types of
+raft-ref's own Raft, so that the same properties apply.
 """
 
 from __future__ import annotations

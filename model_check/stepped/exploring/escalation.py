@@ -1,6 +1,8 @@
-"""Searches for a run in which a rule that was found broken also leads to a violated property.
+"""Searches for the harm that a broken rule can do in the Raft under test.
 
-This applies `model_check.runs.consequences` to one finding of played runs or of an exploration.
+A finding may show only that a server breaks a rule, such as by voting twice. A run that ends with
+two leaders is more convincing, but is often beyond the bounds of the first search. So `exploration`
+and played runs call `escalation`, which looks for one by `model_check.runs.consequences`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Replays a saved schedule on a new adapter process, and checks its steps."""
+"""Replays a saved run (a *schedule*, in JSON) on another Raft, and checks each step.
+
+This is how a user repeats a finding, or sees that a fix has removed it. The Raft runs in a new
+process of its adapter. If it has changed since the run was saved, an action may be impossible now,
+and the replay stops there.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Keeps a table of learnt steps in an SQLite file.
+"""Stores the steps that an exhaustive exploration has asked of another Raft, in an SQLite file.
+
+Asking its adapter for a step is slow, so each reply is kept (`table`), and a later exploration of
+the same adapter starts from them. A row has a server, the step that has led to its state, an event,
+and the reply.
 
 The file is a cache: a table that cannot be trusted is emptied. A file that is not such a table is
 never changed.

@@ -1,6 +1,9 @@
-"""Searches for a run of the cluster (a witness) that really takes a step which breaks a rule.
+"""Searches for a run of the cluster in which a suspicious step of another Raft really happens.
 
-`potential_violations` finds such steps on single servers, where they may be unreachable.
+`potential_violations` checks Raft's rules on each server alone, as if any messages could have
+reached it. That is cheap, but may flag a step that no run of the cluster takes. So it is reported
+only with a *witness*: a run that ends by breaking the rule. If a complete search finds none, the
+step is harmless within the bounds.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Finds the message of an implementation that is most similar to a message of the core."""
+"""Picks the message of another Raft that best stands in for a message of raft-ref's own (the
+*core*).
+
+Runs that expose bugs are recorded on the core, and then played on the Raft under test
+(`translation`). That one may batch or number its entries differently. So where the run delivers
+"the AppendEntries from S1 to S2 with entry 3", `most_similar` chooses among the messages that are
+really in flight.
+"""
 
 from __future__ import annotations
 

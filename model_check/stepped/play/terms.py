@@ -1,7 +1,8 @@
-"""The terms of an implementation whose elections skip terms.
+"""Maps the terms in a run of raft-ref's own Raft (the *core*) to those of a Raft that skips terms.
 
-Where each term belongs to one server, as in openraft, a candidate moves on to its own next term. So
-two candidates of one term of the core have different terms there.
+`translation` plays the core's runs on another implementation, and finds its messages by their
+terms. But where each term belongs to one server, as in openraft, a candidate moves on to its own
+next term. So two candidates of one term of the core have different terms there.
 """
 
 from __future__ import annotations

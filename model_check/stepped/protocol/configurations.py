@@ -1,4 +1,8 @@
-"""Checks the initial members that an adapter's servers report."""
+"""Checks that the servers of a Raft under test start with the voters that raft-ref has asked for.
+
+If its adapter set them up with other members, two quorums might be disjoint from the start, and a
+correct Raft would be reported.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The field ``key_value`` of a reply, and its translation into the outputs of a step."""
+"""The part of an adapter's reply that says what the clients of a key-value store have seen.
+
+An adapter, which runs another Raft one event at a time, may report its writes, reads and state
+machine in the field ``key_value``. The types here define that JSON. `store_outputs` turns it into
+the outputs on which `spec.properties.key_value` checks the answers.
+"""
 
 from __future__ import annotations
 

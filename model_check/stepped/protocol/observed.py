@@ -1,7 +1,11 @@
-"""The states, events and outputs of a server behind an adapter, in the types of the core.
+"""The states, events and outputs of another Raft's server, in the types of raft-ref's own Raft.
 
-In this form, the properties, rules and milestones of `spec` check such a server like the core, and
-the same code displays the runs of both.
+That server runs behind an *adapter*, which reports on it in JSON (`states`, `replies`). Once
+translated into these types, it is checked by the same properties and rules of `spec` as raft-ref's
+own Raft, the *core*, and the same code displays its runs.
+
+The types extend the core's by what only an adapter has: messages of unknown kinds, events that it
+declares itself, and a *fingerprint* that stands for the state which it does not show.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Translates and checks a reply's applied entries, answers, reads and timer."""
+"""Extracts the outputs of a step, other than messages, from an adapter's reply.
+
+An adapter runs another Raft one event at a time, and answers each in JSON (`replies`). These
+functions translate the applied entries, the answers to clients and the timer's resets into the
+types that the rules check. The fields that the adapter has declared at its start are the
+``provided`` ones. A reply that contradicts them is the adapter's error, and no bug of the Raft.
+"""
 
 from __future__ import annotations
 

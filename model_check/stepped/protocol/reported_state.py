@@ -1,4 +1,9 @@
-"""Translates the ``state`` in an adapter's reply into an `ObservedState`."""
+"""Translates the JSON ``state`` in an adapter's reply (`states`) into an `ObservedState`.
+
+The rules of Raft are checked on that form. An adapter need not show every field of its Raft, but
+must always show those that it has declared, the ``provided`` ones. Most replies repeat an earlier
+state, so translations are cached.
+"""
 
 from __future__ import annotations
 

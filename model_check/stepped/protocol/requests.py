@@ -1,4 +1,10 @@
-"""The requests of the adapter protocol as types; `replies` has the replies."""
+"""The requests that raft-ref sends to an adapter, as types, and the decoding of each reply.
+
+An adapter is a program that runs another Raft one event at a time. It reads one line of JSON for
+each request, such as "deliver this message to server 2", and writes one in reply (`replies`).
+``spec/formats/adapter_protocol.md`` describes the protocol. Its schema is generated from these
+types, so their docstrings are published.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
-"""The parts of the request ``simulate`` and of its reply, with which an adapter takes random runs
-by itself. See ``spec/formats/adapter_simulation.md``."""
+"""The JSON types by which raft-ref asks an adapter to take random runs of its Raft by itself.
+
+A request for each step is slow. With the request ``simulate``, the adapter gets scripts and their
+rates, and returns only the runs that it finds unusual. raft-ref replays these with all checks
+(`model_check.stepped.simulation`). See ``spec/formats/adapter_simulation.md``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The types of the field ``state`` in an adapter's replies: what the adapter shows of a server."""
+"""The JSON types of the field ``state`` in an adapter's replies: what it shows of a Raft server.
+
+An adapter runs another Raft one event at a time, and reports the server's state after each. A field
+that it cannot observe is left out (``UNSET``). `reported_state` translates the rest for the checks.
+The published schema of the protocol is generated from these types.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Translates the persistent states that an adapter reports. Equal states mostly share an object."""
+"""Translates a term, vote and log in an adapter's reply into a `PersistentState`.
+
+`reported_state` needs that for the server's memory, its disk, and each outstanding write. Most
+steps change none of them, so equal states are cached, and share one object. A log arrives
+compressed, as *runs* of entries.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""An adapter's reports on election timers, translated for `spec.extensions.timers`."""
+"""Translates what an adapter reports on its Raft's election timer, for the rules on timers.
+
+It may say for each step whether the timer was reset, and at its start give samples of the election
+timeout. `spec.extensions.timers` checks the resets. The samples show a Raft whose timeouts are not
+random, and which may therefore split its votes for ever.
+"""
 
 from __future__ import annotations
 

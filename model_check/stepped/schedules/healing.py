@@ -1,6 +1,8 @@
-"""Replays a schedule that ends in a stall, by running its final fault-free phase anew.
+"""Replays a saved run (a *schedule*) in which another Raft has stopped making progress.
 
-`model_check.runs.healing.replay` does the same for the core.
+Such a run ends with a *healing phase*: the faults stop, and the cluster must recover. Once the bug
+is fixed, that phase has other messages. So only the actions before it are repeated, and the phase
+is run anew. `model_check.runs.healing.replay` does the same for raft-ref's own Raft.
 """
 
 from __future__ import annotations

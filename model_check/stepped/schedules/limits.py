@@ -1,4 +1,9 @@
-"""Describes a run that ends at a limit of availability, with the schedule that repeats it."""
+"""Records a *limit of availability*, together with a schedule that repeats it.
+
+That is a stall under a permanent fault, such as a cut link, which the Raft under test has not
+promised to survive. It is shown to the user, but is no violation; see
+`model_check.runs.availability.search`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Keeps a run's messages in the order of sending, and finds the messages that a line describes."""
+"""Finds the messages that a line of a text schedule means, such as ``deliver RequestVote 1 -> 2``.
+
+A schedule is a run that people can write, and names a message only by its link, its kind and
+perhaps some fields. A `Mailbox` keeps the run's messages in the order of their sending, so that a
+line can also ask for the oldest or the newest. `interpreter` plays lines with it, and `writer`
+tests with it that a line selects the right message.
+"""
 
 from __future__ import annotations
 

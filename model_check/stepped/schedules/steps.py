@@ -1,4 +1,9 @@
-"""The parsed lines of a text schedule, with a type for each kind of line."""
+"""The syntax tree of a text schedule: a run of a Raft cluster that people can read and write.
+
+Each line is an event (``timeout 1``), the fate of a message (``deliver RequestVote 1 -> 2``), or an
+expectation about a server. `parser` makes these types, and `interpreter` plays them on a Raft.
+``spec/formats/schedule_format.md`` has the language.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Tests that an adapter can reset its servers to a snapshot with a high term and index."""
+"""Tests that an adapter can start its servers from a snapshot with a given term and index.
+
+Checks use that to begin just below an overflow (`model_check.runs.ages`). This part of the
+adapter's self-test tries it with harmless numbers, so that a mistake of the adapter is not later
+reported as a bug of its Raft.
+"""
 
 from __future__ import annotations
 

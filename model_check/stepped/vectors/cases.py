@@ -1,4 +1,10 @@
-"""Turns runs of the core into test vectors: a trace case for a run, and a step case for a step."""
+"""Turns runs of raft-ref's own Raft, the *core*, into test cases for other implementations.
+
+A *step case* has one server's state, an event, and the expected new state and outputs. A *trace
+case* has a whole run of a cluster. Each step also names the rules that it exercises, and the wrong
+answers that known bugs give to it. `suite` chooses the runs; ``spec/formats/vectors.md`` has the
+format.
+"""
 
 from __future__ import annotations
 

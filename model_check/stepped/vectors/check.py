@@ -1,4 +1,9 @@
-"""Checks a written suite against the core, and against the suite that would be written now."""
+"""Checks that a directory of test vectors is right and up to date, for ``raft-ref vectors``.
+
+Each case has an input, and the answer that raft-ref's own Raft (the *core*) gave to it.
+`check_suite` gives the input to the core again. If all answers agree, it makes the suite anew
+within the same bounds, and compares the two.
+"""
 
 from __future__ import annotations
 

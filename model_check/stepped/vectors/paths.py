@@ -1,4 +1,8 @@
-"""The file of vectors that ``raft-ref prove paths`` writes."""
+"""The format of the test vectors that ``raft-ref prove paths`` writes, and their reader.
+
+They have a case for each execution path through the step function of raft-ref's own Raft: a state
+and an event that take the path, and the expected result. Other implementations run them as tests.
+"""
 
 from __future__ import annotations
 

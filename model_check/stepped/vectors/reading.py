@@ -1,4 +1,9 @@
-"""Reads the files of a suite of test vectors."""
+"""Reads a directory of test vectors, as ``raft-ref vectors`` has written it, into the types of
+`format`.
+
+The vectors are inputs with the answers of raft-ref's own Raft. They are read back to be checked
+(`check`), and to play their runs on another Raft.
+"""
 
 from __future__ import annotations
 

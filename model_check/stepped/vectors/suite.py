@@ -1,6 +1,9 @@
-"""Makes a suite of test vectors: the core's local steps within bounds, and runs that take them.
+"""Generates test vectors: inputs with the answers of raft-ref's own Raft, for tests in any
+language.
 
-The suite also has the runs that expose the mutants, with their steps.
+Within small bounds, `make_suite` covers every step that a single server can take, up to renaming,
+and has runs of the cluster that lead to these steps (`model_check.raft.cover`). It adds the runs
+that expose the *mutants*, the planted bugs. `cases` turns them into test cases.
 """
 
 from __future__ import annotations

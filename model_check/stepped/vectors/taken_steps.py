@@ -1,4 +1,9 @@
-"""Extracts the steps of a core's run for test vectors, each with the monitor's state before it."""
+"""Splits a run of raft-ref's own Raft into the steps of single servers, for test vectors.
+
+Whether a step obeys the rules can depend on earlier messages, such as the votes that a candidate
+has received. So each `TakenStep` has the monitor's record of these, its *evidence*, beside the
+state. `cases` makes the test cases of them, and `bugs` tries the planted bugs on them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""An HTTP server for ASGI applications. Unlike uvicorn, it lets their exceptions surface."""
+"""Serves a Raft's ASGI application, such as FastAPI's, on the simulated network.
+
+It is a minimal HTTP/1.1 server in place of uvicorn, which would turn an exception of a handler into
+the status 500. Here the exception surfaces, so that the check can report it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Awaited calls: the request and the result are two messages."""
+"""Simulated RPC between servers, for a Raft that uses `AsyncioServer.call` or gRPC.
+
+A call is two messages, the request and the result, and the checker may delay or lose each. The
+caller awaits a future until the result is delivered, or until the checker lets the call time out.
+Arguments and results are pickled, so that two servers never share an object.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""UDP endpoints. Each datagram is a message."""
+"""Simulated UDP: the transport that a Raft gets from ``loop.create_datagram_endpoint``.
+
+Each datagram that it sends becomes one message, which the checker may deliver later, or never.
+"""
 
 from __future__ import annotations
 

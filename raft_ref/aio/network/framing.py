@@ -1,4 +1,10 @@
-"""Finds the messages in the bytes that a Raft writes. The receiver gets the bytes unchanged."""
+"""Finds where each message ends in the bytes that a Raft writes to a connection, and decodes it.
+
+The checker delivers and loses whole messages, and reads their fields. But TCP carries only bytes,
+and the Raft's format is unknown. So `Decoder` tries the user's own ``decode``, or else the common
+formats: JSON, pickle, MessagePack, HTTP and others. A *frame* is the bytes of one message, with any
+length before it or delimiter after it. The receiver gets those bytes unchanged.
+"""
 
 from __future__ import annotations
 

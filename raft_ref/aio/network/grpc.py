@@ -1,7 +1,8 @@
-"""Replaces the channels of ``grpc.aio``, whose sockets no guard would see.
+"""Puts the client side of ``grpc.aio`` on the simulated network.
 
-Generated stubs run unchanged, with metadata, interceptors and status codes. Only unary calls are
-carried. `grpc_server` has the other end.
+gRPC opens its sockets in C, where they can be neither simulated nor refused. So its channels are
+replaced by ones that send each call through `calls`. Generated stubs run unchanged, with metadata,
+interceptors and status codes. Only unary calls are carried. `grpc_server` has the other end.
 """
 
 from __future__ import annotations

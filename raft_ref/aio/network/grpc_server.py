@@ -1,4 +1,8 @@
-"""Replaces the servers of ``grpc.aio``. Generated servicers and interceptors run unchanged."""
+"""A stand-in for the server of ``grpc.aio``, which takes its calls from the simulated network.
+
+`grpc` installs it, and has the client side. Generated servicers and interceptors run unchanged. The
+classes here imitate those of gRPC, so their methods are documented there.
+"""
 
 from __future__ import annotations
 

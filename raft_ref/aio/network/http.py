@@ -1,4 +1,7 @@
-"""Puts aiohttp, httpx and uvicorn on the streams in memory."""
+"""Makes a Raft's HTTP libraries (aiohttp, httpx, uvicorn) use the simulated network of `streams`.
+
+`serving` calls `install` once. A library is patched only if the Raft imports it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""All transports of one server, behind the event loop's methods for networking."""
+"""The simulated network as one server's event loop sees it.
+
+The virtual loop forwards ``create_connection``, ``create_server`` and its other methods for
+networking to a `Network`, which opens transports in memory instead of sockets. When the checker
+delivers a message to this server, `Network.deliver` passes it to the right transport.
+"""
 
 from __future__ import annotations
 

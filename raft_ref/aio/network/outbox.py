@@ -1,4 +1,9 @@
-"""The part of a server's network that all transports share."""
+"""The one way by which a simulated server's messages leave, whether by TCP, UDP or a call.
+
+Each transport passes `Outbox.send` the receiver, the decoded content and its own packet. The outbox
+has the content described as a message of Figure 2 (`raft_ref.aio.messages`), and hands it to the
+server's `Process`, which reports it to the checker. It also finds the server that an address means.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The event loop's methods for a server's non-blocking sockets, such as ``sock_recv``."""
+"""Implements ``loop.sock_recv``, ``loop.sock_connect`` and their like on the simulated network.
+
+They serve a Raft that uses asyncio with plain non-blocking sockets. `interface.Network` inherits
+them, and the virtual event loop forwards its calls there.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""asyncio's servers and stream transports, as far as they need no other server."""
+"""Stand-ins for the objects that asyncio returns for TCP: a server, a transport, and its socket.
+
+They open no real socket. `streams` builds the connections between two simulated servers on them. A
+connection of a server to itself is complete here (`Loopback`), since the checker never sees it.
+"""
 
 from __future__ import annotations
 

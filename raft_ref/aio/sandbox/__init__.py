@@ -1,1 +1,7 @@
-"""Keeps a Raft away from the real clock, randomness, files, sockets, threads and processes."""
+"""Keeps a Raft away from the real clock, randomness, files, sockets, threads and processes.
+
+All simulated servers run in one process, and each run must be repeatable. So `raft_ref.aio.serving`
+has the modules here patch the standard library (`patching`). `clock`, `randomness` and
+`file_functions` substitute simulated forms. `guards`, `processes` and `wall` refuse what cannot be
+simulated.
+"""

@@ -1,4 +1,8 @@
-"""Makes `time` and `datetime` read the clock of the running server."""
+"""Makes `time` and `datetime` read the virtual clock of the simulated server whose code is running.
+
+So a Raft that computes its timeouts from ``time.time()`` runs unchanged, and `time.sleep` takes no
+real time. Outside a server, the functions act as usual.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Keeps SQLite, which opens its files in C, on the current server's `Files`."""
+"""Redirects a simulated server's SQLite databases into its private directory (`Files`).
+
+SQLite opens its files in C, past the patched ``open``. So `file_functions` replaces
+``sqlite3.connect`` by `connect`. The other ways in which SQLite could change a real file are
+refused: ``ATTACH``, ``VACUUM INTO``, and connections that were opened earlier.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Redirects the standard library's file functions to the current server's `Files`."""
+"""Patches ``open`` and the file functions of `os`, so that each simulated server has its own files.
+
+Each wrapper gets the `Files` of the running server and the real function. It translates the path
+into that server's private directory, and calls the real function on that. Changes and syncs also go
+through `file_faults`, which may inject an error, and notes what a power loss could take. Outside a
+server, the functions act as usual.
+"""
 
 from __future__ import annotations
 

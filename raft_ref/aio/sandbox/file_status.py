@@ -1,4 +1,8 @@
-"""Describes a server's private files as the server expects them: in its own time."""
+"""Makes ``os.stat`` report virtual times for a simulated server's files.
+
+The real times would differ between runs, and would not fit the server's own clock. That matters to
+a Raft that picks its newest snapshot by its time of modification. `file_functions` calls this.
+"""
 
 from __future__ import annotations
 

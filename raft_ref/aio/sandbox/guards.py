@@ -1,4 +1,8 @@
-"""Refuses real sockets and threads, stores in C, and code that blocks the event loop.
+"""Stops a check, with advice, if the Raft does something that would escape the simulation.
+
+That is opening a real socket, starting a real thread, or storing data through a library in C. Audit
+hooks and patches notice these, and call `raft_ref.aio.errors.refuse`. A `Watchdog` also interrupts
+a callback that never returns, since all servers share one thread.
 
 The guards catch mistakes. They do not confine hostile code. `wall` stops what they do not know.
 """

@@ -1,4 +1,8 @@
-"""Compiles each module only once, although every start of a server may import it anew."""
+"""Caches the compiled code of modules, to make the restart of a simulated server fast.
+
+A Raft that keeps its state in global variables is imported anew at every start of a server
+(`Server.import_fresh`), which a check does thousands of times.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Lists a server's private directory: by the server's own paths, and in the chosen order."""
+"""The results of `os.listdir` and `os.scandir` for a simulated server; `file_functions` calls this.
+
+The server's files really lie in a private directory, but their entries must show the paths that it
+has used. Linux promises no order of entries, so the run chooses one (`raft_ref.aio.choices`). That
+exposes a Raft which loads the segments of its log without sorting them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Replaces functions of other modules, also where they were imported by name."""
+"""The helpers with which the kit monkey-patches the standard library and other packages.
+
+Assigning to ``time.monotonic`` is not enough: a Raft may already have run
+``from time import monotonic``, or hold the function as a default argument. So `wrap` remembers each
+replacement, and `rebind` updates the earlier references. `when_imported` patches an optional
+library only if the Raft imports it.
+"""
 
 from __future__ import annotations
 

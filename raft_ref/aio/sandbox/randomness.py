@@ -1,4 +1,8 @@
-"""Makes `random`, `secrets`, `uuid` and the order of `asyncio.as_completed` repeatable."""
+"""Makes `random`, `secrets`, `uuid` and the order of `asyncio.as_completed` follow from a seed.
+
+The checker returns to a state of a server by repeating its events, so a random election timeout
+must come out the same each time. `raft_ref.aio.machine` calls `reseed` for that.
+"""
 
 from __future__ import annotations
 

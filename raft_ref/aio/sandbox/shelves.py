@@ -1,6 +1,8 @@
-"""Runs `dbm`, and so `shelve`, on `dbm.dumb`, the one implementation whose files Python opens.
+"""Lets a simulated server keep its state in `dbm` or `shelve`.
 
-A database still syncs when the implementation that this Python would have chosen does.
+Most implementations of `dbm` open their files in C, where they cannot be redirected to the server's
+private directory. So `dbm.dumb`, which is pure Python, replaces them. For a simulated power loss, a
+database still counts as synced when the implementation that this Python would have chosen syncs.
 """
 
 from __future__ import annotations

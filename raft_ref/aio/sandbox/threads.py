@@ -1,4 +1,8 @@
-"""Turns the worker threads of common libraries into jobs of the loop's executor."""
+"""Keeps AnyIO and aiosqlite from starting real threads in a simulated server.
+
+Their work goes to the executor of the virtual event loop instead. There the checker decides when it
+finishes; see `raft_ref.aio.loop`.
+"""
 
 from __future__ import annotations
 

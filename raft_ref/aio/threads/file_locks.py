@@ -1,6 +1,8 @@
-"""Lets a thread wait for SQLite's locks and for ``flock``, while the thread that holds them runs.
+"""Lets a simulated thread wait for SQLite's locks and for ``flock``, while their holder goes on.
 
-The real calls would block all threads, so each is tried without waiting, and then repeated.
+All threads of a server are greenlets in one real thread (`scheduler`), so a real call that blocks
+would also stop the holder. So each call is tried without waiting, and repeated after the other
+threads have run.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""Replaces the channels and servers of blocking gRPC, whose sockets no guard would see.
+"""Puts the blocking API of gRPC on the simulated network, for a Raft with threads.
 
-Generated stubs and servicers run unchanged, the latter in the server's own pool of threads. Only
-unary calls are carried.
+gRPC opens its sockets in C, where they can be neither simulated nor refused. So its channels and
+servers are replaced by the classes here, which imitate them. Generated stubs and servicers run
+unchanged, the latter in the server's own pool of threads. Only unary calls are carried.
 """
 
 from __future__ import annotations

@@ -1,7 +1,9 @@
-"""Adapts the servers and clients that threaded Rafts use, and refuses those that cannot run.
+"""Patches the network libraries of Rafts with threads, such as Flask, requests and XML-RPC.
 
-The libraries run unchanged on `sockets`. But each catches the exceptions of handlers, and some
-write the time into their messages.
+They run unchanged on the simulated `sockets`, with two exceptions. Each catches the exceptions of
+handlers, which the check must see. And some write the time into their messages, which would then
+differ when a run is shortened. Libraries that cannot be simulated, such as ZeroMQ, stop the check
+with advice. `raft_ref.aio.serving` calls `install` once.
 """
 
 from __future__ import annotations

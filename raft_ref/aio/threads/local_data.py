@@ -1,7 +1,7 @@
-"""Gives each of a server's threads its own attributes of a `threading.local`.
+"""Replaces `threading.local`, so that each simulated thread has its own attributes.
 
-To Python, all of them are one thread. So an access first exchanges the attributes, if another
-thread has made the last access.
+The simulated threads are greenlets (`scheduler`), so to Python all of them are one thread. Hence an
+access first swaps in the running thread's attributes, if another has made the last access.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
-"""Gives each server its own state of every lock, whenever and wherever the lock was made.
+"""Makes ``threading.Lock`` and ``RLock`` block a simulated thread, instead of the whole process.
 
-The methods of Python's two lock types are replaced in place. Waiting threads get a lock in the
-order of their arrival.
+The threads of a Raft run as greenlets (`scheduler`), so one that meets a taken lock must switch to
+the others. The methods of Python's two lock types are replaced in place, which also covers the
+locks that already exist. Conditions, events and queues are built on these, and need no change.
+
+Who holds a lock is stored for each server, since a global lock is one object for all of them.
+Waiting threads get a lock in the order of their arrival.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""`select`, ``poll``, ``epoll`` and `selectors` on a server's sockets and pipes.
+"""Simulates `select`, ``poll``, ``epoll`` and `selectors` for a Raft with threads.
+
+Its sockets exist only in memory (`sockets`), so the real calls know nothing of them. These
+replacements ask each socket whether it is ready, and otherwise suspend the thread in virtual time.
 
 A pipe is a real one, which only threads of the same server use, so that a write can wake a reader.
 """

@@ -1,4 +1,9 @@
-"""All that one server's threads share: their scheduler, descriptors, sleeps and polls."""
+"""The simulated threads of one server, as the rest of the kit uses them.
+
+`scheduler` switches between greenlets. `Threads` adds what a Raft's threads need beyond that: the
+table of their sockets, sleeps in virtual time, and turns for the threads that poll a variable
+instead of waiting. Each `raft_ref.aio.process.Process` has one.
+"""
 
 from __future__ import annotations
 

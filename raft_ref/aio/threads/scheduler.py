@@ -1,4 +1,12 @@
-"""The threads of one server. Each runs as a callback of the loop, until it waits."""
+"""Runs the threads of a user's Raft as greenlets, one at a time, so that each run can be repeated.
+
+A `Thread` here is no real thread. A callback of the server's virtual event loop switches to its
+greenlet, which runs until it would block: on a lock, a socket or a sleep. The patched form of that
+call then switches back (`Thread.wait`), and `Thread.wake` later schedules the next turn.
+
+Since all waits pass through here, a deadlock can be reported with the threads in it. At a crash of
+the server, each thread is unwound by the exception `Crash`.
+"""
 
 from __future__ import annotations
 

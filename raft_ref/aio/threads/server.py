@@ -1,4 +1,8 @@
-"""The class that tells the kit how to run a Raft with threads."""
+"""The class that a user subclasses to have a Python Raft with threads checked, instead of one on
+asyncio.
+
+`raft_ref.aio.server.Server` documents the methods and settings that both kinds share.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The state of a blocking socket, which joins it to a transport of `raft_ref.aio.network`."""
+"""Joins a simulated blocking socket (`sockets`) to the network in memory, `raft_ref.aio.network`.
+
+That network is built like asyncio's: it calls a protocol when data arrives. An `End` is such a
+protocol. It buffers the data, and wakes the threads that wait in ``recv`` or ``accept``.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""Puts `threading`, `queue` and `concurrent.futures` on the running server's threads.
+"""Patches `threading`, `queue` and `concurrent.futures`, so that a Raft's threads are simulated.
 
-Their conditions, events, timers, queues and pools are Python's own, and run on `locks`.
+Within a server, ``Thread.start`` creates a greenlet (`scheduler`) instead of a real thread. The
+user's `threading.Thread` object stays, and is called the *face* of that greenlet. Conditions,
+events, timers, queues and pools are Python's own, and run on the simulated `locks`.
 """
 
 from __future__ import annotations

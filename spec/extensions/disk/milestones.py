@@ -1,4 +1,8 @@
-"""The milestones of runs with asynchronous disks (`raft_ref.disk`)."""
+"""The two events that a check with asynchronous disks (`raft_ref.disk`) must reach to mean
+anything.
+
+A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
+"""
 
 from __future__ import annotations
 

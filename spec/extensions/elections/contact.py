@@ -1,5 +1,9 @@
-"""Rules on leader stickiness and check-quorum (dissertation §4.2.3, §6.2). Safety needs none of
-them."""
+"""Rules on leader stickiness and check-quorum (dissertation §4.2.3, §6.2).
+
+With stickiness, a server that hears from a leader ignores candidates. With check-quorum, a leader
+that no majority answers steps down. Both serve availability, so safety needs none of these rules.
+Each is a predicate on one step of a server that claims the feature; see `spec.rule_forms`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The milestones of runs with pre-vote, stickiness, check-quorum or transfers."""
+"""The events that a check of pre-vote, stickiness, check-quorum or transfers must reach.
+
+For example, the rules on pre-votes are untested until one is refused. A search that finds no
+violation reports each `Milestone` that it has missed; see `spec.milestones`.
+"""
 
 from __future__ import annotations
 

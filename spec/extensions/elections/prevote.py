@@ -1,4 +1,9 @@
-"""Rules on pre-votes (dissertation §9.6). Safety needs none of them."""
+"""Rules on pre-votes (dissertation §9.6), by which a server asks whether it could win an election
+before it raises its term.
+
+They keep a server that was cut off from disrupting the cluster. Safety needs none of them. Each is
+a predicate on one step, which returns how the step breaks it, or None; see `spec.rule_forms`.
+"""
 
 from __future__ import annotations
 

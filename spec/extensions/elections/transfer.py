@@ -1,4 +1,9 @@
-"""Rules on leadership transfer (dissertation §3.10). Safety needs none of them."""
+"""Rules on leadership transfer (dissertation §3.10), in which a leader brings a follower up to
+date, and tells it by TimeoutNow to start an election.
+
+Safety needs none of them. Each is a predicate on one step, which returns how the step breaks it, or
+None; see `spec.rule_forms`.
+"""
 
 from __future__ import annotations
 

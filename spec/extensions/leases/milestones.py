@@ -1,4 +1,7 @@
-"""The milestones of runs with leases."""
+"""The events that a check of leases must reach to mean anything, such as a read that uses one.
+
+A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Rules on leases (dissertation §6.4.1)."""
+"""Rules on leases (dissertation §6.4.1), under which a leader answers reads without asking its
+peers.
+
+A *round* is a numbered heartbeat. Once a majority has answered one, the leader has a lease, and
+those servers must elect nobody else for a while. Each rule is a predicate on one step, which
+returns how the step breaks it, or None; see `spec.rule_forms`.
+"""
 
 from __future__ import annotations
 

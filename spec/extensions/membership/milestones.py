@@ -1,4 +1,9 @@
-"""The milestones of runs in which the members change (§6); see `spec.milestones`."""
+"""The events that a check of membership changes (§6) must reach to mean anything, such as the
+removal of a leader.
+
+Each `Milestone` has a predicate on a step. A search that finds no violation reports those that it
+has missed; see `spec.milestones`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""An assumption about operators that some implementations make: an id is never used again.
+"""The assumption, which some Raft libraries make, that a removed server's id is never added again.
+
+If an adapter declares it, searches leave out the runs that break it, since a failure there would be
+the operator's fault. `UniqueIds` has the form of a property on history: each step may add a *fact*
+to a *memory* (`spec.property_forms`).
 
 The rules do not need it. They only assume that a server which has lost its state gets a new id.
 """

@@ -1,4 +1,7 @@
-"""The milestones of runs with reads."""
+"""The events that a check of reads must reach to mean anything, such as a read at a new leader.
+
+A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
+"""
 
 from __future__ import annotations
 

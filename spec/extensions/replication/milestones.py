@@ -1,4 +1,7 @@
-"""The milestones of runs with conflict hints, pipelining or no-op entries."""
+"""The events that show that a check has really used conflict hints, pipelining or no-op entries.
+
+A search that finds no violation reports a `Milestone` that it has missed; see `spec.milestones`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The milestones of runs with snapshots."""
+"""The events that a check of snapshots (§7) must reach to mean anything, such as an installation.
+
+A search that finds no violation reports the `Milestone` values that it has missed; see
+`spec.milestones`.
+"""
 
 from __future__ import annotations
 

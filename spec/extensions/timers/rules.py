@@ -1,5 +1,9 @@
-"""Rules on the election timer (§5.2). They bind only servers that report it, and safety needs none
-of them."""
+"""Rules on when a server must, and must not, reset its election timer (§5.2).
+
+A wrong reset causes needless elections, or prevents a needed one. Safety needs none of these rules,
+and they bind only servers that report their timer. Each is a predicate on one step, which returns
+how the step breaks it, or None; `spec.rule_forms` explains the decorator.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Compactions that an implementation does in the same step as something else (§7)."""
+"""Undoes a log compaction that an implementation has done in the same step as something else (§7).
+
+A server may append entries, commit them and replace them by a snapshot, all on one event. The rules
+would then never see those entries. So `spec.monitor.checker` splits such a step in two, with the
+log from here in between. The *base* of a log is the last entry that its snapshot covers.
+"""
 
 from __future__ import annotations
 

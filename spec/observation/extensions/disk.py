@@ -1,4 +1,12 @@
-"""Servers with an asynchronous disk (`raft_ref.disk`), as monitors and properties observe them."""
+"""Lets the rules and properties judge a server whose writes take effect later (`raft_ref.disk`).
+
+Such a server has two persistent states: the one in memory, and the one that is durable. A crash may
+lose the difference, and that is no bug, as long as no message has relied on it. So a restart is
+checked as a step from the durable state (`from_durable_state`).
+
+The classes here add the disk to a server's state: `DiskState` for raft-ref's own Raft, the *core*,
+and `ReportedState` for another implementation.
+"""
 
 from __future__ import annotations
 

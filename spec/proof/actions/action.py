@@ -1,4 +1,10 @@
-"""The type of actions, and what all actions share: the acting server, its event, the network."""
+"""Defines an *action* of the proof of Raft's safety: one atomic change of a server, such as a vote.
+
+As in TLA+, an action relates the cluster's state before it, ``PRE``, to the state after it. It may
+happen whenever its step obeys the *guards*, which are Raft's rules as formulas. The proof shows
+that each action preserves each invariant. The constants here, such as `SERVER` and `MESSAGE`, stand
+for any acting server and any event, and all actions share them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Actions on term, vote and role."""
+"""The transitions of the proof's model of Raft that change a server's term, vote or role.
+
+Each function returns a `ProofAction`: formulas for one step of ``SERVER``, and for the cluster's
+state after it in terms of the state before, ``PRE``. That includes *ghost variables*, which record
+history for the invariants, such as the leader of each term. The rules on when the step is allowed
+are added as guards; see `action`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Actions on the log, and the receipt of messages as evidence."""
+"""The transitions of the proof's model of Raft that change a log, or record an arriving message.
+
+Each public function without arguments returns a `ProofAction`, or a formula for one. It describes
+one step of ``SERVER`` from the cluster's state ``PRE``. The new log is arbitrary here (`NEW_LOG`):
+only the rules, which `action` adds as guards, say what it may be. A *whole* log includes the
+entries that a snapshot has replaced, and *evidence* is the record of the messages that a server has
+received.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Actions on the commit index, and the outputs of a step: messages, entries and snapshots."""
+"""The transitions of the proof's model of Raft in which a server commits, sends or applies
+something.
+
+Each returns a `ProofAction`: formulas for one step of ``SERVER``, and for the cluster's state after
+it in terms of the state before, ``PRE``. The message or the commit index is arbitrary here. Only
+the rules, which `action` adds as guards, restrict it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Actions that move the base of a log (§7)."""
+"""The transitions of the proof's model of Raft in which a server takes or installs a snapshot (§7).
+
+Both move the *base* of its log, the last entry that a snapshot has replaced. The model keeps those
+entries as ghosts, so the invariants can still speak of the *whole* log. Each function returns a
+`ProofAction` (`action`): one step of ``SERVER`` from the cluster's state ``PRE``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The proof with disks and membership changes, as an instance of `spec.proof.induction`."""
+"""Assembles the proof of Raft's safety with asynchronous disks and membership changes.
+
+An `ExtendedTheory` joins this package's `invariants` and `actions`, the atomic changes of a server
+or its disk. From them, `spec.proof.induction` generates the *obligations*, the formulas that
+``raft-ref prove`` gives to solvers. A theory can leave out a rule or an invariant, to show that the
+proof then fails.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The steps of `SERVER` from its state in `PRE`, with its members and its disk."""
+"""The starting point from which each action of the extended proof describes its step.
+
+An action is one atomic change of an arbitrary server, ``SERVER``, from the cluster's state ``PRE``.
+Most change one thing, and neither write to the disk nor let a message leave. So `with_disk` adds
+the server's members and an idle disk to a step of the basic proof, and `UNCHANGED` is the step in
+which nothing happens at all.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The properties of actions with disks. Those of states are the ones of `spec.proof.properties`."""
+"""The safety properties that compare two states, such as Leader Append-Only, in the extended proof.
+
+Each is a formula that every action, an atomic change of a server or its disk, must satisfy. With
+asynchronous disks, a crash may take back what was not durable, so some are not asked of a crash.
+The properties of single states are those of `spec.proof.properties`.
+"""
 
 from __future__ import annotations
 

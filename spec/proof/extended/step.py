@@ -1,4 +1,12 @@
-"""One step of one server that has a disk and reads its members from its log, symbolically."""
+"""One step of a Raft server in first-order logic, with its disk and with changing members.
+
+`ExtendedStep` adds these to `spec.proof.step.SymbolicStep`. The rules on disks and members are
+formulas over it (`guards`), so "whether" in a docstring here means a formula. A message is first
+*made*, and *leaves* only once the write that it depends on is durable.
+
+"On apply" means a Raft in which a configuration takes effect when it is applied, and not when it is
+appended. The *base* of a log is the last entry that a snapshot has replaced.
+"""
 
 from __future__ import annotations
 

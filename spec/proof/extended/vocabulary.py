@@ -1,4 +1,10 @@
-"""The symbols for configurations and their quorums, and the switches of the proof."""
+"""The logical symbols that the proof of Raft's safety needs for membership changes and disks.
+
+A configuration is a value of an uninterpreted sort, so solvers never count servers. They know only
+the facts in `COUNTING`, such as that the quorums of two adjacent configurations intersect. Three
+*switches* say whether disks are asynchronous, whether members change, and when a change takes
+effect. The helpers return formulas (`Expr`), not booleans.
+"""
 
 from __future__ import annotations
 

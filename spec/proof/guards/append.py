@@ -1,4 +1,7 @@
-"""Guards on AppendEntries and their acknowledgements (§5.3)."""
+"""The rules on sending and acknowledging AppendEntries (§5.3) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.append`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The guard on applying entries (§5.3)."""
+"""The rule on applying entries (§5.3) as a formula, for the proof of safety.
+
+This *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.apply`.
+"""
 
 from __future__ import annotations
 

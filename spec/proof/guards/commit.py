@@ -1,4 +1,7 @@
-"""Guards on the commit index (§5.3, §5.4.2)."""
+"""The rules on the commit index (§5.3, §5.4.2) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.commit`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Guards on becoming leader (§5.2)."""
+"""The rules on becoming leader (§5.2) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.election`.
+"""
 
 from __future__ import annotations
 

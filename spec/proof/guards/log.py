@@ -1,4 +1,7 @@
-"""Guards on how a log may change (§5.3)."""
+"""The rules on how a log may change (§5.3) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.log`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The guard on messages of any kind: they are well-formed."""
+"""The rule on well-formed messages as a formula, for the proof of safety.
+
+This *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.message`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Guards on reads by index (§8; dissertation §6.4)."""
+"""The rules on reads by index (§8; dissertation §6.4) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in
+`spec.extensions.reads.rules`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Guards on what a server must keep in a restart."""
+"""The rules on what a restart keeps as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.restart`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Guards on snapshots (§7)."""
+"""The rules on snapshots (§7) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in
+`spec.extensions.snapshots.rules`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Guards on the term (§5.1)."""
+"""The rules on the term (§5.1) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.term`.
+"""
 
 from __future__ import annotations
 

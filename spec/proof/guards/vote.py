@@ -1,4 +1,7 @@
-"""Guards on votes and requests for them (§5.2, §5.4.1)."""
+"""The rules on voting (§5.2, §5.4.1) as formulas, for the proof of safety.
+
+Each *guard* says that a symbolic step obeys the rule of the same name in `spec.rules.vote`.
+"""
 
 from __future__ import annotations
 

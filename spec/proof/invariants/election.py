@@ -1,4 +1,10 @@
-"""Invariants on terms, votes and leaders: Election Safety (§5.2)."""
+"""The inductive invariants from which Election Safety follows (§5.2): at most one leader in a term.
+
+A server votes once in a term, a leader has the votes of a quorum, and two quorums share a server.
+Each function takes a symbolic state of the cluster, and returns the formula that its docstring
+states. Solvers prove that every step preserves them all. The state includes *ghost variables*,
+which record history, such as every vote that was ever given.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The type of invariants."""
+"""Defines an invariant of the proof of Raft's safety: a named formula over the cluster's state.
+
+The other modules of this package write theirs as functions with the decorator `invariant`. Each
+belongs to a *layer* of the argument, which limits the invariants that its proof may assume.
+"""
 
 from __future__ import annotations
 

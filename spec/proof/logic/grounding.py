@@ -1,4 +1,9 @@
-"""Grounding: over finite domains, quantifiers are conjunctions and disjunctions."""
+"""Removes the quantifiers from a formula, given a finite set of values for each sort.
+
+For example, with two servers, "for all n: p(n)" becomes "p(1) and p(2)". Solvers seldom find a
+counterexample to a quantified formula, but easily to a grounded one. `spec.proof.finite_domains`
+uses that to show why a proof fails.
+"""
 
 from __future__ import annotations
 

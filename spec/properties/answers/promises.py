@@ -1,4 +1,9 @@
-"""What an answer promises about the entry at one index."""
+"""An answer to a client that names a log index, and the test whether a committed entry contradicts
+it.
+
+For example, "your command is entry 5 of term 2" is broken if another command is committed as entry
+5 of term 2. `history` keeps these answers, and compares each commit with them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""An immutable map whose versions share most of their memory: a hash trie."""
+"""An immutable map whose versions share most of their memory: a hash trie.
+
+The properties on clients' writes remember every write of a run. Runs are copied at many points, so
+each version of that history must stay valid, and copying a dict in each step would be too slow.
+"""
 
 from __future__ import annotations
 

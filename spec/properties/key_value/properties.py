@@ -1,4 +1,10 @@
-"""The properties of a key-value store, under the names of the properties that they stand for."""
+"""Safety properties for a Raft that is observed through a key-value store, and not through its
+indexes.
+
+`history` compares what clients read, and what the state machines hold, with the committed commands.
+The classes here wrap that one comparison as three properties. Each has the name of the usual
+property that it stands for, so that reports and accepted findings name a bug the same way.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Decides whether an implementation owes progress under a lasting fault."""
+"""Decides whether a Raft that stalls under a permanent fault, such as a cut link, has a bug.
+
+Plain Raft may stall there, although a majority is healthy. For example, a server that cannot hear
+the leader may keep deposing it. So a stall is a violation only if progress is *owed*: the library's
+documentation promises it, or the servers use the features that prevent such stalls. Otherwise
+`phase` reports it as a limit of availability.
+"""
 
 from __future__ import annotations
 

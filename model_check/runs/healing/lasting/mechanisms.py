@@ -1,4 +1,9 @@
-"""Recognizes how a lasting fault stalls a cluster, from the steps since it has settled."""
+"""Diagnoses why a Raft cluster stalls under a permanent fault, such as a cut link or a hung disk.
+
+`phase` passes the last steps of the stalled run to `mechanism_of`, which looks for known patterns:
+a faulty leader that stays in office, voters whose timers never fire, or a server that keeps raising
+the term. The result names the finding, and says what cures it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The type of actions with disks and members, and how one is made of a basic action."""
+"""Defines an *action* of the proof with disks and membership changes: one transition of its model.
+
+As in TLA+, an action relates the cluster's state before it, ``PRE``, to the state after it, and
+solvers prove that it preserves each invariant. Unlike in the basic proof, an action lists the rules
+that it relies on, and has *lemmas*, which guide the solvers in small steps. `extended` makes one
+from an action of `spec.proof.actions`.
+"""
 
 from __future__ import annotations
 

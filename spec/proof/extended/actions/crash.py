@@ -1,4 +1,9 @@
-"""The action by which a server with an asynchronous disk crashes."""
+"""The transition of the proof's model in which a server with an asynchronous disk crashes.
+
+It builds, as formulas, the cluster's state after ``SERVER`` has crashed in the state ``PRE``. The
+server falls back to its last completed write. The *ghost variables*, which record history for the
+invariants, must fall back with it: a vote that never reached the disk counts as never given.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Actions of the disk: a write is submitted or completed, or a message leaves."""
+"""The transitions of the proof's model for an asynchronous disk: a write is submitted, a write is
+completed, or a message that has waited leaves its server.
+
+Each function returns an `ExtendedAction` (`action`): formulas for that change at ``SERVER``, from
+the cluster's state ``PRE``. An entry is *overruled* once a later leader has been elected without
+it. The invariants protect an acknowledged entry only until then.
+"""
 
 from __future__ import annotations
 

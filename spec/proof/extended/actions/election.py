@@ -1,4 +1,10 @@
-"""Actions on term, vote and role."""
+"""The transitions on term, vote and role, in the proof with disks and membership changes.
+
+Each function takes the action of the same name from `spec.proof.actions.election`, and names the
+rules that it relies on. It also updates further *ghost variables*, which record history for the
+invariants. For example, a new leader *overrules* the earlier entries that it lacks: they can never
+be committed. `winner` proves that no committed entry is among them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Actions by which a log follows that of the leader, or is compacted."""
+"""The transitions in which a follower changes its log, or a server compacts it, in the extended
+proof.
+
+Each action builds on that of the same name in `spec.proof.actions`, for ``SERVER`` in the cluster's
+state ``PRE``. It adds the members that the new log defines. Most of this file is *lemmas*: small
+claims that solvers prove one by one, and may then use to show that the action preserves the
+invariants. The *base* of a log is the last entry that a snapshot has replaced.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Actions on the commit index, on messages that are made, and on reads."""
+"""The transitions in which a server commits, makes a message or confirms a read, in the extended
+proof.
+
+Each builds on an action of `spec.proof.actions`, for ``SERVER`` in the cluster's state ``PRE``,
+with *lemmas*: small claims that solvers prove first, and then use. An entry is *counted* once its
+own leader has committed it by a quorum, and *overruled* once a later leader is elected without it.
+The hard part is to show that no overruled entry is counted.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The action by which a leader appends commands or configurations."""
+"""The transition in which a leader appends commands or configurations, in the extended proof.
+
+It builds on `spec.proof.actions.log.propose`, for ``SERVER`` in the cluster's state ``PRE``. For
+each new entry, *ghost variables* record its members, and the *settled* entry: the last that the
+leader had committed by then. The *lemmas*, small claims that solvers prove in turn, show that a
+change of the voters waits until the one before it is settled (§6).
+"""
 
 from __future__ import annotations
 

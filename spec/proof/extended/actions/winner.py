@@ -1,4 +1,14 @@
-"""Why the winner of an election has all counted entries, and is the only one of its term."""
+"""The heart of the proof with membership changes: a new leader has all committed entries, and is
+the only leader of its term.
+
+With fixed members, both follow because any two majorities intersect. Here, two quorums may belong
+to different configurations, and that they intersect must be derived from the rules on changes.
+These *lemmas* do so, in small steps that solvers prove in turn, for a candidate ``SERVER`` that
+wins in the cluster's state ``PRE``. `election.win_election` uses them.
+
+An entry is *counted* once its own leader has committed it by a quorum, and *overruled* once a later
+leader is elected without it. "On append" and "on apply" say when a configuration takes effect.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Guards on an asynchronous disk, and what the proof assumes of it beyond the rules."""
+"""The rules on an asynchronous disk as formulas (*guards*), such as "a vote leaves only once
+durable".
+
+Each function takes a symbolic step, and has the name of its rule in `spec.extensions.disk.rules`,
+whose docstring states it. The proof assumes these of every step. The last three are further
+assumptions, which no rule demands.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Guards on membership changes (§6; dissertation §4)."""
+"""The rules on membership changes (§6; dissertation §4) as formulas (*guards*), which the proof
+assumes.
+
+Each function takes a symbolic step, and has the name of its rule, whose docstring states it; most
+are in `spec.extensions.membership.rules`. Tests check that the two forms agree.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Invariants on writes, and on the acknowledgements that wait for them."""
+"""The inductive invariants that keep an acknowledged entry safe although disks are asynchronous.
+
+A crash may return a server to any of its outstanding writes, so each of them must keep what the
+server has promised. Each function takes a symbolic state of the cluster, and returns the formula
+that its docstring states. A message is first *made*, and then waits until it may *leave*. An entry
+is *overruled* once a later leader is elected without it; from then on it may be lost.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Invariants on candidates and leaders: no crash takes back what an election has counted on."""
+"""The inductive invariants on elections with asynchronous disks: no crash takes back a counted
+vote.
+
+A vote may leave its server only once it is durable, so a leader's quorum outlasts any crash. Each
+function takes a symbolic state of the cluster, and returns the formula that its docstring states.
+Solvers prove that every step preserves them all.
+"""
 
 from __future__ import annotations
 

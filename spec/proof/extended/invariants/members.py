@@ -1,4 +1,13 @@
-"""Invariants on configurations: each change of the voters rests on an entry that was counted."""
+"""The inductive invariants on membership changes (§6): each waits until the one before is
+committed.
+
+That keeps the configurations of any two leaders so close that their quorums intersect. Each
+function takes a symbolic state of the cluster, and returns the formula that its docstring states.
+
+An entry is *counted* once its own leader has committed it by a quorum. The entry that was *settled*
+for another is the last committed one that the leader knew when it appended that other. "On append"
+and "on apply" say when a configuration takes effect.
+"""
 
 from __future__ import annotations
 

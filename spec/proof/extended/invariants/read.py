@@ -1,4 +1,10 @@
-"""The invariant on reads that depends on quorums; the others are those of `invariants.shared`."""
+"""The inductive invariant that keeps a deposed leader from confirming a read, although members
+change.
+
+A leader confirms a read by a quorum's answers to a *round*, a numbered heartbeat. The servers that
+have elected a later leader have left its term, and so do not answer. The other invariants on reads
+do not depend on quorums, and are in `shared`.
+"""
 
 from __future__ import annotations
 

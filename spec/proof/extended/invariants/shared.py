@@ -1,4 +1,10 @@
-"""The invariants of `spec.proof.invariants` that hold with disks and membership changes, too."""
+"""Reuses the invariants of the basic proof (`spec.proof.invariants`) in the proof with disks and
+membership changes.
+
+Most hold unchanged. Those on a server's persistent state are also stated of each outstanding write,
+since a crash may return the server to it. Those on a former leader are weakened, since a crash may
+undo a part of its log.
+"""
 
 from __future__ import annotations
 
