@@ -128,30 +128,30 @@ class Rule:
             return None
         if self.allowed_by & incomplete:
             return NotDecidable(tuple(sorted(self.allowed_by & incomplete)))
-        kinds = {each.kind for each in self._unknown_excuses(step, reported)}
+        kinds = {each.kind for each in self._exempting_messages(step, reported)}
         return NotDecidable(tuple(sorted(kinds))) if kinds else mismatch
 
-    def _unknown_excuses(
+    def _exempting_messages(
         self, step: ObservedStep, reported: frozenset[str]
     ) -> frozenset[UnknownMessage]:
         """The unknown messages that may allow a step that is otherwise forbidden."""
-        excuses = frozenset[UnknownMessage]()
+        exempting = frozenset[UnknownMessage]()
         if "unknown_replies" in self.allowed_by:
-            excuses = excuses.union(*(read.unknown_messages for _, read in step.answered_reads))
+            exempting = exempting.union(*(read.unknown_messages for _, read in step.answered_reads))
         if "unknown_messages" in self.allowed_by:
-            return excuses | step.after.evidence.unknown_messages
-        if excuses:
-            return excuses
+            return exempting | step.after.evidence.unknown_messages
+        if exempting:
+            return exempting
         if "arrival" in self.allowed_by and isinstance(event := step.event, UnknownMessage):
             explains_term = self.group == "term" and _may_explain_term(step)
-            excuses |= {event} if explains_term or may_bring_evidence(event) else set()
+            exempting |= {event} if explains_term or may_bring_evidence(event) else set()
         for name in sorted(self.allowed_by & MESSAGE_EVIDENCE):
-            excuses |= step.after.possible_sources(name, reported)
-        if not excuses or "arrival" in self.allowed_by:
-            return excuses
-        most = replace(step.after, evidence=step.after.upper_bound(excuses))
+            exempting |= step.after.possible_sources(name, reported)
+        if not exempting or "arrival" in self.allowed_by:
+            return exempting
+        most = replace(step.after, evidence=step.after.upper_bound(exempting))
         is_broken_anyway = self.predicate(replace(step, after=most)) is not None
-        return frozenset() if is_broken_anyway else excuses
+        return frozenset() if is_broken_anyway else exempting
 
 
 def _may_explain_term(step: ObservedStep) -> bool:

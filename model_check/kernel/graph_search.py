@@ -35,7 +35,8 @@ class GraphSearch(Generic[S, E, O, M, Q, H]):
         self.violation = system.initial_violation()
         """The violation to report: of those at the least depth, the first of the lowest rank."""
         self.graph: nx.MultiDiGraph[State[S, Q, H]] = nx.MultiDiGraph()
-        self.graph.add_node(initial := system.initial(), depth=0)
+        initial = system.initial()
+        self.graph.add_node(initial, depth=0)
         self.frontier = deque([initial])
         """The states whose actions are not all in the graph yet, nearest first."""
         self.depth = 0

@@ -158,7 +158,10 @@ class LinearizationSearch(Generic[A, S, R]):
                 and time.monotonic() > deadline
             ):
                 return Exhausted("seconds")
-            if not self._advance() and not self._retreat():
+            has_moved = self._advance()
+            if not has_moved:
+                has_moved = self._retreat()
+            if not has_moved:
                 break
         return self._impasse()
 

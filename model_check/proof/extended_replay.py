@@ -140,7 +140,8 @@ class ExtendedReplay:
             for part in atomic_steps(step):
                 self._atomic_step(part, given | _event_constants(part))
             self._after_outputs(step, given)
-            if broken := self.broken_invariants():
+            broken = self.broken_invariants()
+            if broken:
                 self.taken[-1] = replace(self.taken[-1], broken=broken)
             yield step
 

@@ -277,8 +277,10 @@ class GoalDriver(Generic[MessageT]):
             self.occur(candidate, ElectionTimeout())
             if not has_left(before):
                 self._deliver_old_grants(candidate, PreVoteReply, start, before + 1)
-                is_standing = partial(has_left, before)
-                self.gather(candidate, voters, is_standing, is_patient=is_patient, is_hasty=True)
+                has_started_election = partial(has_left, before)
+                self.gather(
+                    candidate, voters, has_started_election, is_patient=is_patient, is_hasty=True
+                )
             is_follower = isinstance(self.state(candidate).role, Follower)
             # Stop if the term did not rise, as after a lost pre-vote, or if the goal is reached.
             # From term 1, a candidacy in term 4 takes three timeouts.

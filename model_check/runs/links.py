@@ -122,7 +122,8 @@ class RunLinks(Generic[MessageT]):
 
     def consume(self, sent: SentMessage[MessageT]) -> None:
         """Note that a move has delivered or lost a message."""
-        if self._remove(sent) and self._network == "replayable":
+        was_in_flight = self._remove(sent)
+        if was_in_flight and self._network == "replayable":
             self.delivered.append(sent)
 
     def discard(self, messages: Iterable[SentMessage[MessageT]]) -> None:

@@ -148,7 +148,8 @@ class MoveRemoval(Generic[MessageT]):
             for event in custom.simpler() if (custom := as_custom(move.event)) else ():
                 changed = run.copy()
                 changed.moves[position] = RunMove(move.node, event)
-                if found := self._replay(changed, run.servers, ()):
+                found = self._replay(changed, run.servers, ())
+                if found:
                     return found
         return None
 

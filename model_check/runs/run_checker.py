@@ -99,7 +99,8 @@ class RunChecker:
         names = []
         while changes:
             memories = {**self._memories}
-            if (name := self._violated_property(step, changes, states)) is None:
+            name = self._violated_property(step, changes, states)
+            if name is None:
                 break
             names.append(name)
             # The next pass shows the step to all remaining properties, so undo this pass's updates.

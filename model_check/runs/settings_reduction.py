@@ -64,17 +64,22 @@ class SettingsReduction(Generic[MessageT]):
     def _reset(self, settings: Sequence[SettingValue]) -> None:
         """Try the defaults for all these ``settings`` at once, or else one by one."""
         defaults = [setting.everywhere(setting.default) for setting in settings]
-        if not self._try(*defaults):
+        has_succeeded = self._try(*defaults)
+        if not has_succeeded:
             for setting in defaults:
                 self._try(setting)
 
     def _unmix(self, setting: SettingValue) -> None:
         """Try each value of ``setting`` at all servers, or else the default at each server."""
-        if any(self._try(setting.everywhere(value)) for value in setting.values):
-            return
+        for value in setting.values:
+            has_succeeded = self._try(setting.everywhere(value))
+            if has_succeeded:
+                return
         for place in range(len(setting.values)):
             values = *setting.values[:place], setting.default, *setting.values[place + 1 :]
-            if self._try(simpler := replace(setting, values=values)):
+            simpler = replace(setting, values=values)
+            has_succeeded = self._try(simpler)
+            if has_succeeded:
                 setting = simpler
 
     def _try(self, *changes: SettingValue) -> bool:
@@ -89,7 +94,8 @@ class SettingsReduction(Generic[MessageT]):
         if (servers := old.with_settings(wanted)) is None or servers.settings != wanted:
             return False
         run, states = self._replayed(servers, adds_moves=False)
-        if (found := self._if_same_violation(run)) is None:
+        found = self._if_same_violation(run)
+        if found is None:
             extended, states = self._replayed(servers, adds_moves=True)
             if len(extended.moves) != len(run.moves) or extended.states != run.states:
                 found = self._if_same_violation(extended)

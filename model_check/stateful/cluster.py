@@ -253,7 +253,8 @@ class CheckedCluster:
         if not fits(profile, self._features, self.unobserved):
             return False
         if profile not in tried:
-            self._started.append(servers := self._source.servers(profile.name))
+            servers = self._source.servers(profile.name)
+            self._started.append(servers)
             tried[profile] = Run.of(servers, (each.action for each in self.run.moves), only=None)
         again = tried[profile]
         is_repeated = again.violated is not None or len(again.moves) == self.now

@@ -270,7 +270,8 @@ def _correct_commit_offset(leader: Snapshot, setup: Setup) -> None:
     if offsets.get("commit_index") or leader.commit_index != leader.last_index + 1:
         return
     if len(setup.nodes) == 1 and not setup.server_type.fixed_servers:  # it sends no other index
-        calibrate(cluster := Setup(setup.server_type, [1, 2, 3], setup.options))
+        cluster = Setup(setup.server_type, [1, 2, 3], setup.options)
+        calibrate(cluster)
         shown = cluster.traits.offsets
     if shown.get("prev_log_index") == -1:
         offsets["commit_index"] = -1

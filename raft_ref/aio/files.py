@@ -149,7 +149,8 @@ class Files:
                 handle.close()
         while self.descriptors:
             with suppress(OSError):
-                fcntl.flock(descriptor := self.descriptors.pop(), fcntl.LOCK_UN)
+                descriptor = self.descriptors.pop()
+                fcntl.flock(descriptor, fcntl.LOCK_UN)
                 os.close(descriptor)
         self.unsynced.databases.note_crash()
         self.database_paths.clear()

@@ -311,7 +311,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         return self.now
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
-        self._ready.append(handle := asyncio.Handle(callback, args, self, context))
+        handle = asyncio.Handle(callback, args, self, context)
+        self._ready.append(handle)
         return handle
 
     call_soon_threadsafe = call_soon
@@ -350,7 +351,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def create_task(self, coro: Any, *, eager_start: bool | None = None, **options: Any) -> Task:
         if self._task_factory if eager_start is None else eager_start:
             options["eager_start"] = True
-        self.tasks.append(task := Task(coro, self, **options))
+        task = Task(coro, self, **options)
+        self.tasks.append(task)
         return task
 
     def set_task_factory(self, factory: object) -> None:

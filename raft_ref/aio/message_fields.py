@@ -112,8 +112,10 @@ class Content:
 
     def _collect_field(self, name: str, value: Any, depth: int) -> None:
         meaning, rank = usual_role(name)
-        if name in _SNAPSHOT_FIELDS and self._collect_snapshot(value):
-            return
+        if name in _SNAPSHOT_FIELDS:
+            is_only_data = self._collect_snapshot(value)
+            if is_only_data:
+                return
         if meaning not in ("", "entries", "tag"):
             value = _parsed(value)
         if meaning == "match_index" and type(value) is bool:  # as in ``{"ack": true}``

@@ -158,7 +158,8 @@ class _Starter:
         if (key := repr((nodes, options))) not in self._setups:
             _direct_output(None)
             start = time.process_time()
-            calibrate(setup := Setup(self._type, nodes, options))
+            setup = Setup(self._type, nodes, options)
+            calibrate(setup)
             if time.process_time() - start > _SLOW_TRIAL:
                 setup.slow_part = slow_part(setup)
             self._setups[key] = setup

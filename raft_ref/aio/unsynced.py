@@ -107,7 +107,8 @@ class UnsyncedFiles:
 
     def before_change(self, path: str) -> None:
         """Remember the durable content of a file that is about to change."""
-        if (file := self.at(path)) and file.synced is None:
+        file = self.at(path)
+        if file and file.synced is None:
             file.synced = Path(path).read_bytes()
             file.shortest = len(file.synced)
 
@@ -214,7 +215,8 @@ class UnsyncedFiles:
         self._has_synced = True
         self.journal.sync(path)
         self.databases.sync(path)
-        if file := self.at(path):
+        file = self.at(path)
+        if file:
             content = b"" if file.synced is None else Path(path).read_bytes()
             if file.has_other_size(content):
                 self.journal.commit(file.changed)

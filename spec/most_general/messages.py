@@ -138,7 +138,7 @@ class AllowedMessages:
     ) -> Iterator[AppendEntriesReply]:
         for number in range(1, (self._scope.rounds or 0) + 1):
             for term in self._terms("READ-ROUND", after):
-                if self._scope.may_stand(peer, term):
+                if self._scope.may_start_election(peer, term):
                     yield AppendEntriesReply(
                         source=source,
                         destination=peer,
@@ -186,7 +186,7 @@ class AllowedMessages:
         self, after: MonitorState, source: NodeId, peer: NodeId
     ) -> Iterator[RequestVote]:
         for term in self._terms("VOTE-REQUEST-TRUTHFUL", after):
-            if self._scope.may_stand(after.id, term):
+            if self._scope.may_start_election(after.id, term):
                 for index, last_term in self._positions:
                     yield RequestVote(
                         source=source,

@@ -152,7 +152,7 @@ class Scope:
             return True
         return server in self.participants[term - 1]
 
-    def may_stand(self, server: NodeId, term: Term) -> bool:
+    def may_start_election(self, server: NodeId, term: Term) -> bool:
         """Whether a server may be candidate, and leader, in a term."""
         if not 1 <= term <= len(self.candidates):
             return True

@@ -342,14 +342,14 @@ class MostGeneralServer:
                 yield with_persistent(chosen, changed(chosen.persistent, current_term=term))
 
     def _votes(self, chosen: NodeState, before: MonitorState, _event: Event) -> Iterator[NodeState]:
-        may_stand = self.scope.may_stand(before.id, chosen.current_term)
+        may_start_election = self.scope.may_start_election(before.id, chosen.current_term)
         for vote in (None, *sorted(before.default_members.voters)):
-            if vote != before.id or may_stand:
+            if vote != before.id or may_start_election:
                 yield with_persistent(chosen, changed(chosen.persistent, voted_for=vote))
 
     def _roles(self, chosen: NodeState, before: MonitorState, _event: Event) -> Iterator[NodeState]:
-        may_stand = self.scope.may_stand(before.id, chosen.current_term)
-        for role in ROLES if may_stand else ROLES[:1]:
+        may_start_election = self.scope.may_start_election(before.id, chosen.current_term)
+        for role in ROLES if may_start_election else ROLES[:1]:
             yield with_role(chosen, role)
         if self.scope.election_extensions:
             yield with_role(chosen, BARE_ROLES["pre_candidate"])

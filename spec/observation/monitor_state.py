@@ -258,8 +258,8 @@ def updated_evidence(
     evidence = _with_timer(evidence, state, event, after, outputs)
     stood = evidence.candidacy
     evidence = _with_arrival(evidence, before, event, after, sent)
-    still_stands = stood and candidacies.leads_without_effect(state, after, released)
-    return changed(evidence, candidacy=stood) if still_stands else evidence
+    is_still_candidate = stood and candidacies.leads_without_effect(state, after, released)
+    return changed(evidence, candidacy=stood) if is_still_candidate else evidence
 
 
 def _with_timer(

@@ -368,7 +368,7 @@ def observe(
     if isinstance(event, Restart):
         left = acknowledged_disk(outputs) or before.disk
         crashed = replace(before, disk=left).after_crash()
-        if _stands_by_failed_write(before, crashed.state, state):
+        if _starts_election_by_failed_write(before, crashed.state, state):
             crashed = replace(crashed, state=replace(crashed.state, role=BARE_ROLES["candidate"]))
         if crashed.state is not before.state or (before.disk and left is not before.disk):
             before = replace(crashed, disk=before.disk and left)
@@ -402,7 +402,9 @@ def _stays_candidate(before: NodeState, stopped: NodeState, stopped_as: Role) ->
     )
 
 
-def _stands_by_failed_write(server: MonitorState, stored: NodeState, started: NodeState) -> bool:
+def _starts_election_by_failed_write(
+    server: MonitorState, stored: NodeState, started: NodeState
+) -> bool:
     """Whether a server starts with an election that only a failed write has begun. Its memory never
     reached that term, so this is its first candidacy in it."""
     return (

@@ -80,7 +80,7 @@ def test_candidates_and_participants_bind_each_its_own_term() -> None:
     scope = Scope(max_term=4, candidates=(1, 2, 3), participants=((1, 2), (2, 3), (1, 3)))
     standing, entering = (
         [{each for each in (1, 2, 3) if may(each, term)} for term in scope.terms]
-        for may in (scope.may_stand, scope.may_enter)
+        for may in (scope.may_start_election, scope.may_enter)
     )
     assert standing == [{1, 2, 3}, {1}, {2}, {3}, {1, 2, 3}]
     assert entering == [{1, 2, 3}, {1, 2}, {2, 3}, {1, 3}, {1, 2, 3}]

@@ -159,7 +159,7 @@ def all_states(scope: Scope, server: int, terms: range) -> Iterator[NodeState]:
     """With the commit index 0."""
     extended = ["pre_candidate"] * scope.election_extensions
     for term in (each for each in terms if scope.may_enter(server, each)):
-        stands = scope.may_stand(server, term)
+        stands = scope.may_start_election(server, term)
         votes = [None, *(n for n in range(1, scope.servers + 1) if stands or n != server)]
         roles = ["follower", *["candidate", "leader"] * stands, *extended]
         for vote, role, log in product(votes, roles, all_logs(scope)):
@@ -174,7 +174,7 @@ def all_messages(scope: Scope, server: MonitorState) -> Iterator[Message]:
         way = {"source": server.id, "destination": peer, "term": term}
         yield RequestVoteReply(**way, vote_granted=True)
         yield from (AppendEntriesReply(**way, success=True, match_index=i) for i in indexes[1:])
-        if scope.may_stand(peer, term):
+        if scope.may_start_election(peer, term):
             for number in range(scope.rounds or 0):
                 yield AppendEntriesReply(**way, success=False, match_index=0, round=number + 1)
         if scope.election_extensions:
@@ -186,7 +186,7 @@ def all_messages(scope: Scope, server: MonitorState) -> Iterator[Message]:
 def _about_position(scope: Scope, server: MonitorState, way: dict, index: int, last: int):
     term, indexes = way["term"], range(scope.max_log + 1)
     log = {"last_log_index": index, "last_log_term": last}
-    if scope.may_stand(server.id, term):
+    if scope.may_start_election(server.id, term):
         yield from (RequestVote(**way, **log, by_transfer=b) for b in {False, scope.transfers})
     if scope.election_extensions:
         yield PreVote(**way, **log)

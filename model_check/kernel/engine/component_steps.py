@@ -36,6 +36,9 @@ from model_check.kernel.engine.layout import (
     DerivedTables,
 )
 
+# The columns of `BaseTables.effects`, which are the fields of `steps.Effect`.
+_AFTER, _SENT, _FACT, _RANK, _RESTARTS, _REACHED, _IS_LIMITED, _IS_EAGER = range(8)
+
 
 @compiled_and_inlined
 def node_pair(sender: int, restarted: int) -> int:
@@ -84,8 +87,8 @@ def component_after(
 
     `UNKNOWN` if that is not known yet. Returns also the number of misses.
     """
-    after = wide(base.effects[effect, 0])
-    sent = wide(base.effects[effect, 1])
+    after = wide(base.effects[effect, _AFTER])
+    sent = wide(base.effects[effect, _SENT])
     if sent != 0:
         extended = find(base.sent_keys, base.sent_values, outbox, sent)
         if extended == UNKNOWN:
@@ -104,9 +107,11 @@ def add_limited(
     """Add a `LIMITED` entry. These are never shared by several transitions."""
     end = derived.counts[ENTRIES]
     entry = derived.entries[end]
-    entry[0], entry[1], entry[2] = target, base.effects[effect, 2], base.effects[effect, 3]
+    entry[0] = target
+    entry[1] = base.effects[effect, _FACT]
+    entry[2] = base.effects[effect, _RANK]
     entry[3] = flags | LIMITED
-    derived.entry_reached[end] = base.effects[effect, 5]
+    derived.entry_reached[end] = base.effects[effect, _REACHED]
     derived.counts[ENTRIES] = end + 1
 
 
@@ -162,15 +167,14 @@ def derive_steps(
     the delivery, if there is one. A step that changes nothing is only added if it ``is_kept``.
     Returns the number of misses, and a bit for each milestone that the list reaches by these steps.
     """
-    # The columns of an effect are the fields of `steps.Effect`. The order is that of
-    # `System.apply`: the message is removed, then a restart breaks the connections, then the node
-    # sends.
+    # The order is that of `System.apply`: the message is removed, then a restart breaks the
+    # connections, then the node sends.
     reached = ZERO
     for at in range(found[0], found[0] + found[1]):
         effect = wide(effects[at])
         rest = outbox
         its_flags = flags
-        restarts = base.effects[effect, 4] != 0
+        restarts = base.effects[effect, _RESTARTS] != 0
         if restarts:
             node = wide(base.local_node[derived.local[component]])
             pair = node_pair(node, node)
@@ -182,14 +186,14 @@ def derive_steps(
         # If the target is unknown, the entry is useless, but the caller discards the whole list
         # anyway.
         target, missed = component_after(base, derived, effect, rest, misses, missed)
-        if base.effects[effect, 6] != 0:
+        if base.effects[effect, _IS_LIMITED] != 0:
             add_limited(base, derived, effect, target, its_flags)
             continue
-        fact = wide(base.effects[effect, 2])
-        rank = wide(base.effects[effect, 3])
+        fact = wide(base.effects[effect, _FACT])
+        rank = wide(base.effects[effect, _RANK])
         if is_kept or restarts or target != component or fact != 0 or rank != NO_VIOLATION:
-            if base.effects[effect, 7] != 0:
+            if base.effects[effect, _IS_EAGER] != 0:
                 its_flags |= EAGER
             add_entry(derived, first, target, fact, rank, its_flags)
-        reached |= wide(base.effects[effect, 5])
+        reached |= wide(base.effects[effect, _REACHED])
     return missed, reached

@@ -94,7 +94,10 @@ def load_partition(
     for chunk in read_log(path, valid, CHUNK * 4 * (partition.width + 1)):
         check_deadline()
         records = np.frombuffer(chunk, "<u4").reshape(-1, partition.width + 1)
-        if not partition.append(records[:, :-1].astype(np.int32), records[:, -1]):
+        rows = records[:, :-1].astype(np.int32)
+        parents = records[:, -1]
+        has_room = partition.append(rows, parents)
+        if not has_room:
             raise CheckpointError(f"the states in {path} exceed the budget of memory")
     partition.reindex()
 
@@ -180,7 +183,9 @@ class Checkpointer(Generic[S, E, O, M, Q, H]):
             partition.widen(self._tables.widths)
             load_partition(partition, path / name, logs[name], check_deadline)
             partition.states = mark.states[owner]
-        found.depth, found.reached, found.notes = mark.depth, mark.reached, mark.notes
+        found.depth = mark.depth
+        found.reached = mark.reached
+        found.notes = mark.notes
         self._saved_at = time.monotonic()
 
     def _replays(self, journal: Int64s) -> bool:

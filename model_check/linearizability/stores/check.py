@@ -201,7 +201,8 @@ class _LinesOfKey:
             count = count or len(self._responded)
             return self._run(CounterSearch(self._lines, count, self._initial), deadline)
         if count is None and len(self._responded) > _FEW:
-            if self._explains(order := list(range(len(self._responded)))):
+            order = list(range(len(self._responded)))
+            if self._explains(order):
                 return order
             if self._problem.is_crowded:
                 order.sort(key=self._problem.invoked.__getitem__)

@@ -5,7 +5,7 @@ whose response is next, the *first* (just-in-time linearization: G. Lowe, "Testi
 Linearizability", 2017). Each rule below leaves out orders that can be changed into one that is
 tried, with the same results.
 
-- A write or an append that was in progress when a write was placed is *excused*: it may have come
+- A write or an append that was in progress when a write was placed is *exempt*: it may have come
   directly before that write, where nothing saw it. So the search can skip it at its response, and
   never tries the subsets of such operations.
 - So a write, an append or an optional operation is placed early only for an operation that depends
@@ -173,10 +173,10 @@ class MoveChooser:
         for each in changers:
             need = self._needs[each]
             put = self._puts[each]
-            is_excused = type(need) is Suffix and self._problem.invoked[each] <= at.overwritten
-            if (need, put, is_excused) in tried or (at.trail and need is ANY):
+            is_exempt = type(need) is Suffix and self._problem.invoked[each] <= at.overwritten
+            if (need, put, is_exempt) in tried or (at.trail and need is ANY):
                 continue
-            tried.add((need, put, is_excused))
+            tried.add((need, put, is_exempt))
             after = REFUSED if each == at.first else state_after(need, put, at.state)
             if at.trail[1:] and self._is_superfluous(at, need, put, after):
                 continue
@@ -198,7 +198,7 @@ class MoveChooser:
                 continue
             if at.trail[1:] and self._is_superfluous(at, need, put, after):
                 continue
-            if after == at.state and not (need is ANY and self._would_excuse(at)):
+            if after == at.state and not (need is ANY and self._would_exempt(at)):
                 continue
             count = (at.used & mask).bit_count()
             if count < len(members) and invoked[members[count]] <= now:
@@ -218,7 +218,7 @@ class MoveChooser:
             return state is not UNSEEN or self._has_unequal
         return state in wanted or state in self._by_need
 
-    def _would_excuse(self, at: ChoicePoint) -> bool:
+    def _would_exempt(self, at: ChoicePoint) -> bool:
         invoked = self._problem.invoked
         return any(
             can_hide(self._needs[each]) and invoked[each] > at.overwritten for each in at.changers

@@ -235,8 +235,8 @@ class StoreSearch:
         """All that the future of a point depends on, besides its first operation and ``used``."""
         invoked = self._problem.invoked
         overwritten = at.overwritten
-        excused = len([each for each in at.changers if invoked[each] <= overwritten])
-        return at.early, at.state, excused, at.trail
+        exempt = len([each for each in at.changers if invoked[each] <= overwritten])
+        return at.early, at.state, exempt, at.trail
 
     def _has_failed(self, at: ChoicePoint) -> bool:
         for lacked in self._failed[at.first].get(self._key(at), ()):

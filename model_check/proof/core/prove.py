@@ -256,8 +256,10 @@ class _ProofRun:
         with enforced(self._deadline):
             self._contracts = proved_contracts(subject, proof.features, proof.solvers, self._seed)
         # The cases that call a mutant come first: they show a bug in it.
-        if subject.mutant and not self._settle(only_if_mutated=True):
-            return
+        if subject.mutant:
+            is_settled = self._settle(only_if_mutated=True)
+            if not is_settled:
+                return
         called = {name for each in self._contracts.values() for name in each.functions}
         if (
             subject.mutant
@@ -268,8 +270,10 @@ class _ProofRun:
             self.proof = replace(proof, obstacle=unused)
         elif subject.is_of_other_features(proof.features):
             self.proof = replace(proof, obstacle="it is about a feature that is not proved")
-        elif self._settle(only_if_mutated=False):
-            self._begin()
+        else:
+            is_settled = self._settle(only_if_mutated=False)
+            if is_settled:
+                self._begin()
 
     def show_harm_of_quorums(self) -> None:
         """Say how the quorums lose safety, and prefer that run to another with no majority."""

@@ -171,7 +171,8 @@ def _name(scope: NameScope, node: ast.Name) -> SymValue:
 
 
 def _named(scope: NameScope, node: ast.NamedExpr) -> SymValue:
-    scope.assign(node.target.id, value := evaluate(scope, node.value))
+    value = evaluate(scope, node.value)
+    scope.assign(node.target.id, value)
     return value
 
 

@@ -169,7 +169,8 @@ class SymbolicMachine:
 
     def allocate(self, contents: SymValue) -> SymReference:
         """A new mutable collection."""
-        self.put(cell := StoreCell(), contents)
+        cell = StoreCell()
+        self.put(cell, contents)
         return SymReference(cell)
 
     def function(
@@ -243,7 +244,8 @@ class SymbolicMachine:
             self.condition = condition
             self.store = store
             self.line = line
-            if (arrival := self.attempt(run)) is not None:
+            arrival = self.attempt(run)
+            if arrival is not None:
                 arrivals.append(BranchEnd(when, arrival.value, arrival.store))
         self.line = line
         return self.join(entry, mark, arrivals)

@@ -342,7 +342,8 @@ def _truth(machine: SymbolicMachine, value: SymValue) -> Sym:
 
 def lazily(machine: SymbolicMachine, elements: Callable[[], SymSequence]) -> SymIterator:
     """An iterator that can be used once."""
-    machine.put(is_used := StoreCell(), FALSE)
+    is_used = StoreCell()
+    machine.put(is_used, FALSE)
     return SymIterator(elements, is_used)
 
 

@@ -204,7 +204,8 @@ def item(machine: SymbolicMachine, owner: SymValue, index: SymValue) -> SymValue
 
 def _keys_of(table: SymConstant) -> SymSequence:
     """The keys of a ``dict`` of the program."""
-    require_hashable(keys := tuple_of(map(lifted, table.thing)))
+    keys = tuple_of(map(lifted, table.thing))
+    require_hashable(keys)
     return keys
 
 

@@ -81,10 +81,10 @@ def learner_vote_counted(
 
 def _ask_every_server(config: Config, state: NodeState) -> Transition:
     started = _START_ELECTION(config, state)
-    strangers = sorted({*config.peers} - members(config, state).servers)
+    non_members = sorted({*config.peers} - members(config, state).servers)
     first = [each.message for each in started.outputs if isinstance(each, Send)][:1]
     return started.then(
-        *(Send(replace(each, destination=to)) for each in first for to in strangers)
+        *(Send(replace(each, destination=to)) for each in first for to in non_members)
     )
 
 
@@ -102,8 +102,8 @@ def votes_outside_configuration_counted(
     A removed server receives no more entries, so it finds every candidate up-to-date.
     """
     own = members(config, state)
-    strangers = votes_granted - own.servers - {config.id}
-    if _are_enough(config, state, votes_granted, also=strangers):
+    non_members = votes_granted - own.servers - {config.id}
+    if _are_enough(config, state, votes_granted, also=non_members):
         return election.become_leader(config, state)
     return Transition(replace(state, role=Candidate(votes_granted)))
 

@@ -166,7 +166,8 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         nodes = whole.run.nodes
         alone = scenario._replace(fault=isolating(scenario.fault.healthy(nodes), nodes))
-        if without_fault := self._stall_of_majority(servers, alone):
+        without_fault = self._stall_of_majority(servers, alone)
+        if without_fault:
             # The fault is not to blame. Without real ticks, the scheduled timers may be, and
             # fault-free phases decide that more carefully.
             if TICK not in servers.custom_events:

@@ -258,7 +258,8 @@ class SplitWriteEnvironment(BacklogEnvironment[MessageT]):
         if action == "crash":
             self._paused = None
             yield from run.moves_for(slow, Restart())
-            self._split(leaders := self._leaders())
+            leaders = self._leaders()
+            self._split(leaders)
             for leader in leaders:
                 yield from self._react(leader, "request")
         elif action == "campaign":

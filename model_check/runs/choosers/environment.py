@@ -138,7 +138,8 @@ class Environment(NetworkChooser[MessageT]):
         run = self.run
         rates = self._rates
         draw = self._chance.random
-        if (planned := self._planned_moves() or self._due_moves()) is not None:
+        planned = self._planned_moves() or self._due_moves()
+        if planned is not None:
             return planned
         writing = [
             node for node, state in enumerate(self._state_classes, 1) if "write" in state.pending

@@ -249,7 +249,8 @@ class ConsequenceSearch(Generic[MessageT]):
         for _ in range(count):
             strategies.play_any()
             self._keep(driver)
-        if not self._check_recovery(driver):
+        has_checked = self._check_recovery(driver)
+        if not has_checked:
             strategies.attempt_violation()
             self._keep(driver)
 

@@ -315,7 +315,8 @@ class GuidedSearch(Generic[MessageT]):
                     continue
                 count = self._rarity.count(situation)
                 environment.notice(step, count)
-                if self._is_discovery(step, situation, count, last):
+                is_discovery = self._is_discovery(step, situation, count, last)
+                if is_discovery:
                     discovery = situation
                 self._note_milestones(milestones, step, len(run.moves))
             idle = idle + 1 if len(run.moves) == taken else 0

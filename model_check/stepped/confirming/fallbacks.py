@@ -63,7 +63,8 @@ def needs_escalation(
     wasted if a fallback is about to allow the run."""
     if setup.fallbacks is None or not setup.escalates:
         return setup.escalates
-    clear(trial := copy(setup.fallbacks), finding, setup, hidden)
+    trial = copy(setup.fallbacks)
+    clear(trial, finding, setup, hidden)
     return trial.profile == setup.profile
 
 

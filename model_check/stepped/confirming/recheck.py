@@ -65,7 +65,8 @@ def _with_rules(setup: AdapterSetup, reader: StepReader, run: AdapterReplay) -> 
     for number, moment in enumerate(run.moments, start=1):
         if (happened := local_event(moment.action)) is None or moment.outcome is None:
             continue
-        baseline_monitor.add(step := in_core_terms(step_of(moment, happened[1])))
+        step = in_core_terms(step_of(moment, happened[1]))
+        baseline_monitor.add(step)
         is_checked = setup.space.rules and moment.outcome.failure is None
         for rule, how in rules.observe(step) if is_checked else ():
             if not baseline_monitor.accepts_breach(rule, how) and breach is None:

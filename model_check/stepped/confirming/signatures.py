@@ -50,7 +50,8 @@ def signatures_in(
     for number, moment in enumerate(run.moments, start=1):
         if (happened := local_event(moment.action)) is None or moment.outcome is None:
             continue
-        monitor.add(step := in_core_terms(step_of(moment, happened[1])))
+        step = in_core_terms(step_of(moment, happened[1]))
+        monitor.add(step)
         for rule, how in rules.observe(step) if moment.outcome.failure is None else ():
             breach = RuleViolation(number, step.node, rule, how)
             breaches.append((breach, monitor.of_breach(rule, how)))

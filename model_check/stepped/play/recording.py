@@ -69,7 +69,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
         """The undelivered messages whose kinds are not in `SCRIPTED_KINDS`, oldest first. Each has
         the number of the move that last sent it."""
         self._reached_by = reached_by
-        self._sendings: dict[AdapterMessage, SentMessage[AdapterMessage]] = {}
+        self._last_sent: dict[AdapterMessage, SentMessage[AdapterMessage]] = {}
         """For each message, the copy that was sent last."""
 
     def state(self, node: NodeId) -> ObservedState:
@@ -92,7 +92,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
         run = self.run
         if run.network == "fifo":
             return next((sent for sent in run.pending if sent.message == message), None)
-        last = self._sendings.get(message)
+        last = self._last_sent.get(message)
         return None if last and run.network == "once" and not run.links.is_pending(last) else last
 
     def move_of(self, action: AdapterAction) -> AdapterMove | None:
@@ -184,7 +184,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
                 self.unknown.pop(message, None)  # sent again, it moves to the end
                 self.unknown[message] = self.now
         for sent_message in self.run.sent:
-            self._sendings[sent_message.message] = sent_message
+            self._last_sent[sent_message.message] = sent_message
 
 
 def _truncates(before: Log, after: Log) -> bool:

@@ -421,13 +421,13 @@ class Cluster(AdapterProcess):
     def _require_shape(self, node: NodeId, reply: ImpossibleReply) -> None:
         """Raise `AdapterFailed` if a reply with an impossible number is also malformed. The server
         is blamed for the number only if the rest of the reply is valid."""
-        mended = reply.mended
+        repaired = reply.repaired
         provided = self.init.provided
         try:
-            observed_state(mended.state, mended.fingerprint, provided, custom=self.init.custom)
-            for message in mended.messages:
+            observed_state(repaired.state, repaired.fingerprint, provided, custom=self.init.custom)
+            for message in repaired.messages:
                 adapter_message(message, node)
-            reported_outputs(mended, provided)
+            reported_outputs(repaired, provided)
         except AdapterProtocolError as error:
             raise self.failed(str(error), reply) from None
 

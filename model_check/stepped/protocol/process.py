@@ -279,7 +279,8 @@ class AdapterProcess:
                     position, request, f"{NO_ANSWER} {self._timeout:g} {SECONDS}"
                 )
             for pipe, _ in ready:
-                if not self._serve_pipe(pipe):
+                is_open = self._serve_pipe(pipe)
+                if not is_open:
                     raise self._unanswered(position, request, self._how_it_ended())
         line = bytes(self._unread[:end])
         del self._unread[: end + 1]

@@ -300,7 +300,7 @@ class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
 class ImpossibleReply(ErrorReply, frozen=True, kw_only=True):
     """Stands for a reply with an impossible number; see `impossible`. It is no line."""
 
-    mended: EventReply
+    repaired: EventReply
     """The reply with possible numbers instead. Only its shape means anything."""
 
 

@@ -285,9 +285,9 @@ def _impossible(line: bytes, request: AnyRequest, reply_type: type) -> Impossibl
     if found is None:
         return None
     text = found[0]
-    mended = _strictly(found[1], request)
-    assert isinstance(mended, EventReply), "an error has none of the fields with such numbers"
-    return ImpossibleReply(in_reply_to=request.msg_id, code=13, text=text, mended=mended)
+    repaired = _strictly(found[1], request)
+    assert isinstance(repaired, EventReply), "an error has none of the fields with such numbers"
+    return ImpossibleReply(in_reply_to=request.msg_id, code=13, text=text, repaired=repaired)
 
 
 def _strictly(line: bytes, request: AnyRequest) -> AnyReply:

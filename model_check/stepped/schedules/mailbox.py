@@ -61,7 +61,8 @@ class Mailbox:
                 self._remove(message)
             elif len(link) >= self._capacity:
                 continue
-            self._numbers[message].append(number := self._next_number())
+            number = self._next_number()
+            self._numbers[message].append(number)
             self._pending[number] = link[number] = message
 
     def selected(self, step: MessageStep) -> list[AdapterMessage]:

@@ -48,7 +48,8 @@ class Prefetch:
 
     def advance(self, state: NodeState) -> None:
         """Note that the run has taken the next event, which has led its server to ``state``."""
-        self._taken.append(taken := self.events.popleft())
+        taken = self.events.popleft()
+        self._taken.append(taken)
         self.states[taken[0] - 1] = state
 
     def history(self) -> list[LocalEvent]:

@@ -60,7 +60,8 @@ def read_path_file(path: Path) -> tuple[PathCaseFile, int]:
         NoSuite: if it cannot be read, is of another kind, or has no case.
     """
     try:
-        require_json(text := read_json(path, MAX_SUITE), path)
+        text = read_json(path, MAX_SUITE)
+        require_json(text, path)
         file = decode_strictly(text, msgspec.json.Decoder(PathCaseFile))
     except OSError as error:
         raise NoSuite(f"cannot read it: {error.strerror}") from None

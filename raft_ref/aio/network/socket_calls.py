@@ -60,7 +60,8 @@ class SocketCalls:
             with suppress(BlockingIOError):
                 return attempt()
             end = sock._end
-            end.tasks.append(arrival := asyncio.get_running_loop().create_future())
+            arrival = asyncio.get_running_loop().create_future()
+            end.tasks.append(arrival)
             end.readers += 1
             try:
                 await arrival

@@ -282,7 +282,8 @@ def _write(
     follows_sync = file.synced is None or start == file.shortest
     is_append = start == size and (has_append_flag or (start > 0 and not file.is_new))
     if faults and is_append and (follows_sync or absolute(descriptor) not in faults.records):
-        faults.records.pop(path := absolute(descriptor), None)
+        path = absolute(descriptor)
+        faults.records.pop(path, None)
         faults.records[path] = data
 
     def put_part(part: bytes) -> int:

@@ -245,7 +245,8 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
             handle = real(file, mode, *args, **named)
         else:
             files.descriptors.remove(file)
-            files.handles.add(handle := real(file, mode, *args, **named))
+            handle = real(file, mode, *args, **named)
+            files.handles.add(handle)
         file_faults.watch(files, handle)
         return handle
     opener = named.pop("opener", None)

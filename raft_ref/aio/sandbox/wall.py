@@ -143,7 +143,8 @@ def _detach_open_files(private: str) -> None:
             path = absolute(descriptor)
             if is_output or path.startswith((private, *kept)):
                 continue
-            shutil.copyfile(path, name := f"{private}/open-{descriptor}")
+            name = f"{private}/open-{descriptor}"
+            shutil.copyfile(path, name)
             copy = os.open(name, flags & (os.O_WRONLY | os.O_RDWR | os.O_APPEND))
             os.lseek(copy, os.lseek(descriptor, 0, os.SEEK_CUR), os.SEEK_SET)
             os.dup2(copy, descriptor, os.get_inheritable(descriptor))

@@ -106,14 +106,18 @@ class Preemption:
 
     def before_lock(self, thread: Thread, frame: FrameType) -> None:
         """Perhaps stop the running thread, whose ``frame`` is about to take a lock."""
-        if self.stops_applier(thread):
+        has_stopped = self.stops_applier(thread)
+        if has_stopped:
             return
         if not self._may_strike(frame) or (thread.sections and self._state.has_changed()):
             return
         may_have_read = thread.last_section == thread.slices or any(
             _first_read(each.f_code) < each.f_lasti for each in thread.frames() if _is_of_raft(each)
         )
-        if may_have_read and self._state.is_whole() and self._strikes(frame, is_lock=True):
+        if not may_have_read or not self._state.is_whole():
+            return
+        is_preempted = self._strikes(frame, is_lock=True)
+        if is_preempted:
             self._hold(thread, frame, f"a thread is preempted before `{source_line(frame)}`")
             thread.suspend()
 
@@ -140,7 +144,10 @@ class Preemption:
         frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
         frame = next((each for each in frames if not _starts_threads(each)), None)
         is_timer = isinstance(thread.face, threading.Timer)  # a late timer is a late timeout
-        if frame is None or is_timer or not self._may_strike(frame) or not self._strikes(frame):
+        if frame is None or is_timer or not self._may_strike(frame):
+            return False
+        is_preempted = self._strikes(frame)
+        if not is_preempted:
             return False
         self._hold(thread, frame, f"the thread of `{source_line(frame)}` does not run yet")
         return True

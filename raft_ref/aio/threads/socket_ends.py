@@ -94,7 +94,8 @@ class End:
     def incoming(self) -> End:
         """At a listener: the end of a new connection."""
         self.accepted = [each for each in self.accepted if not each.has_ended]
-        self.accepted.append(end := End())
+        end = End()
+        self.accepted.append(end)
         end.options |= {key: it for key, it in self.options.items() if key == SEND_BUFFER}
         self.datagram_received(end)
         self.threads.loop.network.streams.following.append(lambda: self._end_idle(end))

@@ -202,7 +202,8 @@ def _patch_futures() -> None:
 
     def set_exception(real: Any, self: Any, error: BaseException | None) -> None:
         if error and is_mistake(error):
-            setattr(self, _UNREAD, unread := [error])
+            unread = [error]
+            setattr(self, _UNREAD, unread)
             weakref.finalize(self, _report_unread, scheduler().failures, unread).atexit = False
         real(self, error)
 

@@ -114,7 +114,7 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
     # With fixed members, no second server can win a term. Here, its leader may send a configuration
     # by which one can.
     before, after = step.before.state, step.after.state
-    if not _stands(step):
+    if not _is_candidate(step):
         return None
     if step.keeps_term and not isinstance(before.role, Candidate):
         where = f"the term of the new {role_name(after.role)}"
@@ -154,7 +154,7 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
 def members_known_committed(step: ObservedStep) -> Mismatch | None:
     """A server campaigns, or resumes leading after a restart, only if it knows that every change of
     voters in its log, except the last, is committed."""
-    if not (_stands(step) or (step.is_restart and step.leads)):
+    if not (_is_candidate(step) or (step.is_restart and step.leads)):
         return None
     state = step.after.state
     log = step.after.state.log
@@ -184,7 +184,7 @@ def members_known_committed(step: ObservedStep) -> Mismatch | None:
 def campaign_applied(step: ObservedStep) -> Mismatch | None:
     """A candidate has applied every configuration that it knows to be committed, and its candidacy
     ends when it learns of another."""
-    if not _stands(step):
+    if not _is_candidate(step):
         return None
     state = step.after.state
     index = state.log.configuration_index(state.commit_index)
@@ -378,7 +378,7 @@ def _last_change(server: MonitorState, index: Index) -> Index:
     return index
 
 
-def _stands(step: ObservedStep) -> bool:
+def _is_candidate(step: ObservedStep) -> bool:
     """Whether the server is a candidate after the step, or is elected in it."""
     return isinstance(step.after.state.role, Candidate) or step.becomes_leader
 

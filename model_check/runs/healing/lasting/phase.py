@@ -140,7 +140,8 @@ class _Phase(Generic[MessageT]):
                 self._stabilize(MOVES_PER_TICK * len(run.nodes))
             for node in self._chance.sample(run.nodes, len(run.nodes)):
                 self._advance(node, now)
-            if self._serves_client(now) or run.violated:
+            has_served = self._serves_client(now)
+            if has_served or run.violated:
                 return self._ended(run)
             if self._is_endless and not why_promised(run.servers, self._fault):
                 return self._ended(run, NEVER_QUIET)  # only a promise is worth the many steps

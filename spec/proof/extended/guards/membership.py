@@ -61,12 +61,12 @@ def members_candidate(step: ExtendedStep) -> Expr:
         Equal(before.log.length, after.log.length),
         Equal(before.log.last_term, after.log.last_term),
     )
-    return Implies(And(CHANGES_MEMBERS, _stands(step)), is_allowed)
+    return Implies(And(CHANGES_MEMBERS, _is_candidate(step)), is_allowed)
 
 
 def members_known_committed(step: ExtendedStep) -> Expr:
     resumes = And(step.event.is_restart, Equal(step.after.role, LEADER))
-    is_bound = And(ON_APPLY, Or(_stands(step), resumes))
+    is_bound = And(ON_APPLY, Or(_is_candidate(step), resumes))
     return Implies(is_bound, step.has_one_change_after(last_committed(step.after)))
 
 
@@ -78,7 +78,9 @@ def campaign_applied(step: ExtendedStep) -> Expr:
         is_new = And(known < i, i <= step.after.commit_index, log.covers(i))
         return Implies(is_new, Not(is_configuration(log.at(i))))
 
-    return Implies(And(ON_APPLY, _stands(step)), And(log.base <= known, ForAll(("Int",), is_known)))
+    return Implies(
+        And(ON_APPLY, _is_candidate(step)), And(log.base <= known, ForAll(("Int",), is_known))
+    )
 
 
 def snapshot_members(step: ExtendedStep) -> Expr:
@@ -104,7 +106,7 @@ def commits_are_separate_steps(step: ExtendedStep) -> Expr:
     return Implies(And(ON_APPLY, step.commits_as_leader), And(step.leads, step.keeps_base))
 
 
-def _stands(step: ExtendedStep) -> Expr:
+def _is_candidate(step: ExtendedStep) -> Expr:
     return Or(Equal(step.after.role, CANDIDATE), step.becomes_leader)
 
 
