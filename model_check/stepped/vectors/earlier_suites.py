@@ -57,6 +57,7 @@ RELEASES = (
     SuiteRelease("ed56409", "0.5.0", "c99039d6de92a243"),
     SuiteRelease("babb078", "0.6.0", "c99039d6de92a243"),
     SuiteRelease("a049b2b", "0.7.0", "bd9ea1ff80a14988"),
+    SuiteRelease("1552fba", "0.8.0", "1382824865861afb"),
 )
 
 
