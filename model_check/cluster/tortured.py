@@ -1,4 +1,8 @@
-"""Checks a torture run."""
+"""Checks the outcome of ``raft-ref cluster torture``, which injects faults into a live cluster.
+
+Besides the checks of the clients' history and the servers' traces (`checks`), it compares the logs
+and snapshots that the servers have left on their disks.
+"""
 
 from __future__ import annotations
 

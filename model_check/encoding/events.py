@@ -1,4 +1,10 @@
-"""`msgspec` types for events, derived from their records (`raft_ref.event_kinds`)."""
+"""Generates a `msgspec` struct for each kind of Raft event, such as a timeout, for the JSON
+formats.
+
+Adapters' requests, saved runs and traces all have events, each format with its own base class and
+further fields. `EventTypes` derives the subclasses from the one list in `raft_ref.event_kinds`, so
+a new event appears in every format and schema by itself.
+"""
 
 from __future__ import annotations
 

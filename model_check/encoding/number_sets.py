@@ -1,4 +1,7 @@
-"""Encodes and decodes sets of numbers, which JSON may abbreviate as ranges."""
+"""Decodes a set of numbers that JSON abbreviates by ranges: ``[1, [5, 8]]`` is 1, 5, 6, 7 and 8.
+
+An adapter lists a server's pending reads so, of which a run may have thousands in each state.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""A target's build with probes, as locating and coverage see it."""
+"""The interface to a build of the Raft under test that records which of its code runs.
+
+A *probe* is a call, inserted into a copy of the source, that sets a byte in a file when its block
+runs (`probes`). Coverage, and the search for the faulty lines, both read those bytes. A
+`ProbedBuild` maps them back to the source, and says which of it is *protocol code*: the Raft
+itself. Shipped libraries and users' projects each have a subclass.
+"""
 
 from __future__ import annotations
 

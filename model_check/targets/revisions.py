@@ -1,4 +1,8 @@
-"""Finds the Git revision or directory that ``--against`` names, and reads a revision's files."""
+"""Gets the sources of the *base*, the earlier version with which ``--against`` compares a Raft.
+
+The user names a Git revision or a directory. A revision's files are read from Git's objects, so the
+user's checkout is never touched.
+"""
 
 from __future__ import annotations
 

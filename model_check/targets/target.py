@@ -1,4 +1,10 @@
-"""`Target`: all that a check knows of the Raft that it checks, however that Raft was named."""
+"""`Target`: the one interface by which a check gets at the Raft under test.
+
+The user may name a shipped library, a project of their own, or just the command of an adapter.
+`loaders` has a subclass for each. A check asks the target to build and start the adapter, for an
+earlier version to compare with, or for a build that records coverage, and never asks which kind it
+is.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,7 @@
-// The apply thread, and the snapshots of its state machine. The machine keeps no commands, since
-// raft-ref checks them as they are applied.
+// This file simulates the thread that applies a server's committed entries, and the snapshots of its
+// state machine. Its work waits in a queue until raft-ref gives it a turn, so applying can lag behind
+// the commit, as in a real application. The machine keeps no commands, since raft-ref checks them as
+// they are applied.
 
 package kit
 

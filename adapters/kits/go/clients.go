@@ -1,4 +1,6 @@
-// The requests of clients and operators: commands, reads and changes of members.
+// This file plays the clients and the operator of the Raft library under test. It passes raft-ref's
+// commands, reads and changes of members to the library, remembers who waits for what, and reports
+// each answer.
 
 package kit
 

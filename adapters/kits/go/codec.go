@@ -1,5 +1,6 @@
-// The encoding of messages. It follows from their types, includes private fields, and unlike many
-// wire formats it gives equal bytes for equal maps.
+// This file serializes a library's messages by reflection, so that the author of an adapter need not.
+// raft-ref holds each message in flight as text, and compares those texts. So the encoding includes
+// private fields, and unlike many wire formats it gives equal bytes for equal maps.
 
 package kit
 

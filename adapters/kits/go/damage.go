@@ -1,4 +1,5 @@
-// Records that cannot be read after a crash.
+// This file simulates a torn or corrupt record in a server's log or snapshot, which the library finds
+// when it restarts. It applies only to a library that claims to survive that; see DiskFaults.
 
 package kit
 

@@ -1,4 +1,6 @@
-// The content of a disk at one moment.
+// This file is the content of a server's simulated disk at one moment: term, vote, log and snapshot.
+// The adapter reads it through its Host when the library starts. Since it is an immutable value, the
+// kit can keep one version for each outstanding write, and return to any of them at a crash.
 
 package kit
 

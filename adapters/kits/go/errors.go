@@ -1,4 +1,6 @@
-// Writes, syncs and reads that return errors.
+// This file injects errors into the writes, syncs and reads of a server's simulated disk. An adapter
+// whose library can handle them uses the Try methods of its Host, and raft-ref chooses which call
+// fails.
 
 package kit
 

@@ -1,4 +1,6 @@
-// The calls and faults for which raft-ref has no standard event. Saved runs contain their names.
+// This file declares the kit's custom events: the calls and faults, beyond Raft's own timeouts and
+// messages, that raft-ref may cause at a server of the library under test. Saved runs contain their
+// names.
 
 package kit
 

@@ -1,5 +1,6 @@
-// The transport. raft-ref gets each message as a description, which it checks, and as a payload,
-// which it hands back on delivery.
+// This file is the network of a server of the library under test. Nothing is really sent. raft-ref
+// gets each message twice: as a description in the paper's terms, which it checks, and as an opaque
+// payload, which it hands back if it decides to deliver the message.
 
 package kit
 

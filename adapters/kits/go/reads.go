@@ -1,4 +1,6 @@
-// The reads that wait at a server.
+// This file tracks a server's linearizable reads (dissertation §6.4). A read first waits for the
+// library to confirm its read index, and then until that index is applied. Only then is it reported to
+// raft-ref as answered.
 
 package kit
 

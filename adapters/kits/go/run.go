@@ -1,4 +1,6 @@
-// The handshake: what an adapter declares to raft-ref follows from its node's methods and features.
+// This file starts an adapter, and tells raft-ref what the library under test can do. The author
+// declares little: the events and features follow from the optional methods that the adapter's node
+// has.
 
 package kit
 

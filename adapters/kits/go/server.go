@@ -1,4 +1,6 @@
-// One server as raft-ref sees it: its events and its state.
+// This file is one server of the library under test, as raft-ref sees it. It carries out each of
+// raft-ref's events, such as a timeout or a delivery, on the adapter's node, and then reports the
+// server's state. The Host's state is split into what survives a crash and what does not.
 
 package kit
 

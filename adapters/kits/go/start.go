@@ -1,4 +1,5 @@
-// The starts of a server, and its shutdown.
+// This file starts a server of the library under test, crashes it, and restarts it from its simulated
+// disk. Each start calls the adapter's Library.Start for a new node.
 
 package kit
 

@@ -1,4 +1,6 @@
-// A server after an error of its disk: its memory, which the disk no longer shows, and its stop.
+// This file handles a server whose disk has returned an error. The library may then stop on purpose,
+// which is no crash. If it goes on, its memory may differ from its disk, so the kit reads the state
+// from the node instead.
 
 package kit
 

@@ -1,4 +1,6 @@
-// The separate stores of a disk, and the orders in which their writes can complete.
+// This file lets the writes of a simulated disk become durable out of order. A library that keeps its
+// term in one file and its log in another cannot rely on their order at a crash, unless it syncs in
+// between. So each write belongs to a Store, and only those of one store keep their order.
 
 package kit
 

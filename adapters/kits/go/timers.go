@@ -1,4 +1,6 @@
-// The timers of a server. raft-ref has no clock: it decides which timer expires.
+// This file fires the timers of the library under test. raft-ref has no clock: it decides which timer
+// expires next, such as the election timer, and the kit makes the adapter's node act as if that much
+// time had passed.
 
 package kit
 

@@ -1,4 +1,9 @@
-"""Remembers a server's earlier states in a trace, to which a crash that loses writes may return."""
+"""Remembers a server's recent states while its trace, a log of its steps, is checked.
+
+A server may log a step before its write is durable. After a crash it is then back in an earlier
+state, which is no bug. `server` looks here for the states to which a restart may return. A *belief*
+is one state that the server may be in, given what the trace shows.
+"""
 
 from __future__ import annotations
 

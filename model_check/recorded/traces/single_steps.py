@@ -1,4 +1,9 @@
-"""Checks and describes a single step of a trace, without the steps before it."""
+"""The checks on one step of a *trace*, a real Raft's log of its steps, that need no earlier step.
+
+A line may show a message only in part, or states from the middle of a step. `monitor` first finds
+the complete steps that Raft allows. These functions test what was logged against them, and describe
+a mismatch for the user.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The types for the steps of a trace, in which any field may be unobserved."""
+"""The steps of a *trace*, a real Raft's log of what its servers did, in one form for all formats.
+
+The readers in `native` and `etcd` turn lines into `TraceStep` values, and `judge` checks those
+against the rules. A log seldom shows everything, so any field may be unobserved, and a message may
+be known only in part, such as an AppendEntries with just the number of its entries.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""A whole trace after reading: the steps of all its servers, and its claims."""
+"""A *trace* after reading: the logged steps of all servers of a real Raft cluster, ready for
+`judge`.
+
+A trace may have millions of steps, so `TraceSteps` keeps ordinary ones packed. The trace's *claims*
+are what its header promises about the logging, such as that no line is missing. With more claims,
+more can be checked.
+"""
 
 from __future__ import annotations
 

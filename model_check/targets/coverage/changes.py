@@ -1,4 +1,9 @@
-"""Finds the changed lines of the protocol code that a check with ``--against`` has not reached."""
+"""Warns of the changed lines of a Raft that a check has never run, and so has not tested.
+
+``--against`` compares a change with the version before it, whose sources are ``old``. The build has
+*probes*, which record in ``hits`` the blocks of code that have run. Only *protocol code* counts:
+the Raft itself, without generated code, test helpers and transports.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The meters of code coverage, and the result of a measurement."""
+"""Measures how much of a Raft's own code a check runs, for ``raft-ref conform --coverage``.
+
+A *meter* gives the command that starts a measured adapter, and afterwards reads the counts of all
+its processes. `ProbeMeter` uses raft-ref's own *probes*, calls in the source that each set a byte
+in a file. A `ToolMeter` uses the language's tool (`llvm`, `jacoco`). Only *protocol code* counts:
+the Raft, without generated code, test helpers and transports.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The build of a library as a `ProbedBuild`. Its table has the files of the library's package."""
+"""Maps the coverage and the stacks of a shipped Raft library's build back to the library's source.
+
+raft-ref has compiled that build itself, with *probes* that record which blocks of code run. The
+library's manifest says which files are the Raft itself. `model_check.targets.probed` has the
+interface.
+"""
 
 from __future__ import annotations
 

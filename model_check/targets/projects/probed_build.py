@@ -1,4 +1,9 @@
-"""A user's adapter with probes, as a `ProbedBuild`. Its table has the project's source files."""
+"""Maps the coverage and the stacks of a user's own Raft back to the project's source.
+
+The project was built by the user's commands, from a copy with *probes* that record which blocks of
+code run. Unless the project file says which code is the Raft, that is inferred from the packages
+that have run. `model_check.targets.probed` has the interface.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Helpers for writing a scenario: a run, with captions and exercises at some of its positions."""
+"""A small language for the guided scenarios of the explorer, the page that steps through a Raft
+run.
+
+A scenario, such as Figure 8 of the paper, is written as calls on a `Story`: elect this server, send
+that message, say this. The story runs the real Raft as it goes, and records the moves with their
+captions and exercises. `scenarios` has the scenarios.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The exchange of an operator and a server after the `handshake`: one request, one answer."""
+"""The messages between an operator's command, such as ``raft-ref cluster status``, and a live
+server.
+
+The operator connects to the port for servers, and is authenticated by the `handshake`. It then
+sends one request as JSON, and gets one answer. A request asks for the server's status, or is an
+*order*, such as to add a member. `admin` is the operator's side.
+"""
 
 from __future__ import annotations
 

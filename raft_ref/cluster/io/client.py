@@ -1,4 +1,8 @@
-"""Two small clients: a blocking one for commands and tests, and one for asyncio."""
+"""Two small clients for the live cluster's key-value store, which speaks the Redis protocol.
+
+`Client` blocks, and serves commands and tests. `AsyncClient` is for asyncio, to put load on a
+cluster.
+"""
 
 from __future__ import annotations
 

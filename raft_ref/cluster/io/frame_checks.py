@@ -1,4 +1,8 @@
-"""Checks of a decoded frame as a whole; see `wire`. Each raises `Malformed`."""
+"""Refuses what no correct server would send, before a live server hands it to its Raft.
+
+A *frame* is one message between two servers. `wire` decodes it and checks its types, and then calls
+these functions for the checks that involve several fields. Each raises `Malformed`.
+"""
 
 from __future__ import annotations
 

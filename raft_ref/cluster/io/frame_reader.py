@@ -1,4 +1,8 @@
-"""Reads the frames of another server as they arrive, without waking a task for each."""
+"""Splits the TCP stream from another server into *frames*, its messages, with little overhead.
+
+With a plain `asyncio.StreamReader`, each frame would wake a task. After the handshake,
+`peer_listener` has this subclass pass frames straight to a callback as their bytes arrive.
+"""
 
 from __future__ import annotations
 

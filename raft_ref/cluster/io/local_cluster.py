@@ -1,4 +1,9 @@
-"""A cluster on this machine, in which each server is a process that listens on loopback."""
+"""Starts, kills and queries a cluster of real server processes on this machine, over loopback.
+
+The demo, the benchmarks and the fault-injection tests all use it. A `LocalCluster` gives each
+server a directory with its settings (`local_settings`), and a `Member` controls one server's
+process.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The requests of a live server's clients that have no reply yet, with limits on them."""
+"""Tracks the requests of a live server's clients until they are answered, and limits their number.
+
+`node` passes each command here, on its way to the Raft server. If too many are open, it is refused
+at once, so that clients cannot use up the memory. If the server does not answer in time, as when
+its disk hangs, the client gets an answer from here.
+"""
 
 from __future__ import annotations
 

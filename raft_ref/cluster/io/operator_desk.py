@@ -1,4 +1,8 @@
-"""A server's side of administration: answers `status`, and checks orders before its server."""
+"""Handles an operator's requests (`admin_protocol`) at a live server.
+
+`node` answers a request for the status from here. An *order*, such as to add a member, goes on to
+the Raft server, unless `refusal_of` finds that it does not fit this server's settings.
+"""
 
 from __future__ import annotations
 

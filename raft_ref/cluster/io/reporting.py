@@ -1,4 +1,9 @@
-"""Logs and counts what a live server's batches and jobs show."""
+"""Turns what a live server does into log lines and metrics.
+
+The server's logic (`raft_ref.cluster.server`) has no effects, so it logs nothing. `node` passes its
+results here instead: each *batch*, the steps and effects of some inputs, and each finished *job*, a
+piece of work on snapshot files.
+"""
 
 from __future__ import annotations
 

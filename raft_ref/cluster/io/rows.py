@@ -1,4 +1,10 @@
-"""The tables of a server's database, and the encoding of their rows; see `sqlite`."""
+"""The tables of the SQLite database in which a live server keeps its term, vote and log.
+
+This module encodes and decodes the rows, and `sqlite` runs the transactions. Each entry's checksum
+is computed from that of the entry before it, and the row with the term and the vote covers the
+last. So damaged, missing or outdated rows are noticed at the start, instead of breaking Raft's
+promises.
+"""
 
 from __future__ import annotations
 

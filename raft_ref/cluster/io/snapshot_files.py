@@ -1,4 +1,9 @@
-"""The snapshot files in a server's directory, and the threads that work on them."""
+"""Reads and writes the snapshot files of a live server, in threads, so that its Raft goes on.
+
+The server's logic only describes such work, as *jobs* (`raft_ref.cluster.server.jobs`).
+`JobThreads` runs them on the real directory, `DirectoryFiles`, and reports each result back as an
+input.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The start of a live server: joins a cluster if it is new, and restores its state."""
+"""Brings a live server up: opens its database and snapshot, and restores its Raft state from them.
+
+A server that is new to an existing cluster first asks a member for the *founders*, the first
+members (`join`). A server that has lost or rolled back its database could vote twice, so it refuses
+to start where the other files in its directory show that.
+"""
 
 from __future__ import annotations
 

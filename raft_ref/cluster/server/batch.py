@@ -1,4 +1,9 @@
-"""The inputs of a server, and its effects."""
+"""The inputs and the outputs of one server of the key-value cluster, as plain values.
+
+The server performs no I/O, so that the same code runs live and in simulation. It takes `Input`
+values, such as a *frame* from another server or a client's command. It returns a `Batch` with all
+that must be saved, sent and answered, which `driver` carries out.
+"""
 
 from __future__ import annotations
 

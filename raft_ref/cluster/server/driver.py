@@ -1,7 +1,10 @@
-"""Carries out a batch: persist, then trace, then send.
+"""Carries out the effects that a server has returned (a `Batch`): persist, then trace, then send.
 
-The package docstring says why in this order; see also the persistence contract of
-`raft_ref.Transition`.
+A message may promise a vote or an entry, so the change must be durable before it leaves (Figure 2).
+The *trace* is the optional log of the server's steps, which ``raft-ref trace`` checks. The `Driver`
+works through interfaces, so that the live cluster and the simulation share it.
+
+The package docstring says more on this order; see also `raft_ref.Transition`.
 """
 
 from __future__ import annotations

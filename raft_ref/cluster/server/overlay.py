@@ -1,4 +1,8 @@
-"""Lets a store change while a snapshot of it is written, without a copy of it."""
+"""Lets the key-value store change while a snapshot of it is written, without copying it.
+
+For that time, `state_machine` freezes the store's dict for the writing thread, and works on an
+`Overlay`. That keeps the changes apart, and reads through to the frozen dict for all other keys.
+"""
 
 from __future__ import annotations
 

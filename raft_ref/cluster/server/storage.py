@@ -1,4 +1,9 @@
-"""Changes of a server's persistent state (Figure 2), and the interface to store them."""
+"""The interface by which a server saves its term, vote and log (Figure 2, persistent state).
+
+The Raft core returns whole states, but a disk should write only what is new. So `change_between`
+computes a `Change`, which `driver` gives to a `Storage`: SQLite in a live server, and memory in a
+simulation. The *base* of a log is the last entry that a snapshot has replaced.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Encodes the steps of a server as lines of its trace, which ``raft-ref trace`` judges."""
+"""Encodes a server's steps as the lines of its *trace*: a JSON log of each event and its result.
+
+``raft-ref trace`` checks such logs against the rules of Raft. So the live cluster and the
+simulation are tested by the same tool as other implementations.
+"""
 
 from __future__ import annotations
 

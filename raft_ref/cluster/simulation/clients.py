@@ -1,4 +1,9 @@
-"""Simulated clients: each sends one command after another, and records the replies."""
+"""The clients of a simulated key-value cluster. Each sends one command after another, in virtual
+time.
+
+They record each operation with its times and its reply. After the run, that history is checked for
+linearizability.
+"""
 
 from __future__ import annotations
 

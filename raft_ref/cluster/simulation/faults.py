@@ -1,4 +1,10 @@
-"""Injects faults into a simulated run: crashes, power cuts, stops, pauses, partitions, storms."""
+"""Injects random faults into a simulated cluster: crashes, power cuts, stops, pauses and
+partitions.
+
+A *storm* is a time in which the network loses, repeats and delays far more messages. `run` starts
+`Faults`, which schedules itself on the simulation's event queue, and repairs everything at the end,
+so that the servers must agree again.
+"""
 
 from __future__ import annotations
 

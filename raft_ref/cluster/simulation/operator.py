@@ -1,4 +1,8 @@
-"""A simulated operator, who replaces servers and moves the leadership at the worst moments."""
+"""A simulated operator, who adds and removes servers and transfers the leadership, amid the faults.
+
+It gives its *orders* at random, to test membership changes at moments that a careful person would
+avoid. `run` creates it if the simulation's scale asks for one.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The outcome of a simulated run."""
+"""What a simulated run of the key-value cluster leaves behind, for `model_check.cluster` to check.
+
+That is the clients' history, for linearizability; each server's steps, its *trace*, for the rules
+of Raft; and the final states and stores, which must agree.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""One simulated run: a cluster, its clients, and the faults injected into it."""
+"""Runs the key-value cluster in a deterministic simulation; `simulate` is the entry point.
+
+It connects the real servers' logic to a simulated network, disks, clients and faults, all driven by
+one event queue and one seeded generator. Faults last for a while, and then the cluster gets time to
+settle. The result is checked elsewhere; see `outcome`.
+"""
 
 from __future__ import annotations
 

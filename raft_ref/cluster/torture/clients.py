@@ -1,4 +1,8 @@
-"""Clients of a live cluster: each sends commands to any server, and records the replies."""
+"""The clients of ``raft-ref cluster torture``, which injects faults into a live cluster.
+
+Each sends commands to random servers over real sockets, and records every operation with its times
+and its reply, or as unknown. That history is then checked for linearizability.
+"""
 
 from __future__ import annotations
 

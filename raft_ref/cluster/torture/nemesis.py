@@ -1,4 +1,9 @@
-"""Injects the planned faults into a cluster, and repairs them at the end."""
+"""Injects faults into a live cluster on this machine, like Jepsen's *nemesis*.
+
+It takes the faults that `plan` has drawn, each at its time. It kills and pauses the servers'
+processes by signals, cuts their links at the proxies of `network`, and cuts their disks' `power`.
+At the end it repairs everything, so that the cluster must recover.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Which fault happens when: drawn from a seed before the run begins."""
+"""Draws the faults of a ``raft-ref cluster torture`` run, with their times, from a seed.
+
+They are plain values, fixed before the live cluster starts, so a seed repeats them. `nemesis`
+injects them. A *frame* is a message between two servers.
+"""
 
 from __future__ import annotations
 

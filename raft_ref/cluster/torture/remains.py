@@ -1,4 +1,8 @@
-"""Reads what the servers of a run have left in their directories."""
+"""Reads the databases, snapshots, traces and logs that live servers have left after a torture run.
+
+The servers have stopped by then. The checks use this to see that their disks agree with each other,
+and with what they have applied.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Turns a server's failure, and a cluster that does not recover, into findings with stacks."""
+"""Turns a crashed, spinning or stalled server of a user's Raft into a finding with its place in
+code.
+
+The Raft has run in the *world*, the Go program that simulates its cluster, which notes each failure
+with the stacks of the goroutines. This module picks the frames of the user's own code from these.
+For a stall, it looks for the goroutines that spin, or hold a lock that others wait for.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Applies the three judges to one run of the world, and says which of them applied."""
+"""Checks one finished run of a user's Raft in the *world*, the Go program that simulates its
+cluster.
+
+The world only records. Three *judges* read its records: one checks the clients' answers for
+linearizability, one the servers' sampled states and applied entries, and one the messages. Each
+applies only if the user's adapter shows what it needs, so the result also says which did.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Adds to a finding what the servers' states say about it. A remark is true, but proves nothing."""
+"""Adds hints to a finding, from the sampled states of a user's Raft in a simulated run.
+
+For example, if a committed entry is lost, a remark says that a server's log had other entries after
+a restart. That points to the cause. A remark is true, but proves nothing, and never changes a
+verdict.
+"""
 
 from __future__ import annotations
 

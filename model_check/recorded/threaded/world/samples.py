@@ -1,4 +1,10 @@
-"""Learns from all samples of a run how its Raft numbers, holds and creates entries."""
+"""Works out the conventions of a user's Raft from all *samples* of its state in one simulated run.
+
+A sample is a reading of a server's term, role, log and commit index. Rafts differ: a log may begin
+at 0 or 1, and a commit index may count entries. Judged by the paper's conventions, a correct Raft
+would look wrong. So `states` asks these functions first. A *life* is a server's process, from a
+start to a crash.
+"""
 
 from __future__ import annotations
 

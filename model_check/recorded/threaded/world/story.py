@@ -1,4 +1,9 @@
-"""Selects the events of a run that lead to a finding: faults, elections and commands."""
+"""Selects the few events of a simulated run that a user needs in order to understand a finding.
+
+A run in the *world*, the Go program that simulates a cluster, notes thousands of events. The
+*story* keeps the faults, elections and commands that lead to the violation, in the order of time.
+An *item* is a fault or a client's call from the run's schedule.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Counts a trace's messages of unknown kinds, and decides whether they may hide a violation."""
+"""Keeps a trace from passing if messages of unknown kinds in it may really be Raft's own.
+
+The rules cannot read a message of a kind that they do not know, and so cannot fault it. That is
+fine for a library's extra messages. But a trace that calls its RequestVote "ballot" would go
+unchecked. So the reader reports such messages to `OtherKinds`, which looks for names and fields
+like those of Figure 2.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Moves the servers of a trace between the fast path and the full check by the rules."""
+"""Decides, step by step, whether a server in a trace is checked by the fast path or by all rules.
+
+Nearly all of a long trace is *routine*: a stable leader replicates entries. `RoutineServer` accepts
+such steps by a few comparisons. `monitor` offers each step to `RoutineCluster.take`. If that
+declines, the server's state is handed back to the full check. A *trunk* is a log that the servers
+on the fast path share, each holding a prefix of it.
+"""
 
 from __future__ import annotations
 

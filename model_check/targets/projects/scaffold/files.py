@@ -1,4 +1,8 @@
-"""The files and commands of a new project: rendering them, and writing all or none."""
+"""Renders and writes the files that ``raft-ref adapter new`` creates for a user's project.
+
+The other modules of this package collect them in a `Scaffold`, with the commands that build and run
+them. It then writes all or none.
+"""
 
 from __future__ import annotations
 

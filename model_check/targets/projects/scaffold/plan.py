@@ -1,4 +1,8 @@
-"""Assembles a new project: the adapter, the project file, the ignore rules and a test."""
+"""Decides which files ``raft-ref adapter new`` creates, so that a user's Raft can be checked.
+
+They are an adapter to fill in, for the chosen language or *kit* (a library that does most of an
+adapter's work); the project file, which says how to build and start it; ignore rules; and a test.
+"""
 
 from __future__ import annotations
 
