@@ -7,7 +7,6 @@ import shlex
 from pathlib import Path
 
 import click
-import tomlkit
 
 from model_check.cli.output_files import usable
 from model_check.output.rows import as_rows
@@ -59,6 +58,8 @@ def _checkout_around(directory: Path, library: Library) -> Path | None:
 
 def _project_rows(directory: Path, root: Path) -> list[tuple[str, str]]:
     """Write the project file if there is none, and return the rows that say how to go on."""
+    import tomlkit  # not at the top, since other forms of the command write no TOML
+
     path = Path(os.path.relpath(root / PROJECT_FILE))
     settings = {"library": as_folder(os.path.relpath(directory, root)), "source": "."}
     there = "" if Path.cwd().is_relative_to(root) else f"cd {shlex.quote(str(path.parent))} && "

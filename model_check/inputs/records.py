@@ -169,10 +169,7 @@ def _records_in_text(
             value, end = parse_at(text, start, form.parser)
         except NotJson as error:
             begins_line = opening[0].endswith('"') and not text[:start].strip(_PUNCTUATION)
-            if quotings:  # a logger may quote any text, but a container may have split a record
-                is_meant = not form.keys.isdisjoint(_KEY.findall(text)) and begins_line
-            else:
-                is_meant = begins_line or (error.is_cut and may_be_cut)
+            is_meant = (begins_line and not quotings) or (error.is_cut and may_be_cut)
             if is_meant or form.hint.search(text, start):
                 raise
             break
@@ -198,12 +195,20 @@ def _records_in_value(
         for each in value.values() if isinstance(value, dict) else value:
             yield from _records_in_value(each, form, quotings)
     elif isinstance(value, str) and ("{" in value or '"' in value) and quotings < _MOST_QUOTINGS:
-        try:
-            yield from _records_in_text(value, form, quotings + 1)
-        except NotJson as error:
-            if error.is_cut:  # but the string is whole, so its writer was not killed here
-                raise NotJson(*FRAGMENT, value) from None
-            raise
+        yield from _records_in_string(value, form, quotings + 1)
+
+
+def _records_in_string(text: str, form: RecordFormat[Any], quotings: int) -> list[dict[str, Any]]:
+    """The records in a string. A part of one is an error: a container may have split its line."""
+    try:
+        found = list(_records_in_text(text, form, quotings))
+    except NotJson as error:
+        if error.is_cut:  # but the string is whole, so its writer was not killed here
+            raise NotJson(*FRAGMENT, text) from None
+        raise
+    if not found and _is_fragment(text, form.keys):
+        raise NotJson(*FRAGMENT, text)
+    return found
 
 
 def _why_no_record(text: str, start: int) -> NotJson:

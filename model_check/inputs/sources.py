@@ -21,7 +21,7 @@ from raft_ref.files.limits import MAX_LINE, size
 from raft_ref.files.utf8 import require_utf8
 
 COMPRESSED_SUFFIXES = (".gz", ".bz2", ".xz", ".zst")
-_ARCHIVE_SUFFIXES = (".zip", ".tar", ".tgz", ".7z", ".lz4")
+_ARCHIVE_SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".7z", ".lz4")
 """Those of files that may hold a log, and so must not be skipped as binary."""
 _CHUNK = 1 << 18
 
@@ -120,7 +120,7 @@ class InputFile:
     def _unpacked(self) -> Iterator[bytes]:
         from xopen import xopen  # not at the top, since most commands read no such file
 
-        if self.path.suffix in _ARCHIVE_SUFFIXES:
+        if self.path.name.endswith(_ARCHIVE_SUFFIXES):
             raise self.error("it is an archive", "unpack it first")
         self.position = 0
         with opened(self.path) as file:

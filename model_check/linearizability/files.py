@@ -18,7 +18,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from model_check.inputs.finding import files_in, logs_of
 from model_check.inputs.loggers import without_colours
 from model_check.inputs.records import FRAGMENT
-from model_check.inputs.sources import InputFile
+from model_check.inputs.sources import COMPRESSED_SUFFIXES, InputFile
 from model_check.linearizability.clocks import HistoryClock
 from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.jepsen import events
@@ -250,7 +250,9 @@ def _histories_in(path: Path) -> list[Path]:
 
 
 def _search_store(directory: Path, stored: list[Path], others: list[Path]) -> None:
-    names = (directory / f"{name}{suffix}" for name in _STORED for suffix in ("", ".gz"))
+    names = (
+        directory / f"{name}{suffix}" for name in _STORED for suffix in ("", *COMPRESSED_SUFFIXES)
+    )
     own = sorted(filter(Path.is_file, names), key=lambda each: not each.stat().st_size)
     stored += own[:1]
     for each in sorted(directory.iterdir()):

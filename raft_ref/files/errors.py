@@ -41,7 +41,11 @@ class InputError(ValueError):
         return type(self).__new__, (type(self), *self.args)  # the message is complete
 
 
-class NotText(InputError):
+class NotUtf8(InputError):
+    """A file is not text in UTF-8."""
+
+
+class NotText(NotUtf8):
     """A file is binary, and not a text in another encoding. In a directory it may be skipped."""
 
 

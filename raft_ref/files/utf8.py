@@ -6,7 +6,7 @@ import codecs
 import re
 from collections.abc import Iterable, Iterator
 
-from raft_ref.files.errors import InputError, NotText
+from raft_ref.files.errors import NotText, NotUtf8
 
 _UTF16_MARKS = codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE
 _CONTROL = re.compile(rb"[\x01-\x06\x0e-\x19]")
@@ -19,7 +19,7 @@ def require_utf8(chunks: Iterable[bytes], file: str) -> Iterator[bytes]:
     The file may end within a character, as it does if its writer was killed.
 
     Raises:
-        InputError: if it is not UTF-8, or has a zero byte. Text in UTF-16 is often valid UTF-8, and
+        NotUtf8: if it is not UTF-8, or has a zero byte. Text in UTF-16 is often valid UTF-8, and
             only its zero bytes show that its lines would not be understood.
     """
     decoder = codecs.getincrementaldecoder("utf-8-sig")()
@@ -36,12 +36,12 @@ def require_utf8(chunks: Iterable[bytes], file: str) -> Iterator[bytes]:
     yield unfinished_character.decode(errors="replace").encode()
 
 
-def _refusal(file: str, head: bytes, chunk: bytes, index: int) -> InputError:
+def _refusal(file: str, head: bytes, chunk: bytes, index: int) -> NotUtf8:
     """The error for the byte ``chunk[index]``. ``head`` is the start of the file, if ``chunk`` is
     its first."""
     if head.startswith(_UTF16_MARKS):
         cause = "it is not UTF-8, but begins like UTF-16"
-        return InputError(cause, "convert it with iconv -f UTF-16 -t UTF-8", file=file)
+        return NotUtf8(cause, "convert it with iconv -f UTF-16 -t UTF-8", file=file)
     if _CONTROL.search(head):
         remedy = "check its name, and unpack it if it is an archive such as zip"
         return NotText("it is not a text file", remedy, file=file)
@@ -50,9 +50,9 @@ def _refusal(file: str, head: bytes, chunk: bytes, index: int) -> InputError:
             "convert it with iconv if it is UTF-16, unpack it if it is a tar archive, or remove "
             "the zeros that a crash has left with tr -d '\\000'"
         )
-        return InputError("it has zero bytes, so it is not text in UTF-8", remedy, file=file)
+        return NotUtf8("it has zero bytes, so it is not text in UTF-8", remedy, file=file)
     line_start = chunk.rfind(b"\n", 0, index) + 1
-    return InputError(
+    return NotUtf8(
         f"it is not UTF-8: it has the byte {chunk[index]:#x}",
         "convert it, for example with iconv -f WINDOWS-1252 -t UTF-8",
         file=file,

@@ -92,6 +92,14 @@ def test_a_line_that_is_split_is_never_skipped(judge, form, splitter):
     assert "jq -c" in text
 
 
+def test_a_line_that_docker_splits_within_its_event_is_not_skipped(judge):
+    pieces = '{"eve', 'nt": "restart", "server": 1}\n'
+    wrapped = [{"log": each, "stream": "stdout"} for each in pieces]
+    report, text = judge([SPARSE, START, TIMEOUT, *wrapped])
+    assert report["verdict"] == "malformed"
+    assert "docker logs" in " ".join(text.split())
+
+
 @pytest.mark.parametrize("encoding", REFUSED_ENCODINGS)
 def test_a_servers_log_in_another_encoding_is_not_skipped(judge, encoding):
     encode, remedy = REFUSED_ENCODINGS[encoding]
@@ -234,7 +242,7 @@ def test_an_unknown_word_of_etcd_is_inconclusive(judge):
 
 def test_the_verdict_says_what_was_read(judge):
     logged = ["hello", SPARSE, START | {"ts": 1, "zone": "a"}, TIMEOUT | {"ts": 2}, "bye"]
-    report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"\0\1"})
+    report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"SQL\0"})
     assert report["verdict"] == "conforms"
     assert text.splitlines()[2:6] == [
         "  read         3 lines of a/s1",

@@ -25,7 +25,7 @@ from model_check.recorded.traces.native.variants import Variants, is_header
 from model_check.recorded.traces.reading import FileRead
 from model_check.recorded.traces.steps import EmptyTrace, MissingHeader, Place, TraceError
 from model_check.recorded.traces.whole import Trace
-from raft_ref.files.errors import InputError, NotText, excerpt
+from raft_ref.files.errors import InputError, NotText, NotUtf8, excerpt
 from raft_ref.files.text import abridged, listed, printable
 
 TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
@@ -145,8 +145,9 @@ class _TraceFiles:
                     if not each.records % _RECORDS_PER_UPDATE:
                         self._on_progress(sum(one.file.position for one in self._files), self._size)
                     yield Place(number, name, rank=rank), record
-            except NotText:
-                if self._is_one or len(log) > 1:
+            except NotUtf8 as error:
+                is_no_log = isinstance(error, NotText) or each.file.path.suffix in _NO_LOGS
+                if self._is_one or len(log) > 1 or each.records or not is_no_log:
                     raise
                 each.unread = "is not a text file"
             if each.records and each.skipped.fragment:

@@ -23,7 +23,7 @@ from model_check.targets.errors import TargetError
 from model_check.targets.git import repository_root
 from model_check.targets.protocol_code import ProtocolCode
 from raft_ref.files.documents import read_text, read_toml
-from raft_ref.files.errors import InputError
+from raft_ref.files.errors import InputError, NotUtf8
 from spec.monitor.profiles import PROFILE_KEYS, PROJECT_TABLE
 
 PROJECT_FILE = "raft-ref.toml"
@@ -217,6 +217,8 @@ def find_project(directory: Path, *, is_needed: bool = True) -> Project | None:
 def _mentions_table(path: Path) -> bool:
     try:
         return PROJECT_TABLE in read_text(path)
+    except NotUtf8:  # it may have the table, so reading it must say how to convert it
+        return True
     except (OSError, InputError):
         return False
 
