@@ -12,7 +12,7 @@ from model_check.check.report import ReplayVerdict, SavedReport, report
 from model_check.explain.advice import advice_after_stop
 from model_check.explain.allowed import allowed_caveat
 from model_check.explain.bounds import bounds_caveat
-from model_check.explain.causes import ExplainedRun, harmful_rules
+from model_check.explain.causes import ExplainedRun
 from model_check.explain.deviations import notes_on_deviations
 from model_check.explain.exploration import (
     describe_figures,
@@ -29,7 +29,6 @@ from model_check.output.answer import Answer, Cause, Finding, Replay, Row, Secti
 from model_check.output.report import as_json
 from model_check.output.rows import count
 from model_check.output.verdicts import STATUSES
-from model_check.present.text.answer import ShortAnswer, short_cause
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.own_core import mutant_named
@@ -229,24 +228,3 @@ def _note_on_unreached(missed: Mapping[str, Sequence[str]]) -> Note:
         described.append(", ".join(DESCRIPTIONS[name] for name in names) + needs)
         named.append(listed(names, MOST_MILESTONES).replace("_", " ").capitalize() + needs)
     return Note(f"in no run {'; '.join(described)}", caveat=("not reached", ". ".join(named)))
-
-
-def with_core_causes(
-    answer: ShortAnswer, worst: Sequence[tuple[CheckResult, Consequence | None]]
-) -> ShortAnswer:
-    """Return ``answer`` with a violation as its headline, its causes, and their reports."""
-    harmful = harmful_rules(consequence for _, consequence in worst)
-    explained = [
-        explain_run(it.setup, it.counterexample, consequence, harmful)
-        for it, consequence in worst
-        if it.counterexample
-    ]
-    if not explained:
-        return answer
-    return replace(
-        answer,
-        headline=f"violated: {explained[0].headline}",
-        causes=[short_cause(run.finding()) for run in explained],
-        replay=("raft-ref", "check", "replay", "1.json"),
-        runs={f"{at}.json": as_json(report(it)) for at, (it, _) in enumerate(worst, start=1)},
-    )

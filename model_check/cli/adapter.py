@@ -16,6 +16,7 @@ from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import WithSpeed, long_phase, write_json
+from model_check.cli.verbose import verbose_option
 from model_check.output.rows import as_rows
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
@@ -52,6 +53,7 @@ class _TestOptions:
 
 
 @adapter_command.command("test")
+@verbose_option
 @pass_options(_TestOptions)
 @json_option
 def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> int:

@@ -42,8 +42,9 @@ def give_answer(
     """Write the files, print ``answer`` and any annotations, and return the exit code.
 
     ``report`` is the command's own part of the JSON, or a function that builds it. If the JSON goes
-    to standard output, no text is printed. ``to_stderr`` keeps standard output free for something
-    else, such as a diagram; the answer on unusable input always goes there.
+    to standard output, only a failed adapter is told, on standard error. ``to_stderr`` keeps
+    standard output free for something else, such as a diagram; the answer on unusable input always
+    goes there.
     """
     if json_path is not None and report is not None:
         _write_report(answer, report() if callable(report) else report, json_path)
@@ -53,6 +54,8 @@ def give_answer(
     has_report_on_stdout = str(json_path) == "-"
     if not has_report_on_stdout:
         directory = _print(answer, to_stderr=to_stderr or answer.status == "malformed")
+    elif answer.status == "adapter-failed":
+        directory = _print(answer, to_stderr=True)
     if junit_path is not None:
         write_junit(answer, junit_path, directory)
     if wants_annotations():
@@ -88,11 +91,11 @@ def _print(answer: Answer, *, to_stderr: bool) -> Path | None:
     """Print ``answer``, and return the directory of its saved details and runs, if there is one.
 
     They are saved unless the answer is a pass whose details add only figures. ``--verbose`` saves
-    nothing.
+    only the run of a failed adapter.
     """
     is_error = answer.status in ("malformed", "adapter-failed") and not answer.causes
     is_capped = not (is_verbose() or is_error)
-    saved, details = _saved(answer) if is_capped and _needs_files(answer) else (None, "")
+    saved, details = _saved(answer) if _needs_files(answer, is_capped=is_capped) else (None, "")
     directory = saved.directory if saved else None
     lines = answer_text(
         saved.answer if saved else answer,
@@ -105,8 +108,11 @@ def _print(answer: Answer, *, to_stderr: bool) -> Path | None:
     return directory
 
 
-def _needs_files(answer: Answer) -> bool:
-    has_runs = any(replay.file for replay in answer.replays())
+def _needs_files(answer: Answer, *, is_capped: bool) -> bool:
+    if not is_capped:  # only a run that no option can save, and whose steps the text lacks
+        replays = [answer.replay, *(it.replay for it in answer.sections if it.is_shown)]
+        return any(replay.is_unsaved for replay in replays if replay)
+    has_runs = any(replay.is_unsaved for replay in answer.replays())
     has_more = any(section.title and not section.is_shown for section in answer.sections)
     return has_runs or has_more or not answer.is_pass or answer_text(answer, is_capped=True).is_cut
 

@@ -20,7 +20,7 @@ from model_check.check.report import report
 from model_check.cli.answers import give_answer
 from model_check.cli.check_replay import export_run
 from model_check.cli.command import LongCommand
-from model_check.cli.github import annotate, github_option
+from model_check.cli.github import github_option
 from model_check.cli.options.budget import BudgetOptions, deadline_of
 from model_check.cli.options.checkpoints import CheckpointOptions
 from model_check.cli.options.common import (
@@ -41,30 +41,23 @@ from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import STARTING, live_progress, write_json
+from model_check.cli.output import STARTING, live_progress
 from model_check.cli.output_files import OutputFile, save
-from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_exit_code, plan_progress
-from model_check.cli.short_answers import show_answer
+from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_progress
 from model_check.cli.verbose import verbose_option
-from model_check.explain.bounds import describe_bounds
-from model_check.explain.runs import Rendering, run_steps
+from model_check.explain.runs import Rendering
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
-from model_check.output.files.failures import saving
 from model_check.output.files.kinds import GRAPH, SAVED_RUN
-from model_check.output.rows import as_rows, count
-from model_check.output.tables import table_lines
-from model_check.output.text import steps_table
+from model_check.output.rows import count
+from model_check.plan.answer.core import core_plan_answer
 from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES, features_in
-from model_check.plan.junit import as_junit
 from model_check.plan.report import core_plan_report
-from model_check.plan.text import answer_of_core_plan, describe_core_finding, summary_of_core_plan
-from model_check.plan.verdict import PlanResult
 from model_check.plan.watchdog import watchdog
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup, check
@@ -365,32 +358,20 @@ def _check_by_plan(options: CheckOptions, subject: CoreSubject) -> int:
     deadline = deadline_of(options.budget.max_seconds)
     settings = options.plan.settings(options.means)
     result = check_by_plan(subject, settings, deadline, plan_progress(), limit=options.profile)
-    options.plan.write_junit(as_junit(result, describe_core_finding))
-    name = core_name(subject.core, subject.mutant)
-    annotate(answer := partial(answer_of_core_plan, result, name))
-    if options.html_path is not None:
-        from model_check.web.pages.check import write_check  # it takes long to import
-
-        with saving(options.html_path):
-            write_check(answer(), result, name, options.html_path)
-    if write_json(core_plan_report(result), options.json_path):
-        show_answer(answer, partial(_show_plan, result, options.show))
-    if result.search_findings:
-        _save(result.findings[0].counterexample, options.schedule_path)
-    return plan_exit_code(result)
-
-
-def _show_plan(result: PlanResult[CheckResult], show: Rendering) -> None:
-    click.echo(summary_of_core_plan(result), err=show != "table")
-    found = ((it.counterexample, cause) for cause in result.causes for it in cause.findings)
-    for number, (checked, cause) in enumerate(found):
-        words = describe_core_finding(checked, cause)
-        rows = as_rows([("bounds", describe_bounds(checked.setup))])
-        click.echo("\n".join(["", words, *rows]), err=show != "table")
-        if checked.counterexample and (show == "table" or number == 0):  # a file holds one run
-            export_run(checked.setup, checked.counterexample, show)
-            if show == "table":
-                click.echo("\n".join(table_lines(steps_table(run_steps(checked.counterexample)))))
+    code = give_answer(
+        core_plan_answer(result, core_name(subject.core, subject.mutant)),
+        partial(core_plan_report, result),
+        json_path=options.json_path,
+        html_path=options.html_path,
+        junit_path=options.plan.junit_path,
+        to_stderr=options.show != "table",
+    )
+    if result.findings:
+        worst = result.findings[0].counterexample
+        assert worst.counterexample is not None
+        export_run(worst.setup, worst.counterexample, options.show)
+        _save(worst, options.schedule_path)
+    return code
 
 
 def _write_graph(setup: Setup, path: Path, budget: Budget) -> None:

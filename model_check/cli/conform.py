@@ -18,9 +18,11 @@ from tempfile import gettempdir
 import click
 
 from model_check.cli.against import AgainstOptions
+from model_check.cli.answers import write_junit
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions
 from model_check.cli.coverage import require_coverage
+from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import group_field, option_field, pass_options
@@ -34,14 +36,17 @@ from model_check.cli.verbose import verbose_option
 from model_check.conform.check import check
 from model_check.conform.first_sight import FirstSightings
 from model_check.conform.options import CheckOptions
-from model_check.conform.output.junit import junit_of
 from model_check.explain.commands import replay_command
 from model_check.kernel.user_cache import user_cache
+from model_check.output.answer import Answer
 from model_check.output.files.kinds import COVERAGE
-from model_check.plan.junit import error_as_junit
 from model_check.plan.search import PlayedSchedules
 from model_check.targets.target import Target
 from raft_ref.entry import FINDINGS_DIRECTORY
+
+_STOPPED_EARLY = Answer(
+    verdict="inconclusive", status="inconclusive", headline="stopped before the first search"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,6 +73,7 @@ class _ConformOptions(PlayOptions):
     "--voters add runs to the plan; raft-ref conform play plays only those.",
 )
 @verbose_option
+@github_option
 @pass_options(_ConformOptions)
 def conform_command(options: _ConformOptions, /) -> int:
     """Check an implementation of Raft: search for runs that break a property or a rule.
@@ -85,7 +91,8 @@ def conform_command(options: _ConformOptions, /) -> int:
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    if (target := options.adapter.target).has_threads:
+    target = options.adapter.target
+    if target.has_threads:
         from model_check.cli.conform_threads import prepare_threaded_check  # few checks need it
 
         prepare_threaded_check(target, options.play.seed, options.recordings)
@@ -94,23 +101,24 @@ def conform_command(options: _ConformOptions, /) -> int:
 
 def _conform(target: Target, options: _ConformOptions) -> int:
     """Check ``target``, write all outputs, and return the exit code."""
-    plan = options.plan
+    junit_path = options.plan.junit_path
     with options.base.chosen() as against:
         how = _check_options(target, options, against)
         options.prepare_outputs()
-        how = replace(how, sightings=(sightings := _first_sightings(options.recordings)))
+        sightings = _first_sightings(options.recordings)
+        how = replace(how, sightings=sightings)
         try:
             outcome = check(target, how, build_session(), ShownProgress())
         except KeyboardInterrupt:  # also at the deadline
-            stopped = "inconclusive: stopped before the first search"
-            plan.write_junit(error_as_junit(stopped))
+            if junit_path is not None:
+                write_junit(_STOPPED_EARLY, junit_path)
             explain_slowness()
             raise
     if outcome.status == "inconclusive":
         explain_slowness()
-    if plan.junit_path is not None:  # the JUnit text takes a second to compute
-        plan.write_junit(junit_of(outcome))
-    exit_code = options.write(outcome)
+    exit_code = options.sinks.write(
+        outcome, schedule_path=options.schedule_path, junit_path=junit_path
+    )
     shutil.rmtree(sightings.directory, ignore_errors=True)
     return exit_code
 

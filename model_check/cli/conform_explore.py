@@ -9,6 +9,7 @@ import click
 
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import CounterexampleOptions
+from model_check.cli.github import github_option
 from model_check.cli.options.budget import BudgetOptions
 from model_check.cli.options.groups import group_field, option_field, pass_options
 from model_check.cli.options.search import BeamOptions, completed_means
@@ -42,6 +43,7 @@ class _ExploreOptions(CounterexampleOptions):
 
 @click.command("conform explore", cls=LongCommand)
 @verbose_option
+@github_option
 @pass_options(_ExploreOptions)
 def conform_explore_command(options: _ExploreOptions, /) -> int:
     """Check an implementation of Raft exhaustively within bounds.
@@ -64,4 +66,4 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
         outcome = explore(setup, budget, means, ShownProgress(), table=table, limit=options.limit)
     except TableError as error:
         raise click.ClickException(str(error)) from None
-    return options.write(outcome)
+    return options.sinks.write(outcome, schedule_path=options.schedule_path)

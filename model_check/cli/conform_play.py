@@ -10,6 +10,7 @@ import click
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import CounterexampleOptions
+from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.groups import group_field, option_field, parameter_field, pass_options
 from model_check.cli.options.settings import settings_field
@@ -66,6 +67,7 @@ class PlayOptions(CounterexampleOptions):
 
 @click.command("conform play", cls=LongCommand)
 @verbose_option
+@github_option
 @pass_options(PlayOptions)
 def conform_play_command(options: PlayOptions, /) -> int:
     """Check an implementation of Raft by playing runs on it.
@@ -85,4 +87,4 @@ def conform_play_command(options: PlayOptions, /) -> int:
     runs = options.selection()
     deadline = deadline_of(options.max_seconds)
     outcome = play(setup, runs, deadline, ShownProgress(), baseline=baseline, limit=options.limit)
-    return options.write(outcome)
+    return options.sinks.write(outcome, schedule_path=options.schedule_path)

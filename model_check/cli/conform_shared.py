@@ -12,7 +12,6 @@ from model_check.cli.options.settings import NETWORK, completed_setup, settings_
 from model_check.cli.options.untested import untested_option
 from model_check.cli.saving import SavedRuns, prepare_saving
 from model_check.cli.sinks import Sinks
-from model_check.conform.check import AnyOutcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.setup import AdapterSetup
@@ -58,11 +57,6 @@ class CounterexampleOptions(JudgeOptions):
         "each finding. With goroutines, any name that does not end in .json is a directory.",
     )
     allow_untested: frozenset[str] = parameter_field(untested_option(OF_SERVICE))
-    github: bool = option_field(
-        "--github",
-        is_flag=True,
-        help="Also print counterexamples, and any other failure, as GitHub annotations.",
-    )
 
     def prepare_outputs(self) -> None:
         """Check before the work that its results can be written."""
@@ -73,7 +67,3 @@ class CounterexampleOptions(JudgeOptions):
         """Return the setup to check, after `prepare_outputs`."""
         self.prepare_outputs()
         return replace(self.setup_within(self.bounds), allow_untested=self.allow_untested)
-
-    def write(self, outcome: AnyOutcome) -> int:
-        """Write all outputs for ``outcome``, and return the exit code."""
-        return self.sinks.write(outcome, schedule_path=self.schedule_path, github=self.github)

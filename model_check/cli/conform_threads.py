@@ -3,32 +3,30 @@
 from __future__ import annotations
 
 import re
-import shlex
 from dataclasses import replace
 from pathlib import Path
 
 import click
 
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.building import build_session
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import readable, write_json
+from model_check.cli.output import readable
 from model_check.cli.output_files import usable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
+from model_check.cli.verbose import be_verbose
+from model_check.conform.answer import answer_of
+from model_check.conform.answer.threads.scope import warning_rows
+from model_check.conform.answer.threads.self_test import self_test_answer
 from model_check.conform.options import CheckOptions
-from model_check.conform.output.answer import answer_of
-from model_check.conform.output.text import text_of
 from model_check.conform.threads import ThreadedCheck
-from model_check.explain.advice import advice_after_stop
 from model_check.present.json.self_test import SelfTestReport
-from model_check.present.text.layout import command_lines, fitted_answer
 from model_check.recorded.threaded.examples.keeping import names_file
 from model_check.recorded.threaded.examples.saved import REMEDY, read_saved
 from model_check.recorded.threaded.runs import BadSchedule
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.self_test.checks import SelfTestVerdict
 from model_check.targets.errors import UnknownBase
 from model_check.targets.target import Target
 from raft_ref.files.errors import InputError
@@ -44,12 +42,6 @@ _APPLICABLE = frozenset(
 """The parameters that apply to such a Raft. All others are refused."""
 _OF_PROJECTS = frozenset({"servers", "profile", "fail_on"})
 """The further parameters that apply if the user has written the adapter."""
-_ADVICE = "correct the adapter or the Raft; raft-ref conform replay 0 shows a whole run"
-_ADVICE_ON_FINDING = (
-    "if the adapter reports the Raft truly, this is a bug of the Raft; raft-ref conform locates it"
-)
-_OF_FAULTS = "limits", "left out"
-"""The labels of the rows that mean nothing for runs without faults."""
 _LARGEST_SEED = (1 << 63) - 1
 
 
@@ -95,6 +87,7 @@ def replay_threads(target: Target, name: str, options: CheckOptions, sinks: Sink
         return sinks.write(outcome)
     if is_seed:
         refuse(given("baseline_path"), "does not apply to the replay of a seed")
+        be_verbose()  # a user who names a seed wants to see its whole run
         return sinks.write(check.replay_seed())
     refuse(given("baseline_path", "adapter_options"), f"does not apply to a replay of {name}")
     return sinks.write(check.replay_bug(bugs[name]))
@@ -105,37 +98,19 @@ def self_test_threads(target: Target, settings: Adapter, json_path: Path | None)
     _require_applicable(target)
     options = CheckOptions(settings=settings, keeps_servers=bool(chosen("servers")))
     outcome = ThreadedCheck(target, options, build_session(), ShownProgress()).self_test()
-    verdict: SelfTestVerdict = "passed" if outcome.status == "passed" else "inconclusive"
-    text, reason = text_of(outcome), "the adapter runs the Raft, which commits commands"
-    stopped_by = outcome.result.stopped_by
-    if (outcome.result.controls or stopped_by) and verdict != "passed":
-        reason = text.otherwise
-    elif verdict != "passed":
-        reason = f"even without faults, {text.otherwise}".replace(
-            "does not recover from its faults", "makes no progress"
-        )
+    answer = self_test_answer(outcome, answer_of(outcome))
+    is_passed = answer.status == "passed"
     report = SelfTestReport(
-        verdict=verdict,
+        verdict="passed" if is_passed else "inconclusive",
         passed=(),
         failure=None,
-        shortfalls=[reason] * (verdict != "passed"),
-        warnings=[": ".join(row) for row in text.rows if row[0] in ("not judged", "warning")],
-        events=outcome.result.reached,
+        shortfalls=[] if is_passed else [answer.headline],
+        warnings=[": ".join(row) for row in warning_rows(outcome)],
+        events=outcome.work.result.reached,
         kinds={},
         visibility=None,
     )
-    if write_json(report, json_path):
-        headline = f"{verdict}: {reason}"
-        advice = _ADVICE_ON_FINDING if outcome.causes else advice_after_stop(stopped_by, _ADVICE)
-        if verdict == "passed":
-            advice = "raft-ref conform adds faults"
-        caveats = [caveat for caveat in text.limits if caveat[0] not in _OF_FAULTS]
-        # This command has no longer text, so even a pass gets the room of a failure.
-        answer = replace(answer_of(outcome, text, {}), headline=headline, is_pass=False)
-        answer = replace(answer, advice=advice, caveats=caveats)
-        replay = command_lines([*map(shlex.quote, answer.replay)])
-        click.echo("\n".join(fitted_answer(answer, replay).lines))
-    return EXIT_CODES[verdict]
+    return give_answer(answer, report, json_path=json_path)
 
 
 def _require_applicable(target: Target) -> None:

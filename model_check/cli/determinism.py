@@ -4,20 +4,12 @@ from __future__ import annotations
 
 import shlex
 
-import click
-
 from model_check.cli.short_answers import DETAILS, saved_in_cache
+from model_check.conform.answer.failure import REMEDY, RUN_FILE
 from model_check.explain.commands import adapter_arguments
-from model_check.output.rows import as_line, as_rows
 from model_check.stepped.confirming.determinism import NotDeterministic
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import write_schedule
-
-RUN_FILE = "nondeterminism.json"
-REMEDY = (
-    "fix seeds and clocks. If a set or map inside the library has a random order, sort what it "
-    'sends and stores: see "Remove nondeterminism" in docs/how-to/write-an-adapter.md'
-)
 
 
 def saved_nondeterminism(failed: AdapterFailed | None) -> tuple[tuple[str, str], ...]:
@@ -34,11 +26,3 @@ def saved_nondeterminism(failed: AdapterFailed | None) -> tuple[tuple[str, str],
         arguments = adapter_arguments(failed.inputs.adapter)
         replay = shlex.join(["raft-ref", "conform", "replay", path, *arguments])
     return ("remedy", REMEDY), ("replay", replay)
-
-
-def show_nondeterminism(failed: AdapterFailed | None) -> None:
-    """Save and print nondeterminism that came after confirmed findings, which keep the verdict."""
-    if rows := saved_nondeterminism(failed):
-        click.echo(
-            "\n".join([as_line(f"the check ended early: {failed}"), *as_rows(rows)]), err=True
-        )

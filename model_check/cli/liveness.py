@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import click
 
+from model_check.cli.answers import give_answer
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.budget import deadline_of, max_seconds_option
@@ -36,6 +37,8 @@ from model_check.cli.output_files import OutputDirectory
 from model_check.cli.short_answers import show_answer
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
+from model_check.conform.answer.failure import failure_answer
+from model_check.conform.report.failure import failure_report
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
 from model_check.liveness import text
@@ -61,15 +64,10 @@ from model_check.liveness.variations import variation_cells
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE
 from model_check.output.rows import as_rows
-from model_check.present.json.conform import failure_report
 from model_check.present.text.tables import show_table
-from model_check.present.text.verdict_text import describe_failure, text_of_failure
-from model_check.raft.bounds import Bounds
-from model_check.raft.check import Setup
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import AdapterSetup
 
 mutant_option = click.option(
     "--mutant",
@@ -214,11 +212,8 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
             return _check(options, request, subject, [column], on_worker)
     except AdapterFailed as failed:
         refuse_bad_options(adapter, failed)
-        setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
         report = failure_report("conform liveness", failed)
-        is_free = write_json(report, options.json_path)
-        click.echo(describe_failure(text_of_failure(setup, failed)), err=not is_free)
-        return EXIT_CODES["adapter-failed"]
+        return give_answer(failure_answer(adapter, failed), report, json_path=options.json_path)
 
 
 class _TableRequest(NamedTuple):

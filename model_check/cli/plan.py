@@ -19,7 +19,6 @@ from typing import Any, get_args
 import click
 import msgspec
 
-from model_check.cli.exit_codes import EXIT_CODES, exit_code
 from model_check.cli.options.groups import names_in, option_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.output import WithSpeed, described_bar, prepare_explorer
@@ -35,9 +34,8 @@ from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import CellKey, measure_cell, measure_matrix
 from model_check.plan.plan import plan_of
 from model_check.plan.plan_table import searches_table
-from model_check.plan.results import CounterexampleT
+from model_check.plan.progress import describe_last_search, describe_progress
 from model_check.plan.search import DEPTHS, Depth, PlannedSearch, SubjectKind
-from model_check.plan.text import CORE_VERDICTS, describe_last_search, describe_progress
 from model_check.plan.verdict import PlanResult
 from model_check.present.text.tables import show_table
 from model_check.stepped.play.selection import RunSelection
@@ -84,11 +82,6 @@ class PlanOptions:
             address=where.address,
         )
 
-    def write_junit(self, text: str) -> None:
-        """Write the file of ``--junit``, if there is one."""
-        if self.junit_path is not None:
-            save(self.junit_path, JUNIT, text)
-
 
 PLAN_OPTIONS = names_in(PlanOptions)
 
@@ -115,13 +108,6 @@ def plan_progress() -> Iterator[PlanProgress]:
             lambda so_far: show(_Status(so_far), len(so_far.results), len(so_far.planned) + 1),
             lambda phase: show(phase, None, None),
         )
-
-
-def plan_exit_code(result: PlanResult[CounterexampleT]) -> int:
-    """The exit code. Findings that ``--fail-on`` tolerates count as none."""
-    if result.is_tolerated:
-        return exit_code(is_wrong=False, is_unfinished=result.why_worse_may_be_missed is not None)
-    return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 
 _kind_option = click.option(

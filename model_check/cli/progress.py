@@ -9,12 +9,12 @@ import click
 
 from model_check.cli.output import STARTING, WithSpeed, live_progress, live_status, long_phase
 from model_check.cli.plan import plan_progress
+from model_check.conform.answer import answer_of
 from model_check.conform.observer import CheckObserver
-from model_check.conform.output.text import headline, text_of
 from model_check.conform.stepped import SteppedOutcome
 from model_check.kernel.explore import Figures
+from model_check.output.rows import as_line
 from model_check.plan.checking import PlanProgress
-from model_check.present.text.campaign import describe_progress
 from model_check.stepped.play.campaign import CampaignProgress
 
 
@@ -37,7 +37,7 @@ class ShownProgress(CheckObserver):
     def playing(self) -> Iterator[Callable[[CampaignProgress], None]]:
         """Show the runs and steps so far."""
         with live_status("playing the first runs") as update:
-            yield lambda progress: update(describe_progress(progress))
+            yield lambda progress: update(_describe_progress(progress))
 
     def exploring(self) -> AbstractContextManager[Callable[[Figures], None]]:
         """Return a status line with the depth and the states so far."""
@@ -45,5 +45,12 @@ class ShownProgress(CheckObserver):
 
     def before_slow_locating(self, outcome: SteppedOutcome) -> None:
         """Print the verdict, so that the user need not wait for it."""
-        self.say(headline(outcome, text_of(outcome)).partition("\n")[0])
+        self.say(as_line(answer_of(outcome).first_line))
         self.say("locating that in the source; Ctrl-C skips to the answer")
+
+
+def _describe_progress(progress: CampaignProgress) -> str:
+    """Return the status line: the runs played so far, and the steps checked per second."""
+    runs = ", ".join(f"{number:,} {kind}" for kind, number in progress.runs.items())
+    speed = progress.steps / max(progress.seconds, 1e-9)
+    return f"{runs}: {progress.steps:,} steps judged ({speed:,.0f}/s)"

@@ -10,6 +10,7 @@ from pathlib import Path
 import click
 
 from model_check.cli.output_files import Output, OutputDirectory, OutputFile, save, usable
+from model_check.conform.answer.stepped import run_name
 from model_check.conform.stepped import SteppedOutcome
 from model_check.explain.commands import replay_command
 from model_check.findings.grouping import ViolationGroup
@@ -56,7 +57,9 @@ def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
     findings and limits of availability, and print their commands on standard error."""
     if target is None:
         return
-    setup, findings = outcome.setup, outcome.findings or [*filter(None, [outcome.unconfirmed])]
+    work = outcome.work
+    setup = work.setup
+    findings = work.findings or [*filter(None, [work.unconfirmed])]
     if not Path(target).is_dir():
         if findings:
             _write(setup, findings[0], Path(target))
@@ -73,11 +76,15 @@ def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
             click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)
 
 
-def worst_run_files(outcome: SteppedOutcome, target: str | None) -> dict[int, str]:
-    """Return the file of each cause's worst run by its number, if ``target`` is a directory."""
+def run_paths(outcome: SteppedOutcome, target: str | None) -> dict[str, str]:
+    """Return the file of each finding's run by its `run_name`, if ``target`` is a directory."""
     if target is None or not Path(target).is_dir():
         return {}
-    return {cause.number: next(_files_of(cause, target))[1] for cause in outcome.causes}
+    return {
+        run_name(cause.number, place): file
+        for cause in outcome.causes
+        for place, (_, file) in enumerate(_files_of(cause, target), start=1)
+    }
 
 
 def _files_of(

@@ -149,7 +149,8 @@ def _play(
     if saved_label(schedule) == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
     outcome = replay(setup, schedule, baseline=baseline, limit=judged.limit)
-    outcome = located(replace(outcome, bugs_of_schedule=bugs), build_session(), ShownProgress())
+    outcome = replace(outcome, work=replace(outcome.work, bugs_of_schedule=bugs))
+    outcome = located(outcome, build_session(), ShownProgress())
     # Only the short answer names simpler settings, and the search for them takes seconds.
     return judged.sinks.write(outcome if is_verbose() else with_simplest_settings(outcome))
 

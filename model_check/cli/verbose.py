@@ -21,6 +21,11 @@ verbose_option = click.option(
 )
 
 
+def be_verbose() -> None:
+    """Let the running command print everything, as with ``--verbose``."""
+    click.get_current_context().meta[__name__] = True
+
+
 def is_verbose() -> bool:
     """Whether the running command prints everything: it has no short answer, or the user has
     given ``--verbose``, or has asked for whole runs with ``--show``."""

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import Any
 
 from model_check.conform.first_sight import FirstSightings
 from model_check.conform.known_bugs import bugs_to_pass_over, with_names
@@ -20,7 +20,7 @@ from model_check.conform.locations import CauseLocator
 from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
-from model_check.conform.outcome import BaselineUse, BaseResult
+from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome
 from model_check.conform.stepped import PlanRun, SteppedOutcome, outcome_of_failure, outcome_of_plan
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
@@ -39,18 +39,13 @@ from model_check.targets.base import BuiltBase
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target, target_of
 
-if TYPE_CHECKING:
-    from model_check.conform.threads import ThreadedOutcome
-
-AnyOutcome: TypeAlias = "SteppedOutcome | ThreadedOutcome"
-
 MOST_UPDATES = 8
 """The maximum number of times that the plan is repeated after additions to the baseline."""
 
 
 def check(
     target: Target, options: CheckOptions, session: BuildSession, observer: CheckObserver
-) -> AnyOutcome:
+) -> CheckOutcome[Any, Any]:
     """Build ``target``, search it for violations, and return the verdict with its causes. The
     builds last as long as ``session``.
 

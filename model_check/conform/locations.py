@@ -18,7 +18,7 @@ from msgspec import structs
 
 from model_check.conform.observer import CheckObserver
 from model_check.conform.outcome import CheckOutcome
-from model_check.conform.stepped import SteppedOutcome
+from model_check.conform.stepped import SteppedOutcome, blamed_steps
 from model_check.findings.location import CauseLocation
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.stop_reason import limit_of
@@ -32,7 +32,7 @@ from model_check.targets.locating.locator import SourceLocator
 from model_check.targets.session import BuildSession
 from model_check.targets.target import target_of
 
-_OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any])
+_OutcomeT = TypeVar("_OutcomeT", bound=CheckOutcome[Any, Any])
 
 LEAST_SECONDS = 2.5
 """The least time for the passing runs with which a finding's run is compared."""
@@ -76,7 +76,7 @@ def located(
 ) -> SteppedOutcome:
     """Return ``outcome`` with the locations that the worst run of each cause suggests, if the
     target has sources. With a ``base``, changed functions come first."""
-    return CauseLocator(outcome.setup, session, observer, base).located(outcome, Deadline())
+    return CauseLocator(outcome.work.setup, session, observer, base).located(outcome, Deadline())
 
 
 class CauseLocator:
@@ -126,7 +126,7 @@ class CauseLocator:
     def _locations(self, outcome: SteppedOutcome, deadline: Deadline) -> Iterator[CauseLocation]:
         """Yield the early location for its cause, and then those of the worst runs."""
         runs = {
-            cause.number: (cause.worst.run, outcome.blamed(cause.worst).breach)
+            cause.number: (cause.worst.run, blamed_steps(outcome.work, cause, cause.worst).breach)
             for cause in outcome.causes
             if cause.worst.run.moments
         }
@@ -145,7 +145,7 @@ class CauseLocator:
         deadline.with_overtime().check(needed)
         if self._target.builds_to_probe or SPEED.is_very_slow:
             self._observer.before_slow_locating(outcome)
-        locator = self._locator_for(outcome.setup, deadline)
+        locator = self._locator_for(outcome.work.setup, deadline)
         with self._observer.status("locating the findings in the source"):
             yield from locator.locate(runs)
 

@@ -1,17 +1,28 @@
-"""The result of checking a target: the part that is the same for every kind of check."""
+"""`CheckOutcome`: the result of checking a target, whichever driver has run it.
+
+A *driver* runs the target: either *stepped*, one event at a time through an adapter, or free on its
+own threads. Only two things depend on it: the type of the violations, and the record of the `work`.
+`model_check.conform.stepped` and `model_check.conform.threads` define those.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from typing import Generic, Literal, NamedTuple, TypeAlias
+from typing import Generic, Literal, NamedTuple, TypeAlias, TypeVar
 
 from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.base import OldViolations
+from model_check.findings.base import OldEvidence, OldViolations
+from model_check.findings.consequence import rank
 from model_check.findings.grouping import ViolationGroup, ViolationT
 from model_check.findings.location import CauseLocation
-from model_check.findings.signature import Baseline
+from model_check.findings.signature import Baseline, Signature
+from model_check.output.verdicts import Status
+from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.coverage.meter import CodeCoverage
+from model_check.targets.target import Target
+
+WorkT = TypeVar("WorkT")
 
 CheckVerdict: TypeAlias = Literal[
     "conforms",
@@ -26,9 +37,6 @@ CheckVerdict: TypeAlias = Literal[
 """A statement about the target. `played`: a schedule has run to its end, and violates nothing.
 `unexpected`: it does not meet one of its own expectations. `not reproduced`: a saved run no longer
 shows its violation. `failed-step`: each finding is a crash or a hang."""
-
-CheckStatus: TypeAlias = Literal["passed", "failed", "inconclusive", "adapter-failed"]
-"""The answer to a script, which gets it as the exit code."""
 
 _CLEAN: Collection[CheckVerdict] = "conforms", "played", "not reproduced"
 
@@ -63,6 +71,15 @@ class BaseResult(NamedTuple):
     old: OldViolations
     """The violations that the base shows too. They belong to no cause."""
 
+    def evidence_by_kind(self) -> dict[Signature, dict[OldEvidence, int]]:
+        """Return for each kind of old violation, the worst first, the number of its occurrences by
+        the reason why they are old."""
+        kinds: dict[Signature, dict[OldEvidence, int]] = {}
+        for (kind, evidence), number in self.old.items():
+            kinds.setdefault(kind, {})[evidence] = number
+        worst_first = sorted(kinds, key=lambda kind: (rank(kind.violates), kind.violates, kind.key))
+        return {kind: kinds[kind] for kind in worst_first}
+
 
 @dataclass(frozen=True, kw_only=True)
 class ReachedCode:
@@ -78,13 +95,20 @@ class ReachedCode:
 
 
 @dataclass(frozen=True, kw_only=True)
-class CheckOutcome(Generic[ViolationT]):
-    """A verdict with its causes. A subclass for each kind of Raft adds what its searches did."""
+class CheckOutcome(Generic[ViolationT, WorkT]):
+    """A verdict on ``target``, with its causes."""
 
+    target: Target
+    work: WorkT
+    """The driver's record of what was done."""
     search_verdict: CheckVerdict
     """The verdict of the searches, which pass over accepted and old violations."""
     causes: tuple[ViolationGroup[ViolationT], ...] = ()
     """The presumed bugs, in the order of the report."""
+    why_incomplete: str = ""
+    """The reason why the searches may have missed a cause, if `is_tolerated`."""
+    failure: AdapterFailed | None = None
+    """A fault of the adapter itself. Causes that were confirmed before it keep the verdict."""
     baseline: BaselineUse = BaselineUse()
     against: BaseResult | None = None
     availability_limits: tuple[AvailabilityLimit, ...] = ()
@@ -109,8 +133,18 @@ class CheckOutcome(Generic[ViolationT]):
         return "violates" if self.excused_by else self.search_verdict
 
     @property
-    def status(self) -> CheckStatus:
-        """Whether the check passes. Old and accepted violations do not fail it."""
+    def is_tolerated(self) -> bool:
+        """Whether there are causes, but none is bad enough for ``--fail-on``."""
+        return bool(self.causes) and not any(cause.fails for cause in self.causes)
+
+    @property
+    def status(self) -> Status:
+        """Whether the check passes. Old and accepted violations do not fail it. Tolerated causes
+        pass only if no worse cause can have been missed."""
+        if self.is_tolerated and self.failure:
+            return "adapter-failed"
+        if self.is_tolerated:
+            return "inconclusive" if self.why_incomplete else "passed"
         if self.search_verdict in ("inconclusive", "adapter-failed"):
             return self.search_verdict
         return "passed" if self.search_verdict in _CLEAN else "failed"

@@ -15,10 +15,11 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
-from model_check.conform.outcome import BaselineUse
+from model_check.conform.outcome import BaselineUse, CheckOutcome
 from model_check.conform.stepped import (
     RepeatedRun,
     SteppedOutcome,
+    SteppedWork,
     outcome_of_failure,
     outcome_of_search,
 )
@@ -38,6 +39,7 @@ from model_check.stepped.schedules.interpreter import PlayedSchedule, play_sched
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.simplest import simplest_settings
 from model_check.stepped.setup import AdapterSetup
+from model_check.targets.target import target_of
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
@@ -64,7 +66,7 @@ def replay(
     except AdapterFailed as failed:
         return outcome_of_failure(setup, failed)
     use = BaselineUse(entries=baseline, seen=frozenset(accepted.seen))
-    return replace(outcome, baseline=use, saved_label=saved)
+    return replace(outcome, baseline=use, work=replace(outcome.work, saved_label=saved))
 
 
 def saved_label(schedule: Schedule | TextSchedule) -> str:
@@ -105,16 +107,17 @@ def _on_several_processes(setup: AdapterSetup, schedule: Schedule) -> SteppedOut
     """Replay a run that has shown nondeterminism, and compare the processes."""
     if difference := first_difference(RunInputs.of(setup.adapter, schedule.actions)):
         return outcome_of_failure(setup, difference)
-    searched = RepeatedRun(len(schedule.actions))
-    return SteppedOutcome(search_verdict="not reproduced", setup=setup, searched=searched)
+    work = SteppedWork(setup=setup, searched=RepeatedRun(len(schedule.actions)))
+    return CheckOutcome(target=target_of(setup.adapter), work=work, search_verdict="not reproduced")
 
 
 def with_simplest_settings(outcome: SteppedOutcome) -> SteppedOutcome:
     """Return the ``outcome`` of a replay with the simplest settings that keep its finding."""
+    work = outcome.work
     with suppress(AdapterFailed):  # the answer then names the run's own settings
-        for finding in outcome.findings:
-            simplest = simplest_settings(outcome.setup, finding, Deadline(SIMPLIFYING_SECONDS))
-            return replace(outcome, simplest_settings=simplest)
+        for finding in work.findings:
+            simplest = simplest_settings(work.setup, finding, Deadline(SIMPLIFYING_SECONDS))
+            return replace(outcome, work=replace(work, simplest_settings=simplest))
     return outcome
 
 

@@ -1,8 +1,8 @@
 """The outcome of checking a stepped Raft, one whose every step the checker chooses.
 
-`SteppedOutcome` gives all kinds of search one shape for the outputs. `outcome_of_plan` makes it
-from the default plan, which has grouped its findings into causes already. `outcome_of_search` makes
-it from a single search or a replay, and groups findings by the rule that their runs break first.
+`SteppedWork` gives all kinds of search one shape. `outcome_of_plan` makes the outcome from the
+default plan, which has grouped its violations into causes already. `outcome_of_search` makes it
+from a single search or a replay, and groups violations by the rule that their runs break first.
 `outcome_of_failure` is for an adapter that has failed.
 """
 
@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeAlias
 
-from model_check.conform.outcome import CheckOutcome, CheckStatus
+from model_check.conform.outcome import CheckOutcome
 from model_check.findings.consequence import CONSEQUENCES, rank
 from model_check.findings.grouping import ViolationGroup, grouped, numbered, sharing_blame
 from model_check.findings.settings import SettingValue
@@ -28,6 +28,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.known_bugs import KnownBug
+from model_check.targets.target import target_of
 
 
 class PlanRun(NamedTuple):
@@ -47,8 +48,8 @@ SingleSearch: TypeAlias = Campaign | Conformance | ReplayResult | PlayedSchedule
 
 
 @dataclass(frozen=True, kw_only=True)
-class SteppedOutcome(CheckOutcome[ReplayedViolation]):
-    """The outcome of a check through an adapter."""
+class SteppedWork:
+    """The record of a check through an adapter."""
 
     setup: AdapterSetup
     """The setup of the check, with all deviations that the check has allowed."""
@@ -60,8 +61,6 @@ class SteppedOutcome(CheckOutcome[ReplayedViolation]):
     """The findings of all causes, in the order in which the details list them."""
     unconfirmed: ReplayedViolation | None = None
     """A finding that does not count, since there was no time to repeat its run."""
-    failure: AdapterFailed | None = None
-    """A fault of the adapter itself. Findings that were confirmed before it keep the verdict."""
     hidden: frozenset[str] = frozenset()
     """The fields of a server's state that the adapter does not show."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
@@ -74,32 +73,25 @@ class SteppedOutcome(CheckOutcome[ReplayedViolation]):
     """In a replay: simpler settings than those of the schedule, with which its violation remains.
     """
 
-    @property
-    def status(self) -> CheckStatus:
-        """Whether the check passes. If ``--fail-on`` tolerates all causes, it passes only if no
-        worse cause can have been missed."""
-        if not (isinstance(self.searched, PlanRun) and self.searched.result.is_tolerated):
-            return super().status
-        if self.failure:
-            return "adapter-failed"
-        return "inconclusive" if self.searched.result.why_worse_may_be_missed else "passed"
 
-    def cause_of(self, finding: ReplayedViolation) -> ViolationGroup[ReplayedViolation]:
-        """Return the cause of one of the `findings`."""
-        return next(it for it in self.causes if any(own is finding for own in it.findings))
+SteppedOutcome: TypeAlias = CheckOutcome[ReplayedViolation, SteppedWork]
 
-    def blamed(self, finding: ReplayedViolation) -> BlamedBreaches:
-        """Return the steps in the run of one of the `findings` that are to blame for it."""
-        run, consequence = finding.run, self.cause_of(finding).consequence
-        # A search does not name the rules that it has reported already, so a run may have a breach
-        # although its finding has none. In a replay, that means that the baseline accepts them all.
-        has_none = finding.breach is None and (consequence is None or not self.setup.space.rules)
-        if has_none or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
-            return BlamedBreaches(finding.breach)
-        checker = self.setup.checker_of(run, self.hidden)
-        return blamed_breaches(
-            run, [*monitored_steps(run)], checker, consequence.rules if consequence else None
-        )
+
+def blamed_steps(
+    work: SteppedWork, cause: ViolationGroup[ReplayedViolation], finding: ReplayedViolation
+) -> BlamedBreaches:
+    """Return the steps in the run of one of the findings of ``cause`` that are to blame for it."""
+    run = finding.run
+    consequence = cause.consequence
+    # A search does not name the rules that it has reported already, so a run may have a breach
+    # although its finding has none. In a replay, that means that the baseline accepts them all.
+    has_none = finding.breach is None and (consequence is None or not work.setup.space.rules)
+    if has_none or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
+        return BlamedBreaches(finding.breach)
+    checker = work.setup.checker_of(run, work.hidden)
+    return blamed_breaches(
+        run, [*monitored_steps(run)], checker, consequence.rules if consequence else None
+    )
 
 
 def outcome_of_plan(
@@ -110,38 +102,47 @@ def outcome_of_plan(
     if subject.failure is not None and not result.search_findings:
         return outcome_of_failure(subject.setup, subject.failure, searched)
     findings = tuple(finding.counterexample for finding in result.findings)
-    return SteppedOutcome(
+    work = SteppedWork(
+        setup=subject.setup,
+        searched=searched,
+        name=subject.init.name,
+        findings=findings,
+        hidden=subject.tested.hidden,
+        unjudged=result.unjudged,
+    )
+    return CheckOutcome(
+        target=target_of(subject.setup.adapter),
+        work=work,
         search_verdict=verdict_on(findings, conforms=result.outcome == "passed"),
         causes=tuple(
             cause.with_findings(finding.counterexample for finding in cause.findings)
             for cause in result.causes
         ),
         availability_limits=result.availability_limits,
-        setup=subject.setup,
-        searched=searched,
-        name=subject.init.name,
-        findings=findings,
+        why_incomplete=(result.why_worse_may_be_missed or "") if result.is_tolerated else "",
         failure=subject.failure,
-        hidden=subject.tested.hidden,
-        unjudged=result.unjudged,
     )
 
 
 def outcome_of_search(searched: SingleSearch) -> SteppedOutcome:
     """Return the outcome of a single search or run, which looks for no consequences."""
     result = searched.replay if isinstance(searched, PlayedSchedule) else searched
-    return SteppedOutcome(
-        search_verdict=searched.verdict or "not reproduced",
-        causes=_by_first_broken_rule(result.findings),
-        availability_limits=result.availability_limits if isinstance(result, ReplayResult) else (),
+    work = SteppedWork(
         setup=result.setup,
         searched=searched,
         name=result.name,
         findings=result.findings,
         unconfirmed=result.unconfirmed,
-        failure=result.nondeterminism,
         hidden=result.hidden,
         unjudged=result.unjudged,
+    )
+    return CheckOutcome(
+        target=target_of(result.setup.adapter),
+        work=work,
+        search_verdict=searched.verdict or "not reproduced",
+        causes=_by_first_broken_rule(result.findings),
+        availability_limits=result.availability_limits if isinstance(result, ReplayResult) else (),
+        failure=result.nondeterminism,
     )
 
 
@@ -150,8 +151,11 @@ def outcome_of_failure(
 ) -> SteppedOutcome:
     """Return the outcome of a check whose adapter has ``failed``, so that it says nothing about the
     Raft. A run that could not be repeated is examined for nondeterminism first."""
-    return SteppedOutcome(
-        search_verdict="adapter-failed", setup=setup, searched=searched, failure=diagnosed(failed)
+    return CheckOutcome(
+        target=target_of(setup.adapter),
+        work=SteppedWork(setup=setup, searched=searched),
+        search_verdict="adapter-failed",
+        failure=diagnosed(failed),
     )
 
 

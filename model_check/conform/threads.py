@@ -22,6 +22,7 @@ from functools import cached_property, partial
 from itertools import chain
 from math import ceil
 from pathlib import Path
+from typing import TypeAlias
 
 from msgspec import structs
 
@@ -30,13 +31,7 @@ from model_check.conform.locations import with_locations
 from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
-from model_check.conform.outcome import (
-    BaselineUse,
-    BaseResult,
-    CheckOutcome,
-    CheckStatus,
-    CheckVerdict,
-)
+from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome, CheckVerdict
 from model_check.conform.thread_locations import can_locate, thread_locations
 from model_check.findings.advice import Advice
 from model_check.findings.availability import AvailabilityLimit
@@ -84,14 +79,12 @@ _MOST_UPDATES = 8
 
 
 @dataclass(frozen=True, kw_only=True)
-class ThreadedOutcome(CheckOutcome[SimilarViolations]):
-    """The outcome of a check through a harness."""
+class ThreadedWork:
+    """The record of a check through a harness."""
 
-    target: Target
     result: ThreadedResult
-    """The work that was done."""
     is_one_seed: bool = False
-    """Whether the user has asked for a single run, which is then shown in full."""
+    """Whether the user has asked for a single run, and not for a search."""
     replay: Replay | None = None
     """The comparison with the saved run, if one was repeated."""
     output: Path | None = None
@@ -99,39 +92,8 @@ class ThreadedOutcome(CheckOutcome[SimilarViolations]):
     wire_doubt: str = ""
     """The evidence that the messages are misread."""
 
-    @property
-    def is_tolerated(self) -> bool:
-        """Whether there are causes, but none is bad enough for ``--fail-on``."""
-        return bool(self.causes) and not any(cause.fails for cause in self.causes)
 
-    @property
-    def status(self) -> CheckStatus:
-        """Whether the check passes. Tolerated causes pass only if all runs were judged."""
-        if self.is_tolerated:
-            return "inconclusive" if self.result.inconclusive_reasons else "passed"
-        return super().status
-
-    def replay_command(self, group: SimilarViolations, file: str | None = None) -> list[str]:
-        """Return the command that shows the example of ``group`` again.
-
-        It repeats a saved run, or its copy in ``file``. Without one, it checks the saved record
-        that proves the finding. For a finding of the harness, it repeats the run, if the seed does.
-        """
-        if group.saved:
-            return [
-                "raft-ref",
-                "conform",
-                "replay",
-                file or str(group.saved),
-                *self.target.arguments,
-            ]
-        run, judge = group.run, group.finding.judge
-        if judge == "history":
-            return ["raft-ref", "linearizable", str(run.files["history"])]
-        if judge == "harness" and self.result.repeats(group):
-            seed = "--seed", str(run.seed), "--stop-at-first"
-            return ["raft-ref", "conform", *self.target.arguments, *seed, *_option_words(run)]
-        return ["raft-ref", "wire", str(run.files["wire"])]
+ThreadedOutcome: TypeAlias = CheckOutcome[SimilarViolations, ThreadedWork]
 
 
 @dataclass(frozen=True)
@@ -179,23 +141,22 @@ class ThreadedCheck:
         if not (result.inconclusive_reasons or any(it.fails for it in result.causes)):
             untested = result.adequacy(options.allow_untested).reason
             result = replace(result, inconclusive_reasons=[untested] if untested else [])
-        outcome = self._outcome(result)
+        outcome = self._outcome(ThreadedWork(result=result, wire_doubt=doubt))
         reached_code = measurement.finish(fails=bool(outcome.causes))
-        outcome = replace(outcome, reached_code=reached_code, wire_doubt=doubt)
-        return self._located(outcome, base)
+        return self._located(replace(outcome, reached_code=reached_code), base)
 
     def replay_seed(self) -> ThreadedOutcome:
         """Return the outcome of the one run that the seed and the settings of `options` choose."""
         harness, doubt, _ = self._calibrated(None)
         search = replace(self._search(1), harness=harness, shortens=False)
-        outcome = self._outcome(self._named_result(search))
+        work = ThreadedWork(result=self._named_result(search), is_one_seed=True, wire_doubt=doubt)
         if harness.is_world:  # a search keeps no output of a run without findings
             manner, directory = RunManner(is_detailed=True), self.session.scratch()
             run = run_and_check(
                 harness, search.seed, directory, frozenset(), search.options, manner
             )
-            outcome = replace(outcome, output=run.files["harness"])
-        return replace(outcome, is_one_seed=True, wire_doubt=doubt)
+            work = replace(work, output=run.files["harness"])
+        return self._outcome(work)
 
     def replay_file(self, saved: SavedRun) -> ThreadedOutcome:
         """Return the outcome of a saved run. Options of the user's replace those in the file.
@@ -211,7 +172,7 @@ class ThreadedCheck:
         search = replace(search, harness=harness, options={**saved.options, **search.options})
         with self.observer.status("repeating the run"):
             result, replay = replay_saved(saved, search)
-        outcome = replace(self._outcome(result), replay=replay, output=replay.output)
+        outcome = self._outcome(ThreadedWork(result=result, replay=replay, output=replay.output))
         if outcome.search_verdict == "conforms":
             outcome = replace(outcome, search_verdict="not reproduced")
         return self._located(outcome, base)
@@ -222,7 +183,7 @@ class ThreadedCheck:
         harness, doubt, _ = self._calibrated(None)
         search = replace(self._search(CALM_RUNS), harness=harness, is_calm=True, shortens=False)
         result = self._with_controls(self._named_result(search), harness, doubt)
-        return replace(self._outcome(result), wire_doubt=doubt)
+        return self._outcome(ThreadedWork(result=result, wire_doubt=doubt))
 
     def replay_bug(self, bug: KnownBug) -> ThreadedOutcome:
         """Return the outcome of a search for ``bug`` alone; inconclusive if no run shows it.
@@ -236,7 +197,7 @@ class ThreadedCheck:
         if not result.causes:
             unseen = f"{result.runs:,} runs do not show {bug.name}: it is fixed, or rare"
             result = replace(result, inconclusive_reasons=[unseen, *result.inconclusive_reasons])
-        return self._outcome(result)
+        return self._outcome(ThreadedWork(result=result))
 
     @cached_property
     def _harness(self) -> Harness:
@@ -306,7 +267,7 @@ class ThreadedCheck:
             compared += f" ({known_text(known)})"
         words = f"a violation of {finding.rule} in run {number}{compared}: {finding.summary}"
         name = f"{number}-{finding.rule}.{'json' if run.world else 'ndjson'}"
-        given = [name] if run.world else [str(run.seed), *_option_words(run)]
+        given = [name] if run.world else [str(run.seed), *option_words(run)]
         text = saved_text(group, search.harness) if run.world else run.files["wire"].read_text()
         replay = "raft-ref", "conform", "replay", *given, *self.target.arguments
         sightings.add(words, name, text.encode(), replay)
@@ -381,9 +342,10 @@ class ThreadedCheck:
             return self._with_baseline_updated(self._named_result(search), updates + 1)
         return replace(result, causes=(), search=search)
 
-    def _outcome(self, result: ThreadedResult) -> ThreadedOutcome:
-        """Return the outcome for ``result``. A cause outweighs an incomplete search, unless it
-        may be old."""
+    def _outcome(self, work: ThreadedWork) -> ThreadedOutcome:
+        """Return the outcome of ``work``. A cause outweighs an incomplete search, unless it may be
+        old."""
+        result = work.result
         search = result.search
         before = search.baseline[: len(self.options.baseline.entries)]
         reasons = [*result.inconclusive_reasons]
@@ -392,19 +354,20 @@ class ThreadedCheck:
         failing = [cause for cause in result.causes if cause.fails] or result.causes
         if failing:
             verdict = "inconclusive" if all(it.worst.is_undecided for it in failing) else "violates"
-        return ThreadedOutcome(
+        return CheckOutcome(
+            target=self.target,
+            work=replace(work, result=replace(result, inconclusive_reasons=reasons)),
             search_verdict=verdict,
             causes=result.causes,
+            why_incomplete=reasons[0] if reasons else "",
             baseline=BaselineUse.of(before, search.baseline, result.seen, is_complete=is_complete),
             against=BaseResult(search.base.name, result.old) if search.base else None,
             availability_limits=tuple(self._with_run(limit, run) for limit, run in result.limits),
-            target=self.target,
-            result=replace(result, inconclusive_reasons=reasons),
         )
 
     def _with_run(self, limit: AvailabilityLimit, run: HarnessRun) -> AvailabilityLimit:
         """Return ``limit`` with the settings of its run, and the command that repeats that run."""
-        words = "conform", "replay", str(run.seed), *self.target.arguments, *_option_words(run)
+        words = "conform", "replay", str(run.seed), *self.target.arguments, *option_words(run)
         replay = shlex.join(["raft-ref", *words])
         return structs.replace(limit, settings=settings_phrase(run.settings), replay=replay)
 
@@ -422,13 +385,13 @@ class ThreadedCheck:
             if causes := [cause for cause in own if can_locate(cause.worst)]:
                 build = self.target.probed_for_locating(self.options.settings, self.session)
                 with self.observer.status("locating the findings in the source") as update:
-                    harness, scratch = outcome.result.search.harness, self.session.scratch()
+                    harness, scratch = outcome.work.result.search.harness, self.session.scratch()
                     yield from thread_locations(causes, harness, build, base, scratch, update)
 
         if not self.target.has_sources:
             return outcome
         # A library's crash is located from its stack, but the world must make further runs.
-        deadline = self.options.deadline() if outcome.result.search.harness.is_world else None
+        deadline = self.options.deadline() if outcome.work.result.search.harness.is_world else None
         return with_locations(outcome, locations(), deadline)
 
 
@@ -458,5 +421,6 @@ def _named(
     return replace(cause, known=known, candidates=candidates)
 
 
-def _option_words(run: HarnessRun) -> list[str]:
+def option_words(run: HarnessRun) -> list[str]:
+    """Return the options of a command line that give a run the settings of ``run``."""
     return [f"--option={name}={value}" for name, value in run.options.items()]

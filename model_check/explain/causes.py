@@ -39,7 +39,7 @@ from model_check.findings.lesser_consequences import (
     lesser_consequence,
 )
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
-from model_check.findings.settings import settings_phrase
+from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
@@ -162,14 +162,18 @@ class ExplainedRun:
             return f"{start}: {'; '.join(filter(None, (words, stall.obstacle)))}"
         return f"{start}: {self.consequence_text or self._explanation()}"
 
-    def finding(self) -> Finding:
-        """Return the run in words. The caller adds the command that replays it."""
+    def finding(self, simplest: Sequence[SettingValue] = ()) -> Finding:
+        """Return the run in words. The caller adds the command that replays it. The ``simplest``
+        settings with which the violation still occurs, if known, replace those of the run."""
         violation, settings = self._violation, settings_of(self.run.initial)
         conditions = "" if self._severity == "minor" else self._describe_conditions()
         summary = self._summary(conditions)
         if settings:  # they tell whom the bug affects
             summary = f"{settings_phrase(settings, MOST_SETTINGS)}: {summary}"
         breaks_only_rule = self.breach is not None and self.breach.rule.id == violation.property
+        settings_row = "run", settings_phrase(settings)
+        if simplest:
+            settings_row = "occurs", f"{settings_phrase(simplest)} (reduced from the schedule's)"
         return Finding(
             violates=violation.property,
             key=self.breach.mismatch.key if self.breach and breaks_only_rule else "",
@@ -177,7 +181,7 @@ class ExplainedRun:
             title=self._title(),
             summary=summary,
             rows=[
-                ("run", settings_phrase(settings)),
+                settings_row,
                 *self._rows(),
                 ("seen with", conditions),
                 ("consequence", self._describe_search()),

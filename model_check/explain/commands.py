@@ -12,6 +12,13 @@ from model_check.targets.target import target_of
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 
+def describe_command(adapter: Adapter) -> str:
+    """Return the adapter's command line, or the options that name its shipped library, and the
+    project file if the check used one."""
+    description = target_of(adapter).description
+    return f"{description}, with {adapter.project_file}" if adapter.project_file else description
+
+
 def explore_command(setup: AdapterSetup, file: str) -> Iterator[str]:
     """Yield the words of the command that steps through the schedule ``file`` in the browser."""
     yield from ("raft-ref", "explore", "--replay", file)

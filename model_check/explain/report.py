@@ -25,6 +25,14 @@ from spec.milestones import MILESTONES, RaftMilestone
 from spec.monitor.run import RuleViolation
 from spec.property_forms import E
 
+ProfileName = Annotated[
+    str | None,
+    Meta(
+        description="The profile whose deviations from the rules were tolerated; null if rules "
+        "were not checked."
+    ),
+]
+
 # --- bounds --------------------------------------------------------------------------------------
 
 

@@ -85,6 +85,13 @@ class Replay(NamedTuple):
     content: str = ""
     explore: Sequence[str] = ()
     """The command that opens the same file in the explorer, which the page offers."""
+    path: str = ""
+    """Where the check has saved `content` for the user, if it has. The text names this copy."""
+
+    @property
+    def is_unsaved(self) -> bool:
+        """Whether the command needs a file that does not exist yet."""
+        return bool(self.file and not self.path)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -100,6 +107,8 @@ class Finding:
     summary: str = ""
     """One line that stands for the title, rows and steps; if empty, the title does."""
     rows: Sequence[Row] = ()
+    introduction: str = ""
+    """The words right above the steps, such as the size of the run."""
     steps: Sequence[RunStep] = ()
     details: Sequence[Row] = ()
     """Further rows, which the default output leaves out."""

@@ -37,7 +37,7 @@ def save_answer(answer: Answer) -> SavedAnswer:
     Raises:
         OSError: if they cannot be written.
     """
-    runs = {replay.file: replay.content for replay in answer.replays() if replay.file}
+    runs = {replay.file: replay.content for replay in answer.replays() if replay.is_unsaved}
     chosen = os.environ.get(FINDINGS_DIRECTORY) if runs else None
     directory = Path(chosen) if chosen else new_result_directory("runs")
     details = answer_text(answer, is_capped=False, directory=directory).lines

@@ -28,9 +28,13 @@ def shell_words(replay: Replay, directory: Path | None) -> list[str]:
     words = [shlex.quote(word) for word in replay.command]
     if replay.file not in replay.command or not replay.file:
         return words
-    if directory is None:
+    position = replay.command.index(replay.file)
+    if replay.path:
+        words[position] = shlex.quote(replay.path)
+    elif directory is not None:
+        words[position] = shell_path(directory / replay.file)
+    else:
         return []
-    words[replay.command.index(replay.file)] = shell_path(directory / replay.file)
     return words
 
 

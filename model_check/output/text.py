@@ -26,6 +26,8 @@ WIDTH = 100
 MOST_CAUSES = 5
 """The causes that get a title or a summary. The others are counted."""
 MOST_STEPS = 10
+MOST_PRINTED = 4
+"""The lines of the servers' output before a step. Only the uncapped form has them."""
 MOST_ROW_LINES = 4
 """The lines for a title, a step, or the rows of a finding that have one label."""
 MOST_CAVEAT_LINES = 8
@@ -164,7 +166,7 @@ class _Writer:
         self._add_rows(finding.rows)
         if not self._is_capped:
             self._add_rows(finding.details)
-        self._add_steps(finding.steps)
+        self._add_steps(finding.steps, finding.introduction)
         self._add_replay(finding.replay)
 
     def _add_section(self, section: Section) -> None:
@@ -193,7 +195,7 @@ class _Writer:
             if kept < len(texts):
                 self.lines.append(label_column("") + self._more(len(texts) - kept))
 
-    def _add_steps(self, steps: Sequence[RunStep]) -> None:
+    def _add_steps(self, steps: Sequence[RunStep], introduction: str = "") -> None:
         if not self._is_capped and any(step.changes or step.outputs for step in steps):
             self.lines += table_lines(steps_table(steps))
             return
@@ -202,13 +204,22 @@ class _Writer:
             self.is_cut = True
             text = f"{len(shown):,} of {len(steps):,} are shown; the details have all"
             self._add_text(label_column("steps"), text)
+        self._add_rows([("story", introduction)])
         for step in shown:
             if not self._is_capped:
-                self.lines += (f"{label_column('')}| {as_line(line)}" for line in step.printed)
+                self._add_printed(step.printed)
             place = f"{'>' if step.mark else ''} {as_line(step.place)}  ".rjust(INDENT)
             self._add_text(place if step.place else "  ", step.text)
             if step.mark:
                 self._add_text(f"{label_column('')}^ ", step.mark, indent=INDENT + 2)
+
+    def _add_printed(self, printed: Sequence[str]) -> None:
+        """Add the last that the servers have printed before a step. A real server prints so much
+        that even the details would lose the steps in it."""
+        earlier = len(printed) - MOST_PRINTED
+        lines = [f"... {count(earlier, 'earlier line')}; see --html"] if earlier > 0 else []
+        lines += (line for text in printed[-MOST_PRINTED:] for line in text.splitlines())
+        self.lines += (f"{label_column('')}| {as_line(line.expandtabs(4))}" for line in lines)
 
     def _add_replay(self, replay: Replay | None) -> None:
         """Add the command. It is only continued between words, so that it can be copied."""

@@ -30,7 +30,7 @@ The modules, in the order of a check, which `checking` runs:
    recognizes known bugs.
 4. The `verdict` is positive only if the whole plan was done, and every feature that the subject
    declares had an effect. `detection` says how many mutants the same searches would have found.
-5. Output: `report` (JSON), `text`, `notes`, `junit` and `plan_table`. No other module imports them.
+5. Output: `answer`, `report` (JSON), `progress` and `plan_table`. No other module imports them.
 
 To add a search, put it into `explorations` or `runs`, and into `plan`. ``raft-ref mutants
 detection`` measures it; for a changed search, first delete its lines in the ``.ndjson`` files here.

@@ -1,60 +1,35 @@
-"""The JSON reports on the plan of ``raft-ref check`` and ``raft-ref conform``.
+"""The JSON report on the plan of ``raft-ref check``, and the parts that the report of ``raft-ref
+conform`` has too.
 
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
 from typing import Literal, TypeVar
 
 import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.check.report import CheckReport, report
-from model_check.explain.report import BoundsPart
-from model_check.findings.availability import AvailabilityLimit
+from model_check.explain.report import BoundsPart, ProfileName
 from model_check.findings.consequence import ConsequenceKind
-from model_check.findings.controls import ControlResult
 from model_check.findings.grouping import ViolationGroup
-from model_check.findings.known import KnownMatch
-from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
-from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
-from model_check.plan.adapter.subject import AdapterSubject
+from model_check.output.report import Count, Duration, Report, ReportPart, part_from
+from model_check.plan.answer.core import CORE_VERDICTS
+from model_check.plan.answer.figures import milestone_names
+from model_check.plan.answer.notes import plan_notes
 from model_check.plan.detection import Detection
-from model_check.plan.notes import plan_notes
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import Depth, ExhaustiveSearch
-from model_check.plan.text import CORE_VERDICTS, milestone_names
 from model_check.plan.verdict import PlanResult
-from model_check.present.json.against import AgainstPart
-from model_check.present.json.conform import (
-    AcceptedPart,
-    AdapterCommand,
-    AdapterName,
-    AdapterOptions,
-    CheckedLibrary,
-    FindingPart,
-    Judged,
-    ProfileName,
-    Unjudged,
-    finding_part,
-)
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
-from model_check.raft.setup import NetworkName
 from model_check.runs.guided.extent import RunExtent
-from model_check.stepped.confirming.finding import ReplayedViolation
-from model_check.stepped.play.campaign import Campaign
-from model_check.stepped.play.selection import ScheduleKind
-from model_check.stepped.setup import ConformanceVerdict
-from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.target import target_of
 
-_FindingPartT = TypeVar("_FindingPartT", CheckReport, FindingPart)
+_FindingPartT = TypeVar("_FindingPartT", bound=ReportPart)
 _CausePartT = TypeVar("_CausePartT", bound="CausePart")
 
 
@@ -151,18 +126,6 @@ class CoreCausePart(CausePart, frozen=True, kw_only=True):
     """The runs that the search for consequences has found, the worst first."""
 
 
-class AdapterCausePart(CausePart, frozen=True, kw_only=True):
-    """A cause of findings in an implementation."""
-
-    runs: Sequence[FindingPart]
-    """The runs that the search for consequences has found, the worst first. Each was repeated on a
-    fresh process."""
-    known: Sequence[KnownMatch] = ()
-    """Its names among the library's known bugs. Such causes come after the others."""
-    recorded_harm: Sequence[str] = ()
-    """The consequence that is on record for those bugs, if it was not searched for again."""
-
-
 class PlanReport(Report, frozen=True, kw_only=True):
     """The fields that the reports of both commands have."""
 
@@ -193,68 +156,17 @@ class CorePlanReport(PlanReport, frozen=True, kw_only=True):
     """One exploration in full: the first finding, or else the largest search that was completed."""
 
 
-class PlayedPart(ReportPart, frozen=True, kw_only=True):
-    """The sums over the searches that play runs as `raft-ref conform play` does."""
-
-    servers: Positive
-    """The servers in the first of these searches; others may have more."""
-    seed: Count
-    """The seed of the first of these searches."""
-    schedules: Sequence[ScheduleKind]
-    """The kinds of runs."""
-    walks: Count
-    """The number of random runs requested."""
-    runs: Mapping[ScheduleKind, Count]
-    """The number of runs played, by kind."""
-    actions: Count
-    """Actions of the reference core in these runs."""
-    left_out: Count
-    """Actions skipped because no message in flight matched."""
-    steps_judged: Count
-    seconds: Duration
-    properties: Judged
-
-
-class AdapterPlanReport(PlanReport, frozen=True, kw_only=True):
-    """The result of the plan on an implementation. `conforms` means what `holds` does for a
-    core."""
-
-    command: Literal["conform ladder"] = "conform ladder"
-    verdict: ConformanceVerdict
-    adapter: AdapterCommand
-    options: AdapterOptions
-    name: AdapterName
-    library: CheckedLibrary = None
-    project_file: str | None = None
-    """The project file from which the check had its adapter or some settings."""
-    network: NetworkName
-    unjudged: Unjudged
-    findings: Sequence[FindingPart]
-    """A finding for each property or rule that a search has found violated, the worst first. Each
-    was repeated on a fresh process."""
-    causes: Sequence[AdapterCausePart] = ()
-    """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
-    availability_limits: Sequence[AvailabilityLimit] = ()
-    controls: Sequence[ControlResult] = ()
-    """The control runs that apply. A pass needs the damage of each to be noticed."""
-    played: PlayedPart
-    baseline: Sequence[AcceptedPart] = ()
-    against: AgainstPart | None = None
-    locations: Sequence[CauseLocation] = ()
-    code_coverage: CodeCoverage | None = None
-
-
 def core_plan_report(result: PlanResult[CheckResult]) -> CorePlanReport:
     """The report of a plan on a core."""
-    findings = _finding_parts(result, result.causes, report, of_searches=True)
+    findings = finding_parts(result, result.causes, report, of_searches=True)
     return part_from(
         CorePlanReport,
         None,
-        **_common_fields(result),
+        **common_fields(result),
         verdict=CORE_VERDICTS[result.outcome],
         notes=[*map(str, plan_notes(result))],
         findings=findings,
-        causes=[_cause_part(CoreCausePart, result, cause, report) for cause in result.causes],
+        causes=[cause_part(CoreCausePart, result, cause, report) for cause in result.causes],
         representative=findings[0] if findings else report(_largest_exploration(result)),
     )
 
@@ -273,59 +185,8 @@ def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
     return max(explored, key=lambda checked: checked.exploration.states, default=empty)
 
 
-def adapter_plan_report(
-    result: PlanResult[ReplayedViolation], subject: AdapterSubject, verdict: str
-) -> AdapterPlanReport:
-    """Return the report of a plan on an implementation, without what is added after the searches:
-    the notes, the baseline, the base, the locations and the code coverage."""
-    setup = subject.setup
-    part_of = partial(finding_part, setup)
-    return part_from(
-        AdapterPlanReport,
-        None,
-        **_common_fields(result),
-        verdict=verdict,
-        notes=(),
-        adapter=setup.adapter.command,
-        name=subject.init.name,
-        library=target_of(setup.adapter).library_part,
-        project_file=setup.adapter.project_file or None,
-        options=dict(setup.adapter.options),
-        network=setup.space.network,
-        unjudged=result.unjudged,
-        findings=_finding_parts(result, result.causes, part_of, of_searches=True),
-        causes=[
-            _cause_part(AdapterCausePart, result, cause, part_of, known=cause.known)
-            for cause in result.causes
-        ],
-        availability_limits=result.availability_limits,
-        controls=result.controls,
-        played=_played_part(result, setup.adapter.servers),
-    )
-
-
-def _played_part(result: PlanResult[ReplayedViolation], servers: int) -> PlayedPart:
-    played = [
-        search_result.source
-        for search_result in result.results
-        if isinstance(search_result.source, Campaign)
-    ]
-    progress = [batch.progress for batch in played]
-    return PlayedPart(
-        servers=played[0].setup.adapter.servers if played else servers,
-        seed=played[0].selection.seed if played else 0,
-        schedules=list(dict.fromkeys(kind for batch in played for kind in batch.selection.kinds)),
-        walks=sum(batch.selection.walks for batch in played if "random" in batch.selection.kinds),
-        runs=dict(sum((counts.runs for counts in progress), Counter[ScheduleKind]())),
-        actions=sum(counts.actions for counts in progress),
-        left_out=sum(counts.left_out for counts in progress),
-        steps_judged=sum(counts.steps for counts in progress),
-        seconds=round(sum(counts.seconds for counts in progress), 3),
-        properties=list(dict.fromkeys(name for batch in played for name in batch.judged)),
-    )
-
-
-def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
+def common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
+    """Return the fields of `PlanReport`, except for its notes."""
     return {
         "plan": PlanPart(
             depth=result.depth,
@@ -357,7 +218,7 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
     }
 
 
-def _finding_parts(
+def finding_parts(
     result: PlanResult[CounterexampleT],
     causes: Sequence[ViolationGroup[SearchFinding[CounterexampleT]]],
     part_of: Callable[[CounterexampleT], _FindingPartT],
@@ -376,13 +237,14 @@ def _finding_parts(
     ]
 
 
-def _cause_part(
+def cause_part(
     kind: type[_CausePartT],
     result: PlanResult[CounterexampleT],
     cause: ViolationGroup[SearchFinding[CounterexampleT]],
     part_of: Callable[[CounterexampleT], _FindingPartT],
     **others: object,
 ) -> _CausePartT:
+    """Return the part on ``cause``, with the ``others`` fields that ``kind`` adds."""
     assert cause.consequence is not None  # the plan has searched for consequences
     of_searches = enumerate(filter(result.is_found_by_search, result.findings))
     return part_from(
@@ -394,7 +256,7 @@ def _cause_part(
             for position, finding in of_searches
             if any(finding is own for own in cause.findings)
         ],
-        runs=_finding_parts(result, [cause], part_of, of_searches=False),
+        runs=finding_parts(result, [cause], part_of, of_searches=False),
         **others,
     )
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 import msgspec
 
 
@@ -17,3 +19,8 @@ class LibraryPart(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 
     def __str__(self) -> str:
         return f"{self.name} {self.version or f'in {self.source}'}"
+
+
+CheckedLibrary = Annotated[
+    LibraryPart | None, msgspec.Meta(description="The library of `--library`; otherwise null.")
+]

@@ -1,12 +1,15 @@
 """Sentences of answers that must say no more, and no less, than the run shows."""
 
+from collections import Counter
 from types import SimpleNamespace
 
+from model_check.conform.answer.excused import base_caveats
+from model_check.conform.outcome import BaseResult
 from model_check.encoding.messages import AdapterMessage
 from model_check.explain.clauses import StepClause, step_clauses
+from model_check.findings.signature import Signature
 from model_check.kernel.actions import Deliver, Occur
-from model_check.plan.notes import notes_on_uncombined
-from model_check.present.text.against import against_caveats, unmeasured_note
+from model_check.plan.answer.notes import notes_on_uncombined
 from model_check.stepped.describe import describe_outputs
 from model_check.stepped.protocol.observed import AdapterSend
 from raft_ref import AppendEntries, Entry, HeartbeatTimeout, NotLeader, Restart
@@ -56,13 +59,9 @@ def test_a_forwarded_command_is_not_refused():
 
 
 def test_the_kinds_of_old_violations_add_up():
-    crash = SimpleNamespace(violates="Totality", evidence={})
-    (row,) = against_caveats(SimpleNamespace(base="HEAD", old=[crash] * 3))
+    crashes = Counter((Signature("Totality", key=key), "same run") for key in "abc")
+    (row,) = base_caveats(BaseResult("HEAD", crashes))
     assert row[1] == "3 kinds of violation that HEAD has too: a crash (3 kinds)"
-
-
-def test_every_wording_says_why_the_changed_lines_were_not_measured():
-    assert all("no probes" in text for text in unmeasured_note("no probes").caveat[1:])
 
 
 def test_no_note_advises_to_include_nothing():

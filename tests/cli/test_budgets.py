@@ -13,13 +13,13 @@ import numba
 import pytest
 
 from model_check.cli.main import main, run
+from model_check.conform.answer.stepped.play import play_summary
 from model_check.explain.exploration import warnings
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced, interrupts_deferred
 from model_check.kernel.engine import compiling, explorer, prepared
 from model_check.kernel.engine.compiled import FUNCTIONS, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import COMPILING, Budget
-from model_check.present.text.campaign import text_of_campaign
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.stepped.play.campaign import Campaign, run_campaign
@@ -280,7 +280,7 @@ def test_what_was_found_is_not_lost_to_what_would_come_after(phase, deadline, mo
     assert campaign.stopped_by.startswith(
         "an interrupt" if deadline is interrupted_when else reason
     )
-    (note,) = text_of_campaign(campaign).notes
+    (note,) = map(str, play_summary(campaign).notes)
     assert note.startswith(f"note: stopped by {campaign.stopped_by}: a run may have actions")
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from model_check.conform.answer.stepped.explore import explore_summary
 from model_check.kernel.explore import Budget
-from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import means_of
@@ -57,7 +57,5 @@ def test_an_exploration_ends_in_every_phase(phase: str, deadline: object) -> Non
     is_interrupt = deadline is interrupted_when
     assert reason.startswith("an interrupt" if is_interrupt else "the budget of 1 seconds")
     assert result.verdict == verdict
-    is_noted = any(
-        note.startswith("note: stopped by") for note in text_of_conformance(result).notes
-    )
+    is_noted = any(note.text.startswith("stopped by") for note in explore_summary(result).notes)
     assert is_noted == bool(result.findings)

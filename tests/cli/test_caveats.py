@@ -12,8 +12,6 @@ from model_check.explain.notes import Note, note_rows
 from model_check.explain.wording import BROKEN_CONDITIONS, plain_mismatch
 from model_check.findings.consequence import Consequence
 from model_check.findings.severity import severity_of
-from model_check.findings.signature import Signature
-from model_check.present.text.baseline import baseline_rows
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
 from spec.monitor.profiles import PROFILES
 from spec.rule_forms import Mismatch
@@ -41,12 +39,6 @@ def test_every_deviation_has_plain_words():
 )
 def test_a_crash_begins_with_its_place(failure, line):
     assert brief_crash_line(failure) == line
-
-
-@pytest.mark.parametrize("is_complete", [True, False])
-def test_only_a_complete_search_misses_a_known_finding(is_complete):
-    rows = dict(baseline_rows((Signature("VOTE-ONCE"),), (), is_complete=is_complete))
-    assert ("not seen" in rows) == is_complete
 
 
 def test_a_safe_cause_comes_after_a_broken_rule_of_safety():

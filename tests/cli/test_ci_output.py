@@ -37,7 +37,7 @@ def test_a_failed_adapter_is_an_annotation(command, capsys):
     assert run([*arguments, "--github", "--", *DIES]) == 3
     (line,) = annotations(capsys.readouterr().out)
     assert line.startswith("::error title=raft-ref adapter-failed::")
-    assert "%0A  stderr       100%25 broken" in line
+    assert "%0A  stderr      100%25 broken" in line
 
 
 def test_an_annotation_stays_out_of_a_report_on_standard_output(capsys):
@@ -80,7 +80,7 @@ def test_an_error_in_junit_has_its_details_as_text(tmp_path):
     assert run(["conform", "--workers", "1", "--junit", str(path), "--", *DIES]) == 3
     (error,) = ElementTree.parse(path).iter("error")  # noqa: S314 - written just now
     assert error.text.startswith(error.get("message") + "\n")
-    assert "stderr       100% broken" in error.text
+    assert "stderr      100% broken" in error.text
 
 
 @pytest.mark.expensive
@@ -91,7 +91,7 @@ def test_every_outcome_of_a_plan_in_junit_has_text(tmp_path):
     suite = ElementTree.parse(path)  # noqa: S314 - written just now
     outcomes = [*suite.iter("error"), *suite.iter("skipped")]
     assert {each.tag for each in outcomes} == {"error", "skipped"}
-    assert all(each.text == each.get("message") != "" for each in outcomes)
+    assert all(each.text.partition("\n")[0] == each.get("message") != "" for each in outcomes)
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.plan.notes import notes_on_uncombined
+from model_check.plan.answer.notes import notes_on_uncombined
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.verdict import PlanResult
 from model_check.raft.monitored import core_steps

@@ -65,7 +65,7 @@ def test_if_the_saved_finding_is_gone_another_one_is_shown(replay):
 def test_the_replay_of_a_failure_names_its_consequence(tmp_path, capsys):
     (tmp_path / "run").write_text(f"# Totality: saved\n{CRASH}")
     assert run(["conform", "replay", str(tmp_path / "run"), "--", *TOY]) == 1
-    assert " crashes a server: " in capsys.readouterr().out.splitlines()[0]
+    assert capsys.readouterr().out.splitlines()[0].endswith(" crashes a server")
 
 
 def test_diagrams_and_pages_say_that_a_server_crashes(tmp_path, capsys):

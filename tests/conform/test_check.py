@@ -5,10 +5,11 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.conform.answer import answer_of, conform
 from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
-from model_check.conform.output.report import report_of
+from model_check.conform.report import report_of
 from model_check.plan.checking import PlanSettings
 from model_check.raft.runs.stored import recorded_runs
 from model_check.stepped.protocol.cluster import Adapter
@@ -37,8 +38,12 @@ def test_a_crash_is_one_cause_with_its_consequence(fail_on, status, monkeypatch,
     outcome = checked(sys.executable, str(TOY), options=(("bug", "crashes"),), fail_on=fail_on)
     (cause,) = outcome.causes
     assert (outcome.verdict, outcome.status) == ("failed-step", status)
-    assert (cause.findings, cause.consequence.worst_text) == (outcome.findings, "crashes a server")
-    assert [part.fails for part in report_of(outcome, "conform").causes] == [status == "failed"]
+    assert cause.findings == outcome.work.findings
+    assert cause.consequence.worst_text == "crashes a server"
+    answer = answer_of(outcome)
+    assert (answer.verdict, answer.status) == (status, status)
+    for causes in answer.causes, report_of(outcome, answer, "conform").causes:
+        assert [it.fails for it in causes] == [status == "failed"]
     assert capsys.readouterr() == ("", "")
 
 
@@ -46,6 +51,12 @@ def test_an_adapter_that_does_not_start_is_an_outcome(tmp_path):
     outcome = checked(str(tmp_path / "missing"))
     assert (outcome.status, outcome.causes) == ("adapter-failed", ())
     assert "missing" in outcome.failure.reason
+
+
+def test_the_whole_check_is_one_function(tmp_path):
+    answer = conform(CommandTarget.of((str(tmp_path / "missing"),)), CheckOptions())
+    assert (answer.verdict, answer.exit_code) == ("adapter-failed", 3)
+    assert "missing" in answer.headline
 
 
 def test_a_test_class_is_recognized_once_and_stays_one_behind_a_launcher():

@@ -16,7 +16,8 @@ from model_check.cli.schedule import read_schedule
 from model_check.kernel import machine
 from model_check.kernel.engine.storage import StorageBudget
 from model_check.kernel.explore import Budget
-from model_check.plan.junit import error_as_junit
+from model_check.output.answer import Answer
+from model_check.output.junit import as_junit
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.vectors.check import wrong_cases
@@ -193,7 +194,8 @@ def test_a_commit_index_far_beyond_the_log_is_no_reason_to_count():
 
 def test_annotations_and_junit_hold_any_text():
     assert annotation("violates", "a\n\x1b%") == "::error title=raft-ref violates::a%0A\\x1b%25"
-    assert "::error::x" in ElementTree.fromstring(error_as_junit(HOSTILE))[0][0].text  # noqa: S314
+    junit = as_junit(Answer(verdict="inconclusive", status="inconclusive", headline=HOSTILE))
+    assert "::error::x" in ElementTree.fromstring(junit)[0][0].text  # noqa: S314
 
 
 def test_a_search_plans_with_the_address_space_that_is_left(monkeypatch):

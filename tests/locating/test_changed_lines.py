@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from model_check.conform.answer.source import unreached_note
 from model_check.plan.subject import Subject
-from model_check.present.text.against import unreached_note
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import Checkout
 from model_check.targets.coverage.changes import unreached_lines

@@ -7,9 +7,9 @@ import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
+from model_check.plan.answer.notes import plan_notes
 from model_check.plan.execution import run_plan
 from model_check.plan.known import BugsOfRelease
-from model_check.plan.notes import plan_notes
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.guided.continuing import ContinuingChecker

@@ -10,7 +10,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
-from model_check.plan import text
+from model_check.plan.answer import figures
 from model_check.plan.search import DEPTHS
 from model_check.runs.consequences.causes import rules_to_blame
 from model_check.runs.consequences.search import ConsequenceSearch
@@ -112,4 +112,6 @@ def test_a_stall_or_failure_after_harm_has_all_culprits_of_the_harm(name):
 
 def test_a_range_of_searches_includes_none_that_is_missing():
     searches = [search_named("adapter", f"random-{number}") for number in (1, 2, 3, 5, 6, 7, 8, 10)]
-    assert text._search_names(searches) == "random-1 to random-3, random-5 to random-8, random-10"
+    assert (
+        figures._search_names(searches) == "random-1 to random-3, random-5 to random-8, random-10"
+    )

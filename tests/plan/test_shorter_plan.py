@@ -6,12 +6,12 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
+from model_check.conform.answer.stepped.plan import plan_summary
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.plan import plan_of
 from model_check.plan.search import GuidedRuns, SimulatedRuns, strata_of
 from model_check.plan.shares import shortened
-from model_check.plan.text import text_of_adapter_plan
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -79,5 +79,8 @@ def test_the_project_overrules_the_adapter_and_a_pass_names_the_share(
     assert subject.plan("standard") == standard
     for depth, expected in ("quick", said), ("standard", None):
         result = PlanResult(subject=subject, planned=subject.plan(depth), depth=depth)
-        limits = text_of_adapter_plan(result, subject).limits
-        assert next((row[-1] for row in limits if "quick_share" in row[1]), None) == expected
+        limits = plan_summary(result, subject).caveats
+        assert (
+            next((text.partition(";")[0] for _, text in limits if "quick_share" in text), None)
+            == expected
+        )

@@ -33,7 +33,11 @@ from model_check.bench.report import (
 )
 from model_check.check.report import CheckReport, ReplayReport
 from model_check.cluster.report import SimulationReport, TortureReport
-from model_check.conform.output.threaded_report import ThreadedReport
+from model_check.conform.report.failure import FailureReport
+from model_check.conform.report.plan import AdapterPlanReport
+from model_check.conform.report.replay import PlayedScheduleReport, ScheduleReport
+from model_check.conform.report.single_search import CampaignReport, ExploredReport
+from model_check.conform.report.threads import ThreadedReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.liveness.report import (
@@ -43,13 +47,7 @@ from model_check.liveness.report import (
     LivenessReport,
 )
 from model_check.output.report import ReportPart
-from model_check.plan.report import AdapterPlanReport, CorePlanReport
-from model_check.present.json.conform import (
-    CampaignReport,
-    ExploredReport,
-    FailureReport,
-    ScheduleReport,
-)
+from model_check.plan.report import CorePlanReport
 from model_check.present.json.linearizable import (
     LinearizableReport,
     MalformedHistoryReport,
@@ -58,7 +56,6 @@ from model_check.present.json.linearizable import (
     UndecidedReport,
 )
 from model_check.present.json.mutants import MutantListReport, MutantsReport
-from model_check.present.json.schedule import PlayedScheduleReport
 from model_check.present.json.self_test import SelfTestReport
 from model_check.present.json.vectors import VectorsReport
 from model_check.proof.core.report import ProveCoreReport, ProvePathsReport

@@ -10,7 +10,6 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.conform import stepped
-from model_check.conform.output.views.stepped import details_of
 from model_check.findings.consequence import Consequence
 from model_check.findings.grouping import ViolationGroup
 from model_check.raft.bounds import ASYNC_DISK
@@ -257,9 +256,8 @@ def test_a_rule_that_an_earlier_search_has_reported_is_still_marked(monkeypatch)
     setup = Fake(space=Fake(rules=True), checker_of=lambda *_: record.checker)
     consequence = Consequence(rules=("VOTE-UP-TO-DATE",), violated=("LeaderCompleteness",))
     cause = ViolationGroup(findings=(ReplayedViolation(run, None),), consequence=consequence)
-    outcome = stepped.SteppedOutcome(search_verdict="violates", setup=setup, causes=(cause,))
-    blamed, details = outcome.blamed(cause.worst).breach, details_of(outcome, cause.worst)
-    assert f"cause        VOTE-UP-TO-DATE by action {blamed.action}" in details
+    blamed = stepped.blamed_steps(stepped.SteppedWork(setup=setup), cause, cause.worst)
+    assert blamed.breach.rule.id == "VOTE-UP-TO-DATE"
 
 
 def test_a_repair_does_not_pass_off_a_message_as_delayed_by_a_failed_write():

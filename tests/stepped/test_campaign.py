@@ -8,16 +8,16 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 
+import click
 import pytest
 
 from model_check.cli.main import run
-from model_check.conform.output.details import show_details
+from model_check.cli.sinks import Sinks
 from model_check.conform.stepped import outcome_of_search
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
-from model_check.present.text.campaign import text_of_campaign
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.cover import cover
@@ -220,7 +220,8 @@ def test_every_bug_of_the_toy_is_found(bug: str, found: tuple[str, str | None]) 
 def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]) -> None:
     result = play_runs(TOY, "mutants", bug="ignores-logs")
     assert len(result.findings) == 2
-    show_details(outcome_of_search(result), text_of_campaign(result), "mermaid")
+    with click.Context(click.Command("conform play")):
+        Sinks(rendering="mermaid", json_path=None, html_path=None).write(outcome_of_search(result))
     shown = capsys.readouterr()
     assert shown.out.startswith("sequenceDiagram\n")
     assert shown.err.startswith("violates: LeaderCompleteness")

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from model_check.conform.report.single_search import conform_report
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.means import EngineName
-from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.setup import NetworkName

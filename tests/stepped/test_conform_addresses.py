@@ -6,11 +6,11 @@ import sys
 
 import pytest
 
+from model_check.conform.answer.stepped.play import play_summary
+from model_check.conform.report.single_search import campaign_report, conform_report
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver
-from model_check.present.json.conform import campaign_report, conform_report
-from model_check.present.text.campaign import text_of_campaign
 from model_check.stepped.protocol.schedule import (
     NetworkPart,
     Schedule,
@@ -54,7 +54,7 @@ def test_a_campaign_counts_them() -> None:
     assert result.progress.steps > 40
     assert list(result.progress.undelivered) == [9]
     assert campaign_report(result).undelivered == {"9": result.progress.undelivered[9]}
-    assert f"note: {NOTE}" in text_of_campaign(result).notes
+    assert NOTE in [note.text for note in play_summary(result).notes]
 
 
 @pytest.mark.expensive

@@ -54,7 +54,7 @@ def test_the_command_reports_conformance(capsys: pytest.CaptureFixture[str]) -> 
     code, out, err = command(arguments, capsys)
     assert (code, err) == (0, "")
     assert out.startswith("conforms: everything within the bounds was explored")
-    assert "adapter      toy" in out
+    assert "checked     toy: " in out
 
 
 @pytest.mark.expensive
@@ -92,7 +92,10 @@ def test_a_schedule_is_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert (report["finding"]["property"], report["failed_step"]) == ("VoteOncePerTerm", False)
     # Without the bug, the same messages are sent, but no vote is given twice.
     code, out, _ = command([*replay, "--option", "bug=crashes", "--", *TOY], capsys)
-    assert (code, out) == (0, "not reproduced: all 4 actions, and nothing is violated\n")
+    assert (code, out.splitlines()[0]) == (
+        0,
+        "not reproduced: all 4 actions, and nothing is violated",
+    )
 
 
 @pytest.mark.expensive

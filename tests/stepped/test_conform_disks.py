@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.report.single_search import conform_report
 from model_check.encoding.messages import AdapterMessage, understood
-from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from model_check.raft.mutants import MUTANTS

@@ -14,7 +14,6 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.stepped.setup import reported_rules
-from model_check.web.pages.verdict import write_verdict
 from spec.rules import RULES_BY_ID
 from tests.stepped.small import SAMPLE, escalating
 from tests.support.page import Page
@@ -123,7 +122,7 @@ def test_the_page_of_an_implementation_that_conforms(
     )
     assert page.having("h1", "alarm") == page.having("rect", "alarming") == 0
     assert "To do it again" not in page.text
-    assert "Not judged" not in page.text
+    assert "not judged" not in page.text
 
 
 @pytest.mark.expensive
@@ -176,8 +175,8 @@ def test_each_finding_has_its_run(played: Judgement) -> None:
         "VOTE-UP-TO-DATE",
     ]
     page = played.page
-    assert {"finding-1", "finding-2"} <= set(page.values("id"))
-    assert page.values("download") == ["schedule-1.txt", "schedule-2.txt"]
+    assert {"finding-1", "finding-1.2"} <= set(page.values("id"))
+    assert page.values("download") == ["1.txt", "1.2.txt"]
     assert "VOTE-UP-TO-DATE is violated" not in page.words, "it is the diagnosis"
 
 
@@ -206,7 +205,7 @@ def test_the_command_has_the_options_that_the_schedule_lacks(tmp_path: Path) -> 
     assert judgement.report["verdict"] == "failed-step"
     words = [*chosen, "--step-timeout", "7.5", "--", *TOY]
     page = judgement.page
-    assert f"conform replay schedule-1.txt {shlex.join(words)}" in page.words
+    assert f"conform replay 1.txt {shlex.join(words)}" in page.words
     assert "toy: failed" in page.words
     assert "failed-step" not in page.words
     assert "The first rule to be broken" not in page.text
@@ -254,7 +253,7 @@ def test_hidden_fields_are_marked_as_not_shown(tmp_path: Path) -> None:
     judgement = judge(tmp_path, *PLAYED, adapter=adapter)
     page = judgement.page
     assert judgement.code == 1
-    assert "Not judged" in page.text
+    assert "not judged" in page.text
     assert "VoteOncePerTerm, VOTE-ONCE" in page.words
     assert "voted_for cannot be observed" in page.words
     assert page.text.count("not shown") == 2 * 3
@@ -268,7 +267,7 @@ def test_a_command_line_with_any_bytes_can_be_shown(tmp_path: Path) -> None:
     judgement = judge(tmp_path, *PLAYED, adapter=(*MISBEHAVING, "not-json", "\udcff"))
     assert judgement.code == 3
     words = judgement.page.words
-    assert "the adapter: adapter-failed" in words
+    assert "adapter-failed" in words
     assert str(judgement.report["reason"]) in words
     assert "\\udcff" in words
 
@@ -292,7 +291,7 @@ def test_a_page_that_cannot_be_written_in_the_end_is_reported(
     def fail(*_: object) -> None:
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr(f"{write_verdict.__module__}.write_verdict", fail)
+    monkeypatch.setattr("model_check.web.pages.answer.write_answer", fail)
     page = tmp_path / "page.html"
     assert run(["conform", *PLAYED, "--html", str(page), "--", *MISBEHAVING, "not-json"]) == 3
     assert f"cannot write {page}: No space left" in capsys.readouterr().err

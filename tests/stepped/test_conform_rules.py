@@ -11,9 +11,9 @@ import pytest
 
 from model_check.adequacy import OF_SEARCH
 from model_check.cli.main import run
+from model_check.conform.answer.stepped.explore import explore_summary
+from model_check.conform.report.single_search import conform_report
 from model_check.kernel.explore import UNLIMITED, Budget
-from model_check.present.json.conform import conform_report
-from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.stepped.confirming.confirm import confirm
@@ -143,7 +143,7 @@ def test_a_potentially_broken_rule_without_a_search_is_inconclusive(
     result = explore(TOY, RESTARTS, properties=("LogMatching",), bug="forgets-vote")
     assert (result.findings, result.suspected) == ((), ("RESTART-VOTE",))
     assert result.verdict == "inconclusive"
-    said = text_of_conformance(result).otherwise
+    said = explore_summary(result).reason
     assert said.endswith("RESTART-VOTE may be broken, which was not looked into")
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.present.json.conform import conform_report
+from model_check.conform.report.single_search import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from tests.stepped import test_conform as small

@@ -14,13 +14,13 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.answer.stepped.plan import plan_summary
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter import results as adapter_results
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import Workers, run_plan
-from model_check.plan.text import text_of_adapter_plan
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from model_check.runs.consequences.search import ConsequenceSearch
@@ -143,8 +143,8 @@ def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
     )
 
     result.subject.failure, result.subject.is_deterministic = AdapterFailed("a bad reply"), True
-    text = text_of_adapter_plan(replace(result, stopped_by=None), result.subject)
-    assert text.limits[0][1].endswith("not finished: stopped by a failure of the adapter")
+    text = plan_summary(replace(result, stopped_by=None), result.subject)
+    assert text.caveats[0][1].endswith("not finished: stopped by a failure of the adapter")
 
     monkeypatch.setattr(ConsequenceSearch, "violating_runs", meet_nondeterminism)
     assert with_consequences(result, deadline := Deadline()).causes

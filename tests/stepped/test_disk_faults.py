@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.present.text.left_out import FAULTS, notes_on_left_out
+from model_check.conform.answer.left_out import FAULTS, notes_on_left_out
 from model_check.raft.custom_events import EventDeclaration
 from model_check.raft.disk_faults import DAMAGE, DISK_FAULTS
 from model_check.stepped.confirming.finding import monitored_steps

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
+from model_check.conform.answer.stepped.play import play_summary
 from model_check.kernel.actions import Occur
-from model_check.present.text.campaign import text_of_campaign
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.message_rules import rules_without_messages
@@ -31,7 +31,7 @@ def correct():
 @pytest.mark.expensive
 def test_a_rule_that_saw_no_message_of_its_kind_is_not_counted(correct):
     def counted(campaign):
-        return int(dict(text_of_campaign(campaign).rows)["rules"].split()[0])
+        return int(dict(play_summary(campaign).rows)["rules"].split()[0])
 
     own = played("own-kinds")
     assert correct.without_messages == ()
@@ -39,7 +39,7 @@ def test_a_rule_that_saw_no_message_of_its_kind_is_not_counted(correct):
     assert "TERM-MONOTONIC" not in own.without_messages
     unchecked = {*own.without_messages} - {*own.unjudged}
     assert counted(own) == counted(replace(own, sent=correct.sent)) - len(unchecked)
-    assert any("APPEND-TRUTHFUL" in note for note in text_of_campaign(own).notes)
+    assert any("APPEND-TRUTHFUL" in note.text for note in play_summary(own).notes)
 
 
 def test_a_fetch_counts_as_an_acknowledgement():

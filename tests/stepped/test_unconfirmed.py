@@ -44,7 +44,7 @@ def test_an_unconfirmed_finding_does_not_count_and_is_not_lost(
     said = capsys.readouterr().out
     assert said.startswith("inconclusive: stopped by the budget of 1 seconds, while ")
     assert "before a finding could be reproduced" in said
-    assert "note: VOTE-UP-TO-DATE is violated after" in said or mode == "explored"
+    assert "VOTE-UP-TO-DATE is violated after" in said or mode == "explored"
     assert "there was no time to do it again on a fresh process, so it does not count" in said
     data = json.loads(report.read_text())
     schema = formats.schema_text("conform_report")

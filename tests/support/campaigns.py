@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 import sys
 
+from model_check.conform.report.single_search import campaign_report
 from model_check.encoding.messages import AdapterMessage
-from model_check.present.json.conform import campaign_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.setup import NetworkName

@@ -13,11 +13,11 @@ import jsonschema
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.answer import answer_of
 from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
-from model_check.conform.output.text import text_of
-from model_check.conform.output.threaded_report import threaded_report
+from model_check.conform.report import report_of
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline
@@ -31,7 +31,7 @@ from model_check.targets.loaders.library import load_library
 from model_check.targets.session import BuildSession
 from model_check.targets.target import CommandTarget
 from spec import formats
-from tests.support.answers import flat, replay_in
+from tests.support.answers import details_in, flat, replay_in
 from tests.support.deadlines import alarm_at_call
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
 from tests.support.wire_scripts import Script, led
@@ -96,8 +96,8 @@ def test_correct_runs_conform_and_leave_no_file(answer):
 
 
 def test_a_pass_names_the_disk_faults_that_the_harness_leaves_out(answer):
-    names = "reordered_writes, reordered_completions, torn_records, bad_records"
-    assert f"disk faults (no {names})" in " ".join(answer(0, CONFORM).split())
+    faults = "reordered writes, reordered completions, damage"
+    assert f"left out by the adapter: {faults}" in flat(answer(0, CONFORM))
 
 
 def test_the_check_needs_no_command_line(harness, tmp_path):
@@ -119,8 +119,9 @@ def test_the_target_need_not_be_a_shipped_library(tmp_path):
     options = CheckOptions(plan=PlanSettings(workers=1), recordings=tmp_path)
     with BuildSession() as session:
         outcome = check(target, options, session, CheckObserver())
-    assert text_of(outcome).scope.startswith(f"{program}: 6 of 6 runs")
-    report = threaded_report(outcome)
+    answer = answer_of(outcome)
+    assert answer.checked.startswith(f"{program}: 6 of 6 runs")
+    report = report_of(outcome, answer, "conform")
     assert (report.library, report.reason) == (None, "a run breaks COMMIT-STABLE")
 
 
@@ -416,11 +417,12 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
     ]
 
 
-def test_the_annotation_of_a_pass_says_so(harness, capsys):
+def test_an_accepted_finding_is_no_error_on_github(harness, capsys):
     harness(given(finding("Progress")))
     assert run(shlex.split(f"{CONFORM} --baseline known.toml --update-baseline --github")) == 0
-    passed = "::warning title=raft-ref passed::nothing new; the baseline accepts 1 finding\n"
-    assert capsys.readouterr().out.endswith(passed)
+    out = capsys.readouterr().out
+    assert out.startswith("passed: nothing new; the baseline accepts 1 finding\n")
+    assert "::error" not in out
 
 
 @pytest.mark.expensive
@@ -433,11 +435,12 @@ def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):
 
 
 @pytest.mark.expensive
-def test_every_cause_is_named_on_one_screen(harness, answer):
+def test_every_cause_is_counted_on_one_screen_and_told_in_the_details(harness, answer):
     notes = [finding("READ-CONFIRMED", f"{it} " * 60, symptom=it * 9) for it in "abcdefghijklmno"]
     harness(given(*notes))
-    text = flat(answer(1, f"{CONFORM} --junit junit.xml"))
-    assert all(f"READ-CONFIRMED ({it * 9})" in text for it in "bcdefghijklmno")
+    text = answer(1, f"{CONFORM} --junit junit.xml")
+    assert "and 10 more in the details" in text
+    assert all(f"{it} " * 59 in details_in(text) for it in "abcdefghijklmno")
     assert len(ElementTree.parse("junit.xml").findall(".//failure")) == len(notes)  # noqa: S314
 
 

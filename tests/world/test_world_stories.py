@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.conform.output.views.story import steps_of
+from model_check.conform.answer.threads.story import steps_of
 from model_check.findings.signature import Signature
 from model_check.present.text.layout import ENOUGH_STEPS, key_steps
 from model_check.recorded.threaded.examples.shorten import shorter_examples, with_needed_losses

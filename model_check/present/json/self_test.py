@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from model_check.output.report import Count, Report, ReportPart, part_from
-from model_check.present.json.conform import CheckedLibrary
 from model_check.stepped.self_test.checks import SelfTest, SelfTestVerdict
 from model_check.stepped.self_test.repeating import AdapterCheck
 from model_check.stepped.self_test.visibility import Visibility
+from model_check.targets.library_part import CheckedLibrary
 from model_check.targets.target import target_of
 
 

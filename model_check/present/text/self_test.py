@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
+from model_check.explain.commands import describe_command
 from model_check.output.rows import as_line, as_rows
-from model_check.present.text.verdict_text import describe_command
 from model_check.stepped.confirming.determinism import NotDeterministic
 from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
 from model_check.stepped.protocol.settings import SettingPart

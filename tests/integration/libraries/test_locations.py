@@ -7,9 +7,9 @@ import re
 import pytest
 
 from model_check.cli import schedule
+from model_check.conform.answer import answer_of
 from model_check.conform.locations import located
-from model_check.conform.output.annotations import annotations_of
-from model_check.conform.output.text import text_of
+from model_check.output.annotations import annotations_of
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.catalogue import choose
 from model_check.targets.coverage.meter import ProbeMeter
@@ -49,16 +49,17 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
 
     def compared(outcome, session, observer):
         target = library_target("etcd-raft", source)
-        base = target.base(target.tested_versions[0], outcome.setup.adapter, session)
+        base = target.base(target.tested_versions[0], outcome.work.setup.adapter, session)
         outcome = located(outcome, session, observer, base)
-        print(*annotations_of(outcome, text_of(outcome), {}), sep="\n")
+        print(*annotations_of(answer_of(outcome)), sep="\n")
         return outcome
 
     monkeypatch.setattr(schedule, "located", compared)
     printed = run_on("etcd-raft", "conform", "replay", path, "--source", source).stdout
     line = (source / "raft.go").read_text().splitlines().index("\t// the bug") + 2
     assert re.findall(r"file=(.*?),line=(\d+)", printed) == [("module/raft.go", str(line))]
-    assert re.search(rf"look at +raft.becomeCandidate \(module/raft.go:{line}, changed", printed)
+    assert re.search(rf"look at +raft.becomeCandidate \(raft.go:{line}, changed", printed)
+    assert re.search(rf"paths +module/raft.go:{line}", printed)
     assert "first acts differently" in printed
 
 

@@ -12,17 +12,13 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.answer.stepped.plan import plan_summary
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
+from model_check.plan.progress import SLOW_SIMULATION, describe_last_search, describe_progress
 from model_check.plan.results import SearchResult
 from model_check.plan.runs import simulations
 from model_check.plan.search import SimulatedRuns
-from model_check.plan.text import (
-    SLOW_SIMULATION,
-    describe_last_search,
-    describe_progress,
-    text_of_adapter_plan,
-)
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -138,7 +134,7 @@ def test_conform_tells_of_a_slow_simulation(faulty, steps, is_slow):
         result = PlanResult(
             subject=subject, planned=(SEARCH,), results=results, stopped_by="a limit"
         )
-        advice = text_of_adapter_plan(result, subject).advice_if_undecided
+        advice = plan_summary(result, subject).advice_if_undecided
     assert ("lower simulation speed" in advice) == is_slow
     for describe in (describe_progress, describe_last_search):
         assert (SLOW_SIMULATION in describe(result)) == is_slow

@@ -1,0 +1,64 @@
+"""The answer on an adapter that has broken the protocol, which says nothing about its Raft."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from model_check.explain.commands import adapter_arguments, describe_command
+from model_check.output.answer import Answer, Replay, Row, Section
+from model_check.stepped.confirming.determinism import NotDeterministic
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import write_schedule
+
+RUN_FILE = "nondeterminism.json"
+REMEDY = (
+    "fix seeds and clocks. If a set or map inside the library has a random order, sort what it "
+    'sends and stores: see "Remove nondeterminism" in docs/how-to/write-an-adapter.md'
+)
+
+
+def failure_answer(adapter: Adapter, failed: AdapterFailed) -> Answer:
+    """Return how ``adapter`` has failed, with the last request and reply."""
+    return Answer(
+        verdict="adapter-failed",
+        status="adapter-failed",
+        headline=failed.reason,
+        explanation=[*_evidence(failed), *adapter_rows(adapter), _remedy(failed)],
+        replay=_replay(failed),
+    )
+
+
+def late_failure_section(failed: AdapterFailed) -> Section:
+    """Return the section on a failure after confirmed findings, which keep the verdict."""
+    return Section(
+        title=f"the check ended early: {failed.reason}",
+        rows=[*_evidence(failed), _remedy(failed)],
+        replay=_replay(failed),
+        is_shown=True,
+    )
+
+
+def adapter_rows(adapter: Adapter) -> Iterator[Row]:
+    """Yield the rows with the adapter's command line, or its shipped library, and its options."""
+    yield "adapter", describe_command(adapter)
+    yield "options", ", ".join(f"{name}={value}" for name, value in adapter.options)
+
+
+def _evidence(failed: AdapterFailed) -> Iterator[Row]:
+    yield "request", failed.request
+    yield "reply", failed.reply or ("none" if failed.request else "")
+    yield from (("stderr", line) for line in failed.stderr)
+
+
+def _remedy(failed: AdapterFailed) -> Row:
+    has_run = isinstance(failed, NotDeterministic) and failed.inputs is not None
+    return "remedy", REMEDY if has_run else ""
+
+
+def _replay(failed: AdapterFailed) -> Replay | None:
+    """Return the run that shows nondeterminism. No other failure has one."""
+    if not isinstance(failed, NotDeterministic) or failed.inputs is None:
+        return None
+    command = "raft-ref", "conform", "replay", RUN_FILE, *adapter_arguments(failed.inputs.adapter)
+    return Replay(command, RUN_FILE, write_schedule(failed.saved_run))

@@ -1,0 +1,122 @@
+"""The `Answer` of ``raft-ref check`` when it runs the plan on a core."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from model_check.check.answer import core_finding, explain_run
+from model_check.explain.advice import advice_after_stop
+from model_check.explain.allowed import allowed_by_rule, allowed_caveat
+from model_check.explain.bounds import NETWORK_FAULTS, describe_bounds
+from model_check.explain.causes import ExplainedRun, harmful_rules
+from model_check.explain.notes import note_rows, notes_section
+from model_check.findings.grouping import ViolationGroup
+from model_check.kernel.explore import Verdict
+from model_check.output.answer import Answer, Cause, Section
+from model_check.output.rows import count
+from model_check.output.verdicts import STATUSES, Status
+from model_check.plan.answer.figures import work_rows
+from model_check.plan.answer.notes import plan_notes
+from model_check.plan.answer.words import (
+    advice_after_pass,
+    consequence_row,
+    describe_effort,
+    limit_caveats,
+    reason_without_findings,
+    search_cases,
+    tolerance_headline,
+)
+from model_check.plan.core import CoreSubject
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.results import SearchFinding
+from model_check.plan.subject import Subject
+from model_check.plan.verdict import PlanResult
+from model_check.raft.check import CheckResult
+
+CORE_VERDICTS: dict[str, Verdict] = {
+    "passed": "holds",
+    "failed": "violated",
+    "inconclusive": "inconclusive",
+}
+"""The verdict of ``check`` for each outcome of the plan."""
+
+
+def core_plan_answer(result: PlanResult[CheckResult], name: str) -> Answer:
+    """Return the answer on the core that is called ``name``."""
+    subject = result.subject
+    verdict = CORE_VERDICTS[result.outcome]
+    notes = [*plan_notes(result)]
+    turned_off = sorted(ALL_FEATURES - subject.features) if verdict == "holds" else ()
+    scope = ", ".join([f"{name}: --depth {result.depth}", *_narrowing(subject)])
+    rows = [("features", ", ".join(sorted(subject.features))), *work_rows(result)]
+    answer = Answer(
+        verdict=verdict,
+        status=STATUSES[verdict],
+        headline=reason_without_findings(result),
+        subject=name,
+        checked=scope + describe_effort(result),
+        caveats=[
+            *limit_caveats(result),
+            *(("turned off", feature) for feature in turned_off),
+            allowed_caveat(subject.profile),
+            *note_rows(notes, allowed_by_rule(subject.profile)),
+        ],
+        advice=_advice(result),
+        sections=[Section(rows=rows), notes_section(notes)],
+        searches=search_cases(result),
+    )
+    if not result.causes:
+        return answer
+    answer = replace(answer, causes=[_cause(result, group) for group in result.causes])
+    if not result.is_tolerated:
+        worst = result.causes[0]
+        return replace(answer, headline=_explained(result, worst, worst.worst).headline)
+    why_incomplete = result.why_worse_may_be_missed
+    status: Status = "inconclusive" if why_incomplete else "passed"
+    headline = tolerance_headline(result.causes, why_incomplete)
+    return replace(answer, verdict=status, status=status, headline=headline)
+
+
+def _cause(
+    result: PlanResult[CheckResult], group: ViolationGroup[SearchFinding[CheckResult]]
+) -> Cause:
+    """Return the findings of ``group``, each with the report that replays it."""
+    findings = []
+    for place, found in enumerate(group.findings, start=1):
+        file = f"{group.number}.json" if place == 1 else f"{group.number}.{place}.json"
+        finding = core_finding(found.counterexample, _explained(result, group, found), file)
+        details = [*finding.details, ("bounds", describe_bounds(found.counterexample.setup))]
+        if place == 1:
+            details.append(consequence_row(group))
+        findings.append(replace(finding, details=details))
+    return Cause(findings=findings, fails=group.fails)
+
+
+def _explained(
+    result: PlanResult[CheckResult],
+    group: ViolationGroup[SearchFinding[CheckResult]],
+    found: SearchFinding[CheckResult],
+) -> ExplainedRun:
+    checked = found.counterexample
+    assert checked.counterexample is not None
+    harmful = harmful_rules(result.consequences)
+    return explain_run(checked.setup, checked.counterexample, group.consequence, harmful)
+
+
+def _advice(result: PlanResult[CheckResult]) -> str:
+    if result.outcome == "passed":
+        return f"raft-ref prove proves safety without bounds; {advice_after_pass(result)}"
+    if result.outcome == "inconclusive":
+        return advice_after_stop(result.stopped_by, "the details list what no run reached")
+    return ""
+
+
+def _narrowing(subject: Subject[CheckResult]) -> Iterator[str]:
+    """Yield the ways in which the user has narrowed the plan of ``check``."""
+    if subject.fixed_servers:
+        yield f"only {count(subject.fixed_servers, 'server')}"
+    if subject.network != "replayable":
+        yield NETWORK_FAULTS[subject.network]
+    if isinstance(subject, CoreSubject) and subject.space.ignored:
+        yield "only the chosen properties and rules"
