@@ -9,11 +9,15 @@ actions are left out. For example, if the violation needs a 3 and a 7:
 ...     return rest if {3, 7} <= set(rest) else None
 >>> shorten(tuple(range(10)), without, one_by_one, length=len)
 (3, 7)
+
+An *order* is a function that makes attempts on a `Shortening`. `one_by_one`, `in_sweeps` and
+`in_halves` suit any run, and a caller that knows its runs can write its own. `without_parts` is for
+a run with several kinds of parts, such as faults, commands and settings.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Generic, TypeVar
 
 from model_check.kernel.deadline import Deadline
@@ -77,6 +81,37 @@ def shorten(
     return shortening.shortest
 
 
+def without_parts(
+    run: R,
+    parts_of: Callable[[R], Sequence[T]],
+    without: Callable[[R, Sequence[T]], R | None],
+    order: Callable[[Shortening[R]], None],
+) -> R:
+    """``run`` without those of its parts that ``order`` finds it does not need.
+
+    This is `shorten` for one kind of part, and ``without`` gets the parts instead of their places.
+    It is one step of a longer shortening, so it leaves the deadline and interrupts to its caller.
+
+    >>> def without(run, letters):
+    ...     return None if "b" in letters else "".join(it for it in run if it not in letters)
+    >>> without_parts("a1b2c", lambda run: [it for it in run if it.isalpha()], without, in_halves)
+    '1b2'
+    """
+
+    def without_places(longer: R, places: Collection[int]) -> R | None:
+        parts = parts_of(longer)
+        return without(longer, [parts[place] for place in places])
+
+    shortening = Shortening(run, without_places, lambda it: len(parts_of(it)), Deadline())
+    order(shortening)
+    return shortening.shortest
+
+
+def first_success(attempts: Iterable[T]) -> T | None:
+    """Make lazy ``attempts`` up to the first with a true result, and return that; else None."""
+    return next(filter(None, attempts), None)
+
+
 def omitting(actions: Iterable[T], places: Collection[int]) -> tuple[T, ...]:
     """``actions`` without those at ``places``."""
     return tuple(action for place, action in enumerate(actions) if place not in places)
@@ -87,14 +122,36 @@ def one_by_one(shortening: Shortening[R]) -> None:
 
     The result is *1-minimal*, but not necessarily a shortest run.
     """
-    while any(shortening.leave_out((place,)) for place in reversed(range(shortening.length))):
-        pass
+    is_shorter: bool | None = True
+    while is_shorter:
+        places = reversed(range(shortening.length))
+        is_shorter = first_success(shortening.leave_out((place,)) for place in places)
 
 
 def in_sweeps(shortening: Shortening[R]) -> None:
     """As `one_by_one`, but a removal does not start the sweep again: for costly runs."""
     before = None
     while shortening.length != before:
-        place = before = shortening.length
-        while (place := min(place, shortening.length) - 1) >= 0:
-            shortening.leave_out((place,))
+        before = shortening.length
+        sweep(shortening, 1)
+
+
+def in_halves(shortening: Shortening[R]) -> None:
+    """Try to remove all actions, then halves, quarters and so on, and at last single actions.
+
+    This takes few attempts if few actions are needed. Each size is tried once, so the result may
+    not be 1-minimal.
+    """
+    size = shortening.length
+    while size:
+        sweep(shortening, size)
+        size = min((size + 1) // 2, size - 1, shortening.length)
+
+
+def sweep(shortening: Shortening[R], size: int) -> None:
+    """Try once to remove each piece of ``size`` consecutive actions, the last piece first."""
+    for end in range(shortening.length, 0, -size):
+        # A removal may have made the run end sooner.
+        places = range(max(end - size, 0), min(end, shortening.length))
+        if places:
+            shortening.leave_out(places)

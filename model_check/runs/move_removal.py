@@ -1,7 +1,7 @@
 """Replays a failing run without some of its moves, to see whether the same violation remains.
 
-This is the test step of shrinking a counterexample; `model_check.runs.shorten` chooses which moves
-to leave out.
+This is the test step of shrinking a counterexample; `model_check.runs.removal_orders` chooses which
+moves to leave out.
 
 Without one move, later messages have other terms and indexes: without the first of two timeouts,
 the RequestVote of term 2 has term 1. So a delivery identifies its message by the move that sent it,

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from model_check.kernel.deadline import INTERRUPT, Deadline
-from model_check.kernel.shortening import in_sweeps, omitting, one_by_one, shorten
+from model_check.kernel.shortening import in_halves, in_sweeps, omitting, one_by_one, shorten
 from tests.support.deadlines import out_of_time_when
 
 ORDERS = pytest.mark.parametrize("order", [one_by_one, in_sweeps])
@@ -42,12 +42,25 @@ def test_each_remaining_action_is_needed(order, run):
     [
         (one_by_one, ["abc", "abd", "acd", "bcd"]),
         (in_sweeps, ["abc", "abd", "acd", "bcd"]),
+        (in_halves, ["", "ab", "cd", "abc", "abd", "acd", "bcd"]),
     ],
 )
 def test_the_order_of_removal(order, tried):
     seen = []
     shorten("abcd", keeping(lambda rest: seen.append("".join(rest))), order, length=len)
     assert seen == tried
+
+
+@given(needed=st.sets(st.integers(0, 63), max_size=3))
+def test_halving_finds_a_few_needed_actions_in_few_attempts(needed):
+    attempts = []
+
+    def is_violating(rest):
+        attempts.append(rest)
+        return needed <= {*rest}
+
+    assert {*shorten(tuple(range(64)), keeping(is_violating), in_halves, length=len)} == needed
+    assert len(attempts) <= 1 + 12 * len(needed)
 
 
 @ORDERS

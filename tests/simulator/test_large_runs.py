@@ -18,7 +18,7 @@ from model_check.plan.plan import plan_of
 from model_check.plan.search import LargeRuns, strata_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.runs import shorten
+from model_check.runs import removal_orders, shorten
 from model_check.runs.choosers import loads
 from model_check.runs.choosers.sizes import draw_size
 from model_check.runs.core import CoreServers, Swarm
@@ -103,8 +103,8 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
 def test_a_finding_stands_if_it_is_too_large_to_be_shortened(monkeypatch):
     merge = replication.merge
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:100]))
-    monkeypatch.setattr(shorten, "LARGE_RUN_MOVES", 0)
-    monkeypatch.setattr(shorten, "LARGE_RUN_BUDGET", 0)
+    monkeypatch.setattr(removal_orders, "LARGE_RUN_MOVES", 0)
+    monkeypatch.setattr(removal_orders, "LARGE_RUN_BUDGET", 0)
     search = next(
         each for each in plan_of("core", "quick", ALL_FEATURES) if isinstance(each, LargeRuns)
     )

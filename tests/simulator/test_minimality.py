@@ -12,6 +12,7 @@ from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.shortening import in_sweeps, omitting, shorten
 from model_check.raft.runs.stored import recorded_runs
+from model_check.runs import removal_orders
 from model_check.runs import shorten as shortening
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.healing.phase import heal
@@ -48,7 +49,7 @@ def needless(setup, finding):
 @pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_a_guided_run(network, monkeypatch):
-    monkeypatch.setattr(shortening, "COSTLY_LENGTH", 5)
+    monkeypatch.setattr(removal_orders, "COSTLY_LENGTH", 5)
     setup = setup_of("toy bug=commits-alone", network=network)
     with closing(AdapterServers(setup)) as servers:
         run = GuidedSearch(servers, "0").violating_run(2000)
@@ -71,8 +72,8 @@ def test_only_a_hasty_shortening_of_a_long_run_has_a_budget(
 
     without, literal_attempts = MoveRemoval.without, []
     monkeypatch.setattr(MoveRemoval, "without", recording)
-    monkeypatch.setattr(shortening, "COSTLY_LENGTH", costly_length)
-    monkeypatch.setattr(shortening, "HASTY_BUDGET", -1)
+    monkeypatch.setattr(removal_orders, "COSTLY_LENGTH", costly_length)
+    monkeypatch.setattr(removal_orders, "HASTY_BUDGET", -1)
     shortest, _ = shortened_within(forgotten_vote, Deadline(), is_hasty=is_hasty)
     assert (len(shortest.moves), shortest.label) == (2, "RESTART-VOTE")
     assert any(literal_attempts) != is_cut
@@ -126,12 +127,13 @@ def test_moves_without_influence_are_known_without_an_attempt(forgotten_vote):
 
 
 def test_the_servers_try_the_removals_that_the_memory_has_rejected(forgotten_vote, monkeypatch):
-    monkeypatch.setattr(shortening, "_shortened_with_cache", lambda run, *_: (run, True))
+    unchanged = removal_orders.ShortenedRun(forgotten_vote, is_complete=True)
+    monkeypatch.setattr(shortening, "_shortened_with_cache", lambda *_: unchanged)
     assert len(shortening.shortened(forgotten_vote).moves) == 2
 
 
 def test_a_run_does_not_count_as_minimal_after_too_many_hangs(forgotten_vote, monkeypatch):
-    monkeypatch.setattr(shortening, "MOST_HANGS", 0)
+    monkeypatch.setattr(removal_orders, "MOST_HANGS", 0)
     assert shortened_within(forgotten_vote, Deadline()) == (forgotten_vote, False)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
-from model_check.recorded.threaded.reduce import simpler_examples
+from model_check.recorded.threaded.reduce import with_fewer_settings
 from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.tally import SimilarViolations
@@ -42,7 +42,7 @@ def reduced(findings_of, pinned=()):
         needs=frozenset(),
         common_settings=frozenset(ALL),
     )
-    *_, last = cause, *simpler_examples(cause, dict(pinned), make_run, 100)
+    last = with_fewer_settings(cause, dict(pinned), make_run, 100)
     return "".join(sorted(last.run.changed_options))
 
 

@@ -18,7 +18,7 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.output.files import writer
 from model_check.recorded.threaded import search
-from model_check.recorded.threaded.examples.shorten import shorter_examples
+from model_check.recorded.threaded.examples.shorten import with_shorter_example
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
@@ -457,7 +457,7 @@ def shortest_of(first, shows, most_runs=120):
         return HarnessRun(seed=0, findings=[finding] * shows(schedule), world=world, **fields)
 
     group = SimilarViolations(run=play(first), finding=finding, run_bits=1, needs=frozenset())
-    *_, shortest = shorter_examples(group, play, most_runs)
+    shortest = with_shorter_example(group, play, most_runs)
     return shortest.run.world.schedule, len(runs) - 1
 
 

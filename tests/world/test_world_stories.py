@@ -7,7 +7,7 @@ import pytest
 from model_check.conform.answer.threads.story import steps_of
 from model_check.findings.signature import Signature
 from model_check.present.text.layout import ENOUGH_STEPS, key_steps
-from model_check.recorded.threaded.examples.shorten import shorter_examples, with_needed_losses
+from model_check.recorded.threaded.examples.shorten import with_needed_losses, with_shorter_example
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.recorded.threaded.tally import SimilarViolations
@@ -130,7 +130,7 @@ def test_a_loss_that_only_sets_the_timing_of_a_later_crash_is_not_needed(most_ru
     group, play = example(
         lambda lost, is_aimed: (3, "log") in lost and (is_aimed or (1, "log") in lost)
     )
-    *_, shortest = shorter_examples(group, play, most_runs)
+    shortest = with_shorter_example(group, play, most_runs)
     assert lost_by(shortest) == [(3, "log")]
 
 

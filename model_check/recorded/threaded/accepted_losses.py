@@ -14,8 +14,8 @@ from pathlib import Path
 from model_check.findings.conditions import LOST_WRITE
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline
+from model_check.recorded.threaded.examples.attempts import sparing
 from model_check.recorded.threaded.examples.keeping import played
-from model_check.recorded.threaded.examples.shorten import sparing
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner
 

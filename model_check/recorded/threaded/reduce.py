@@ -12,8 +12,9 @@ alternate between dropping several, and dropping the single setting that was tri
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain, count, repeat
 from pathlib import Path
 from random import Random
@@ -22,6 +23,7 @@ from typing import TypeAlias
 from model_check.findings.races import accepts
 from model_check.findings.settings import changed_settings
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.shortening import Shortening, without_parts
 from model_check.recorded.threaded.planning import RUNS, ThreadedSearch
 from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings, run_and_check, varied
 from model_check.recorded.threaded.tally import SimilarViolations
@@ -69,46 +71,92 @@ def reduce_settings(
         limit = next(limits)
         if rank and search.runs <= RUNS["quick"] and is_known(place):
             limit = min(limit, REDUCING_RUNS_IF_KNOWN)
-        for simpler in simpler_examples(groups[place], search.options, make_run, limit):
-            groups[place] = simpler
+        keep = partial(groups.__setitem__, place)
+        with_fewer_settings(groups[place], search.options, make_run, limit, on_simpler=keep)
 
 
-def simpler_examples(
-    group: SimilarViolations, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
-) -> Iterator[SimilarViolations]:
-    """Yield ``group`` with example runs that have ever fewer non-default settings.
+def with_fewer_settings(
+    group: SimilarViolations,
+    pinned: Mapping[str, str],
+    make_run: MakeRun,
+    most_runs: int,
+    on_simpler: Callable[[SimilarViolations], None] = lambda _: None,
+) -> SimilarViolations:
+    """Return ``group`` with an example that has as few non-default settings as ``most_runs`` runs
+    find. ``on_simpler`` gets each result on the way, which the caller can keep in case of an
+    interrupt.
 
     The options that the user has ``pinned`` stay. The option ``settings`` names a preset for all
     settings, so pinning it leaves nothing to reduce.
     """
-    misses, variations = Counter[frozenset[str]](), count(1)
-    random = Random(group.run.seed)  # noqa: S311 - no secret
-    for attempt in range(0 if "settings" in pinned else most_runs):
-        values = dict(setting.as_option for setting in changed_settings(group.run.settings))
-        free = [name for name in values if name not in pinned]
-        single = min((frozenset([name]) for name in free), key=misses.__getitem__, default=None)
-        if single is None or misses[single] >= _TRIES:
-            return
-        dropped = single
-        if attempt == 0:
-            dropped = frozenset(free)
-        elif attempt % 2:  # a setting that another run of the group lacks is probably not needed
-            some = single | {name for name in free if random.getrandbits(1)}
-            dropped = frozenset(free) - group.common_settings or some
+    if "settings" in pinned:
+        return group
+    reduction = _Reduction(pinned, make_run, most_runs, on_simpler)
+    return without_parts(group, reduction.free_options, reduction.without, reduction.with_retries)
+
+
+@dataclass
+class _Reduction:
+    """The parts, the test and the order with which `without_parts` reduces one example."""
+
+    pinned: Mapping[str, str]
+    make_run: MakeRun
+    most_runs: int
+    on_simpler: Callable[[SimilarViolations], None]
+    attempts: Counter[frozenset[str]] = field(default_factory=Counter)
+    """For each set of options, the number of attempts to drop it."""
+    variations: int = 0
+    """The number of other timings that have been tried."""
+
+    def free_options(self, group: SimilarViolations) -> list[str]:
+        """Return the options of the example that may be dropped."""
+        return [name for name in _changed_values(group) if name not in self.pinned]
+
+    def without(self, group: SimilarViolations, options: Sequence[str]) -> SimilarViolations | None:
+        """Make a run without these options, and return it as the example if it has the finding."""
+        dropped = frozenset(options)
+        values = _changed_values(group)
         kept = {name: value for name, value in values.items() if name not in dropped}
         # First keep the seed, since dropping an unused setting leaves the run as it is. Later
         # attempts at the same settings vary the timing.
-        seed = varied(group.run.seed, next(variations)) if misses[dropped] else group.run.seed
-        misses[dropped] += 1
+        seed = group.run.seed
+        if self.attempts[dropped]:
+            self.variations += 1
+            seed = varied(seed, self.variations)
+        self.attempts[dropped] += 1
         try:
-            run = make_run(seed, {"settings": "default", **kept, **pinned})
+            run = self.make_run(seed, {"settings": "default", **kept, **self.pinned})
         except RefusedSettings:
-            continue
-        if len(run.changed_options) < len(values) and (simpler := _shown_by(run, group)):
-            group = simpler
-            yield group
-        else:
+            return None
+        simpler = _shown_by(run, group) if len(run.changed_options) < len(values) else None
+        if simpler is None:
             run.discard()
+        else:
+            self.on_simpler(simpler)
+        return simpler
+
+    def with_retries(self, shortening: Shortening[SimilarViolations]) -> None:
+        """Try removals many times, since most runs lack the finding even with all settings."""
+        random = Random(shortening.shortest.run.seed)  # noqa: S311 - no secret
+        for number in range(self.most_runs):
+            group = shortening.shortest
+            free = self.free_options(group)
+            tries = {name: self.attempts[frozenset([name])] for name in free}
+            if not free or min(tries.values()) >= _TRIES:
+                return
+            dropped = {min(free, key=tries.__getitem__)}
+            if number == 0:
+                dropped = {*free}
+            elif number % 2:
+                some = dropped | {name for name in free if random.getrandbits(1)}
+                # A setting that another run of the group lacks is probably not needed.
+                dropped = {*free} - group.common_settings or some
+            shortening.leave_out([place for place, name in enumerate(free) if name in dropped])
+
+
+def _changed_values(group: SimilarViolations) -> dict[str, str]:
+    """Return the options of the example that are not at their defaults."""
+    return dict(setting.as_option for setting in changed_settings(group.run.settings))
 
 
 def _shown_by(run: HarnessRun, group: SimilarViolations) -> SimilarViolations | None:

@@ -8,12 +8,14 @@ which parts of the state it changes, and which kinds of messages it sends.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import replace
 from operator import ne
 from typing import Any, NamedTuple
 
 from model_check.findings.signature import Signature
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.shortening import Shortening, in_sweeps, omitting, sweep
 from model_check.runs.against.nearby import progress_of
 from model_check.runs.against.replay import Occurrence, TolerantReplay
 from model_check.runs.move_removal import kind_of_message
@@ -62,20 +64,24 @@ def shortened_to_last_step(
     """Return ``occurrence`` with fewer moves before its last move, which keeps its violation and
     its effect on ``servers``. Earlier violations are ignored."""
     effect = effect_of(occurrence, servers, before_each)
-    steps = 0
+    if effect is None:
+        return occurrence
+    replayed_moves = 0
+
+    def without(longer: Occurrence, places: Collection[int]) -> Occurrence | None:
+        nonlocal replayed_moves
+        if replayed_moves >= MOST_STEPS:
+            return None
+        attempt = replace(longer, moves=[*omitting(longer.moves, places)])
+        replay = _EffectReplay(attempt, servers, before_each)
+        has_same_effect = replay.effect() == effect
+        replayed_moves += len(replay.run.moves)
+        return replace(longer, moves=replay.run.moves) if has_same_effect else None
+
+    shortening = Shortening(occurrence, without, lambda it: len(it.moves) - 1, Deadline())
     size = len(occurrence.moves) // 2
-    while effect and size:
-        length = len(occurrence.moves)
-        end = length - 1
-        while end > 0 and steps < MOST_STEPS:
-            moves = occurrence.moves
-            start = max(end - size, 0)
-            attempt = replace(occurrence, moves=[*moves[:start], *moves[end:]])
-            replay = _EffectReplay(attempt, servers, before_each)
-            if replay.effect() == effect:
-                occurrence = replace(occurrence, moves=replay.run.moves)
-            end = start
-            steps = steps + len(replay.run.moves)
-        # Halve the pieces. Single moves are tried again as long as that removes any.
-        size = size // 2 or int(len(occurrence.moves) < length)
-    return occurrence
+    while size > 1:
+        sweep(shortening, size)
+        size //= 2
+    in_sweeps(shortening)
+    return shortening.shortest

@@ -17,7 +17,7 @@ KRaft and MicroRaft, ``--depth quick`` finds none, but cannot try ``hung-disk``.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import inf
 from typing import Any, Generic
 
@@ -25,8 +25,9 @@ from msgspec.structs import replace
 
 from model_check.findings.base import kind_of
 from model_check.findings.lasting_fault import isolating
-from model_check.findings.settings import changed_settings
+from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.stall import Stall
+from model_check.kernel.shortening import in_halves, without_parts
 from model_check.raft.custom_events import LASTING_EVENTS, TICK
 from model_check.runs.against.comparison import BaseComparison
 from model_check.runs.availability.scenarios import Scenario
@@ -229,14 +230,16 @@ class LastingFaultSearch(Generic[MessageT]):
         plain = Scenario(scenario.fault)
         if plain != scenario and is_alike(self._try(servers, plain)):
             simplest = plain
-        groups = [changed] if (changed := changed_settings(servers.settings)) else []
-        while groups:  # halves, since a stall needs few of the settings
-            group = groups.pop()
-            other = servers.with_settings([it for it in servers.settings if it not in group])
-            if other and is_alike(self._try(other, simplest)):
-                servers = other
-            elif half := len(group) // 2:
-                groups += group[:half], group[half:]
+
+        def with_defaults(
+            old: Servers[MessageT], reset: Sequence[SettingValue]
+        ) -> Servers[MessageT] | None:
+            new = old.with_settings([it for it in old.settings if it not in reset])
+            return new if new and is_alike(self._try(new, simplest)) else None
+
+        servers = without_parts(
+            servers, lambda it: changed_settings(it.settings), with_defaults, in_halves
+        )
         if servers is run.servers and simplest is scenario:
             return run
         whole = self._try(servers, simplest, TIMEOUTS)

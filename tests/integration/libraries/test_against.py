@@ -108,7 +108,7 @@ def test_a_pass_without_violations_names_its_base(conform):
 
 
 def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeypatch):
-    monkeypatch.delattr("model_check.runs.shorten._Shortener")
+    monkeypatch.delattr("model_check.runs.removal_orders._Shortener")
     options = AGAINST, "--github", "--junit=junit.xml", "--html=page.html", "--stop-at-first"
     code, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], *options)
     assert (code, report["verdict"], report["findings"]) == (0, "violates", [])

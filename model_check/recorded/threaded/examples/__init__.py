@@ -1,7 +1,8 @@
 """Makes the example of each finding in a run of the world short, and saves it.
 
-- `merging`: joins the groups of findings that probably have one cause.
+- `merging`: tells which groups of findings probably have one cause.
 - `shorten`: removes items from the schedule of a finding.
+- `attempts`: makes the runs with which `shorten` tests a change.
 - `saved`: the file of a run.
 - `keeping`: shortens the example of each group, and writes its files.
 """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -17,13 +17,10 @@ from model_check.kernel.user_cache import new_result_directory
 from model_check.output.files.failures import kept_in, saving
 from model_check.output.files.kinds import SAVED_RUN
 from model_check.output.files.writer import is_stream, write, write_new
+from model_check.recorded.threaded.examples.attempts import shown_by
 from model_check.recorded.threaded.examples.merging import split_by_losses
 from model_check.recorded.threaded.examples.saved import saved_text
-from model_check.recorded.threaded.examples.shorten import (
-    shorter_examples,
-    shown_by,
-    with_needed_losses,
-)
+from model_check.recorded.threaded.examples.shorten import with_needed_losses, with_shorter_example
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.runs import HarnessRun, RunManner, run_and_check
 from model_check.recorded.threaded.sources import FindingSource
@@ -62,12 +59,12 @@ def shorten_examples(
         on_progress(f"shortening finding {place + 1} of {len(groups)}: run {next(attempts)}")
         return played(run, harness, directory, RunManner(schedule))
 
-    def shorter(group: SimilarViolations) -> Iterator[SimilarViolations]:
-        return shorter_examples(group, partial(play, group.run), next(limits))
+    def shorter(group: SimilarViolations) -> SimilarViolations:
+        return with_shorter_example(group, partial(play, group.run), next(limits))
 
     for place, group in enumerate([*groups]):
-        for example in shorter(group):
-            groups[place] = example
+        keep = partial(groups.__setitem__, place)
+        with_shorter_example(group, partial(play, group.run), next(limits), on_shorter=keep)
     for place, group in enumerate([*groups]):
         groups[place], *others = split_by_losses(group, play, shorter)
         groups += others

@@ -8,13 +8,13 @@ all its groups, and a baseline gets an entry for each, so a wrong guess hides no
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from model_check.findings.base import kind_of
 from model_check.findings.consequence import CLIENT_ANSWERS, CONSEQUENCES, SAFETY_VIOLATIONS
 from model_check.findings.grouping import ViolationGroup
-from model_check.recorded.threaded.examples.shorten import shown_by, sparing
+from model_check.recorded.threaded.examples.attempts import shown_by, sparing
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import STALE_READ
 from model_check.recorded.threaded.tally import SimilarViolations
@@ -80,7 +80,7 @@ def _fits(group: SimilarViolations, cause: Sequence[SimilarViolations]) -> bool:
 def split_by_losses(
     group: SimilarViolations,
     play: Callable[[HarnessRun, RunSchedule], HarnessRun],
-    shorter: Callable[[SimilarViolations], Iterable[SimilarViolations]],
+    shorter: Callable[[SimilarViolations], SimilarViolations],
 ) -> list[SimilarViolations]:
     """Return ``group``, and a second group if another of its runs needs other losses than its
     example. Only its most frequent sets of lost files are tried."""
@@ -88,8 +88,9 @@ def split_by_losses(
     parts = [it for forms, it in group.by_losses.items() if forms != own]
     others = sorted((it for it in parts if it.run.seed != group.run.seed), key=lambda it: -it.runs)
     for part in others[:_MOST_TRIED] if _is_explained(group) and not group.exceeded else ():
-        if other := shown_by(play(part.run, sparing(part.run, own)), part):
-            *_, other = shorter(other)
+        other = shown_by(play(part.run, sparing(part.run, own)), part)
+        if other:
+            other = shorter(other)
             if not _is_explained(other) or other.lost_forms == own:
                 break
             other = replace(other, why_new=group.why_new, is_undecided=group.is_undecided)

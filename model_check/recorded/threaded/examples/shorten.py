@@ -1,270 +1,323 @@
 """Removes faults, lost files and commands from the run of a finding, while the finding remains.
 
-Each attempt is a new run, in which a removed item may shift all later events. So an attempt that
-fails is repeated with *loose* items; see the world's ``loose.go``. The search is greedy and has a
-budget: the result shows the finding, but may keep items that it does not need. An attempt gives the
-recovery only a short time, so it counts only once a run with the full time has confirmed it.
+Call `with_shorter_example`. It is delta debugging (`model_check.kernel.shortening`) on the *items*
+of the run's schedule, one kind after another, and `Attempts` makes each run. The search is greedy
+and has a budget: the result shows the finding, but may keep items that it does not need.
+
+Without one item, all later events may shift, so that a crash no longer hits the leader. So an
+attempt that fails is repeated with *loose* items, which follow their *aim*, such as the leader or a
+step on a file, and not their server and time. See the world's ``loose.go``.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from random import Random
 from typing import Any, TypeAlias, TypeVar
 
-from model_check.findings.base import kind_of
-from model_check.recorded.threaded.runs import HarnessRun
+from model_check.kernel.shortening import first_success, in_halves, without_parts
+from model_check.recorded.threaded.examples.attempts import (
+    MILLISECOND,
+    Attempts,
+    PlayRun,
+    losses_of,
+    schedule_of,
+    shown_at,
+)
 from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.notes import CHOICES, COMMANDS, LossNote, RunSchedule
 
-PlayRun: TypeAlias = Callable[[RunSchedule], HarnessRun]
-"""Makes the run of the finding's seed with a schedule, in files of its own."""
 _Item: TypeAlias = dict[str, Any]
-_T = TypeVar("_T")
-_MILLISECOND, _SHORT_PATIENCE = 1_000_000, 15  # in nanoseconds, and in election timeouts
-_RUNS_FOR_LOSSES = 24  # beyond the budget, since stories and causes rest on the needed losses
-_RUNS_FOR_CHOICES = 12  # beyond the budget, too
-_MOST_COST = 8  # that of a stall, whose losses matter as much
-FEW_FAULTS, _SAMPLING = 5, 3
+_PartT = TypeVar("_PartT")
+
+FEW_FAULTS = 5
+"""The most faults of an example that counts as short."""
+_SAMPLING = 3
 """An example that keeps more faults gets this multiple of the budget, for random subsets."""
+_RUNS_FOR_LOSSES = 24
+"""The runs beyond the budget that find the needed losses, on which stories and causes rest."""
+_RUNS_FOR_CHOICES = 12
+"""The runs beyond the budget that remove choices, since the story names all that remain."""
+_MOST_COST = 8
+"""The greatest factor for `_RUNS_FOR_LOSSES`: the cost of a stall, whose losses matter as much."""
 
 
-def shorter_examples(
-    group: SimilarViolations, play: PlayRun, most_runs: int
-) -> Iterator[SimilarViolations]:
-    """Yield ``group`` with the shortest example that is found, even after an interrupt."""
-    shortener = _Shortener(group, play)
-    try:
-        shortener.shorten(most_runs)
-        while shortener.sample(most_runs * _SAMPLING):
-            shortener.shorten(shortener.runs + most_runs // 3 + 1)
-        if most_runs:
-            shortener.settle_losses()
-    finally:
-        yield shortener.confirmed
+def with_shorter_example(
+    group: SimilarViolations,
+    play: PlayRun,
+    most_runs: int,
+    on_shorter: Callable[[SimilarViolations], None] = lambda _: None,
+) -> SimilarViolations:
+    """Return ``group`` with the shortest example that about ``most_runs`` runs find. ``on_shorter``
+    gets each result on the way, which the caller can keep in case of an interrupt."""
+    shortener = _Shortener(group, play, on_shorter)
+    shortener.shorten(most_runs)
+    shortener.sample(most_runs)
+    if most_runs:
+        shortener.settle_losses()
+    return shortener.confirmed
 
 
 def with_needed_losses(group: SimilarViolations, play: PlayRun) -> SimilarViolations:
     """Return ``group`` with the same example, and with the losses that this needs, if replays can
     tell them within their budget."""
-    if group.lost_files is not None or not _losses(group):
+    if group.lost_files is not None or not losses_of(group):
         return group
-    shortener = _Shortener(group, play, is_exact=True)
+    shortener = _Shortener(group, play, may_loosen=False)
     shortener.settle_losses()
-    if (left := shortener.confirmed.lost_files) is None:
+    remaining = shortener.confirmed.lost_files
+    if remaining is None:
         return group
-    needed = {(it.at, it.server, it.form) for it in left}
-    own = (it for it in _losses(group) if (it.at, it.server, it.form) in needed)
+    needed = {(it.at, it.server, it.form) for it in remaining}
+    own = (it for it in losses_of(group) if (it.at, it.server, it.form) in needed)
     return replace(group, lost_files=(*own,))
 
 
 class _Shortener:
-    """The shortest example so far, and the number of runs. A long run counts as several. If
-    it ``is_exact``, no item is made loose."""
+    """Chooses the changes of one example's schedule."""
 
-    def __init__(self, group: SimilarViolations, play: PlayRun, *, is_exact: bool = False) -> None:
-        self.confirmed = self._group = group
-        self._is_exact = is_exact
-        self._play, self._patience, self._tried = play, _SHORT_PATIENCE, list[RunSchedule]()
-        self.runs = self._limit = 0
+    def __init__(
+        self,
+        group: SimilarViolations,
+        play: PlayRun,
+        on_shorter: Callable[[SimilarViolations], None] = lambda _: None,
+        *,
+        may_loosen: bool = True,
+    ) -> None:
+        self._attempts = Attempts(play)
+        self._on_shorter = on_shorter
+        self._may_loosen = may_loosen
+        self._best = group
+        """The shortest example so far."""
+        self.confirmed = group
+        """The shortest example that a run with the full patience has shown."""
 
     @property
     def _schedule(self) -> RunSchedule:
-        return _schedule(self._group)
+        return schedule_of(self._best)
 
     def shorten(self, most_runs: int) -> None:
-        """Repeat the steps while they help. Each gets a share of the runs that are left."""
-        steps: list[tuple[Callable[[], object], float]] = [
+        """Repeat the steps while they help, until ``most_runs`` runs are made in all."""
+        attempts = self._attempts
+        # Each step has its share of the runs that are left. One without any has runs of its own.
+        steps = [
             (self._cut_end, 1),
-            (self._drop_choices, 0),
-            (lambda: any(map(self._attempt, _lighter_loads(self._schedule))), 1),
+            (self._remove_choices, 0),
+            (self._lighten_loads, 1),
             (self._start_later, 0.25),
-            (lambda: _halve(lambda: self._schedule.faults, self._remove), 0.7),
+            (self._remove_faults, 0.7),
             (self._kill_instead, 0),
             (self._spare_files, 0),
-            (lambda: _halve(lambda: self._items(COMMANDS), self._remove), 1),
+            (self._remove_commands, 1),
         ]
         before = None
-        while (self._schedule, self._patience) != before and self.runs < most_runs:
-            before = self._schedule, self._patience
+        while (self._schedule, attempts.patience) != before and attempts.runs < most_runs:
+            before = self._schedule, attempts.patience
             for step, share in steps:
-                self._limit = self.runs + int(max(most_runs - self.runs, 0) * share)
+                attempts.limit = attempts.runs + int(max(most_runs - attempts.runs, 0) * share)
                 step()
-                if 2 * len(self._schedule.faults) < len(_schedule(self.confirmed).faults):
+                if 2 * len(self._schedule.faults) < len(schedule_of(self.confirmed).faults):
                     self._confirm()  # an interrupt would lose much
             self._confirm()
+
+    def sample(self, most_runs: int) -> None:
+        """While the example has many faults, try random subsets of them, and shorten each that
+        works. If a finding needs luck, too, removing one fault fails as often as removing many."""
+        while len(self._schedule.faults) > FEW_FAULTS:
+            self._attempts.limit = most_runs * _SAMPLING
+            subsets = _distant_faults(self._best, self._attempts.limit, self._attempts.runs)
+            found = first_success(self._without(self._best, it, gap=0) for it in subsets)
+            if found is None:
+                return
+            self._best = found
+            self.shorten(self._attempts.runs + most_runs // 3 + 1)
 
     def settle_losses(self) -> None:
         """Find the needed losses, unless they are known for the present schedule."""
         for _ in "with a short patience", "with the full one":
             if self.confirmed.lost_files is None:
-                self._group, self._limit = self.confirmed, self.runs
+                self._best = self.confirmed
                 self._spare_files()
                 self._confirm()
 
-    def sample(self, most_runs: int) -> bool:
-        """Return whether a random subset of the faults around a loss, or the last fault, will do.
-        If a finding needs luck, too, removing one fault fails as often as removing many."""
-        faults, random = [*enumerate(self._schedule.faults)], Random(self.runs)  # noqa: S311
-        lossy = {loss.at for loss in _losses(self._group)}
-        centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
-        self._limit = most_runs
-        for _ in range(most_runs * (len(faults) > FEW_FAULTS)):
-            center, chance = max(random.choices(centers, k=2)), random.uniform(0.7, 0.95)
-            far = [it for place, it in faults if random.random() > chance ** abs(place - center)]
-            if far and self._remove(far, gap=0):
-                return True
-        return False
-
     def _confirm(self) -> None:
-        """Repeat the example with the full patience. If it passes, begin again with that."""
-        if self._group.run is self.confirmed.run:
-            self.confirmed = self._group
-        else:
-            if not (confirmed := shown_by(self._play(self._schedule), self._group)):
-                self._patience, self._tried, self.runs = 0, [], 1 if self._patience else self.runs
-            self.confirmed = self._group = confirmed or self.confirmed
+        """Make the best example the confirmed one, or else go back to that."""
+        is_same_run = self._best.run is self.confirmed.run
+        confirmed = self._best if is_same_run else self._attempts.confirm(self._best)
+        if confirmed is not None:
+            self.confirmed = confirmed
+            self._on_shorter(confirmed)
+        self._best = self.confirmed
 
-    def _attempt(self, schedule: RunSchedule) -> bool:
-        """Make the run of ``schedule``, and return whether it has become the example."""
-        if schedule in self._tried or self.runs >= self._limit:
-            return False
-        self._tried.append(schedule)
-        run = self._play(schedule._replace(patience=self._patience))
-        self.runs += run.world.cost if run.world else 1
-        if (shorter := shown_by(run, self._group)) is None:
-            run.discard()
-        self._group = shorter or self._group
-        return shorter is not None
-
-    def _change(self, changed: Callable[[_Item, _T], _Item], parts: _T) -> bool:
-        """Try with changed crashes. A later fault may only miss its aim then, as the server comes
-        back with other files, so that is made loose in a second attempt."""
-        schedule, world = self._schedule, self._group.run.world
-        items = tuple(changed(item, parts) for item in schedule.items)
-        first = min((it["at"] for it in items if it not in schedule.items), default=None)
-        if first is None or self._attempt(schedule._replace(items=items)):
-            return first is not None
-        if self._is_exact or not (world and world.aims) or schedule.faults[-1]["at"] <= first:
-            return False
-        aimed = zip(items, world.aims, strict=True)
-        loose = tuple(it | {"aim": note.aim} if it["at"] > first else it for it, note in aimed)
-        return self._attempt(schedule._replace(items=loose))
-
-    def _items(self, kinds: Iterable[str]) -> list[_Item]:
-        return [item for item in self._schedule.items if item["kind"] in kinds]
+    # --- steps ---------------------------------------------------------------------------------
 
     def _cut_end(self) -> None:
         """End the faults as early as possible. The run stays the same until then, so bisect."""
-        if not self.runs and not self._attempt(self._schedule):  # a replay also has more aims
-            self._patience = 0
-        (end, items, _), shown = self._schedule, _shown_at(self._group)
-        last = max((it["at"] for it in items if it["at"] <= shown), default=0)
-        times = sorted({last, shown, *(it["at"] for it in self._schedule.faults)})
-        ends = (it + _MILLISECOND for it in times if it <= shown and it + _MILLISECOND < end)
-        prefixes = [RunSchedule(at, tuple(it for it in items if it["at"] < at)) for at in ends]
-        bisect_left(prefixes, 1, key=self._attempt)
+        if not self._attempts.runs:  # a replay notes more aims than the run of a search
+            is_repeated = self._try(self._schedule)
+            if not is_repeated:
+                self._attempts.patience = 0
+        prefixes = _prefixes(self._best)
+        low = 0
+        high = len(prefixes)
+        while low < high:
+            middle = (low + high) // 2
+            is_enough = self._try(prefixes[middle])
+            if is_enough:
+                high = middle
+            else:
+                low = middle + 1
 
-    def _start_later(self) -> bool:
-        """Drop the time from the first fault to a later one. Some only pick a leader."""
+    def _remove_choices(self) -> None:
+        self._attempts.limit += _RUNS_FOR_CHOICES
+        self._remove_in_halves(lambda group: _items_of(group, CHOICES), self._without)
+
+    def _lighten_loads(self) -> None:
+        first_success(map(self._try, _lighter_loads(self._schedule)))
+
+    def _start_later(self) -> None:
+        """Drop the time from the first fault to a later one. Some faults only pick a leader."""
         first, *later = sorted({it["at"] for it in self._schedule.faults}) or [0]
-        spans = {at: [it for it in self._schedule.items if first <= it["at"] < at] for at in later}
-        return any(self._remove(spans[at], at - first) for at in reversed(later))
+        for start in reversed(later):
+            skipped = [it for it in self._schedule.items if first <= it["at"] < start]
+            found = self._without(self._best, skipped, gap=start - first)
+            if found is not None:
+                self._best = found
+                return
 
-    def _remove(self, removed: Sequence[_Item], gap: int | None = None) -> bool:
-        """Try without some items. With a ``gap``, later items are loose and that much earlier."""
-        (end, items, _), world, shift = self._schedule, self._group.run.world, gap or 0
-        loose = tuple(
-            it | {"aim": note.aim, "at": it["at"] - shift} if it["at"] >= removed[0]["at"] else it
-            for it, note in zip(items, world.aims if world else (), strict=False)
-            if it not in removed
-        )
-        exact = tuple(it for it in items if it not in removed)
-        attempts = [exact] * (gap is None) + [loose] * bool(loose)
-        return any(self._attempt(RunSchedule(end - shift, it)) for it in attempts)
-
-    def _drop_choices(self) -> None:
-        """Try without the choices that Linux leaves open, since the story names all that remain."""
-        self._limit += _RUNS_FOR_CHOICES
-        _halve(lambda: self._items(CHOICES), self._remove)
+    def _remove_faults(self) -> None:
+        self._remove_in_halves(lambda group: schedule_of(group).faults, self._without)
 
     def _kill_instead(self) -> None:
         """Turn power losses into kills, which lose nothing."""
 
-        def killed(item: _Item, crashes: Sequence[_Item]) -> _Item:
-            return item | {"kind": "kill"} if item in crashes else item
+        def with_kills(
+            group: SimilarViolations, crashes: Sequence[_Item]
+        ) -> SimilarViolations | None:
+            items = schedule_of(group).items
+            changed = (it | {"kind": "kill"} if it in crashes else it for it in items)
+            return self._with_crashes(group, changed)
 
-        self._limit = self.runs + _RUNS_FOR_LOSSES // 2
-        _halve(lambda: self._items(["power"]), partial(self._change, killed))
+        self._attempts.limit = self._attempts.runs + _RUNS_FOR_LOSSES // 2
+        self._remove_in_halves(lambda group: _items_of(group, ["power"]), with_kills)
 
     def _spare_files(self) -> None:
         """Spare lost files, until the run passes without any one of those that remain."""
 
-        def spared(item: _Item, losses: Sequence[LossNote]) -> _Item:
-            crash = item["at"], item.get("servers")
-            own = {it.form for it in losses if (it.at, [it.server]) == crash}
-            return item | {"spares": sorted({*item.get("spares", ()), *own})} if own else item
+        def without_losses(
+            group: SimilarViolations, losses: Sequence[LossNote]
+        ) -> SimilarViolations | None:
+            changed = (_sparing(item, losses) for item in schedule_of(group).items)
+            return self._with_crashes(group, changed)
 
-        cost = self._group.run.world.cost if self._group.run.world else 1
-        self._limit, before = self.runs + _RUNS_FOR_LOSSES * min(cost, _MOST_COST), None
+        cost = self._best.run.world.cost if self._best.run.world else 1
+        self._attempts.limit = self._attempts.runs + _RUNS_FOR_LOSSES * min(cost, _MOST_COST)
+        before = None
         while self._schedule != before:  # a spared file changes what later crashes take
             before = self._schedule
-            _halve(lambda: _losses(self._group), partial(self._change, spared))
-        if self.runs < self._limit:
-            self._group = replace(self._group, lost_files=_losses(self._group))
+            self._remove_in_halves(losses_of, without_losses)
+        if self._attempts.runs < self._attempts.limit:
+            self._best = replace(self._best, lost_files=losses_of(self._best))
+
+    def _remove_commands(self) -> None:
+        self._remove_in_halves(lambda group: _items_of(group, COMMANDS), self._without)
+
+    # --- attempts ------------------------------------------------------------------------------
+
+    def _remove_in_halves(
+        self,
+        parts_of: Callable[[SimilarViolations], Sequence[_PartT]],
+        without: Callable[[SimilarViolations, Sequence[_PartT]], SimilarViolations | None],
+    ) -> None:
+        self._best = without_parts(self._best, parts_of, without, in_halves)
+
+    def _try(self, schedule: RunSchedule) -> bool:
+        """Make the run of ``schedule``, and return whether it has become the best example."""
+        found = self._attempts.example_with(schedule, self._best)
+        self._best = found or self._best
+        return found is not None
+
+    def _without(
+        self, group: SimilarViolations, removed: Sequence[_Item], gap: int | None = None
+    ) -> SimilarViolations | None:
+        """Try without some items, first exactly and then with the later items loose. With a
+        ``gap``, those are only tried loose, and that much earlier."""
+        schedule = schedule_of(group)
+        shift = gap or 0
+        aims = group.run.world.aims if group.run.world else ()
+        exact = tuple(it for it in schedule.items if it not in removed)
+        loose = tuple(
+            it | {"aim": note.aim, "at": it["at"] - shift} if it["at"] >= removed[0]["at"] else it
+            for it, note in zip(schedule.items, aims, strict=False)
+            if it not in removed
+        )
+        variants = [exact] if gap is None else []
+        if loose:
+            variants.append(loose)
+        schedules = (RunSchedule(schedule.end - shift, items) for items in variants)
+        return first_success(self._attempts.example_with(it, group) for it in schedules)
+
+    def _with_crashes(
+        self, group: SimilarViolations, changed: Iterable[_Item]
+    ) -> SimilarViolations | None:
+        """Try with items in which some crashes have ``changed``. A server then comes back with
+        other files, and a later fault may only miss its aim. So a second attempt makes it loose."""
+        schedule = schedule_of(group)
+        items = tuple(changed)
+        first_change = min((it["at"] for it in items if it not in schedule.items), default=None)
+        if first_change is None:
+            return None
+        found = self._attempts.example_with(schedule._replace(items=items), group)
+        aims = group.run.world.aims if group.run.world else ()
+        has_later_fault = schedule.faults[-1]["at"] > first_change
+        if found is not None or not (self._may_loosen and aims and has_later_fault):
+            return found
+        loose = tuple(
+            it | {"aim": note.aim} if it["at"] > first_change else it
+            for it, note in zip(items, aims, strict=True)
+        )
+        return self._attempts.example_with(schedule._replace(items=loose), group)
 
 
-def _halve(parts: Callable[[], Sequence[_T]], remove: Callable[[Sequence[_T]], bool]) -> None:
-    """Try to remove all ``parts``, then halves, quarters and so on, the last first."""
-    size = len(parts())
-    while size:
-        for end in range(len(parts()), 0, -size):
-            if removed := parts()[max(end - size, 0) : end]:
-                remove(removed)
-        size = min((size + 1) // 2, size - 1, len(parts()))
+def _items_of(group: SimilarViolations, kinds: Collection[str]) -> list[_Item]:
+    return [item for item in schedule_of(group).items if item["kind"] in kinds]
 
 
-def shown_by(run: HarnessRun, group: SimilarViolations) -> SimilarViolations | None:
-    """Return ``group`` with ``run`` as its example, if that has the same finding with at least as
-    bad a consequence."""
-    for finding in run.findings:
-        found, wanted = finding.signature, group.finding.signature
-        other = replace(group.with_example(run, finding), needs=group.needs & found.needs)
-        is_alike = kind_of(found) == kind_of(wanted) and found.needs & run.unusual <= wanted.needs
-        if is_alike and other.severity <= group.severity:
-            if not _losses(other):
-                return replace(other, lost_files=())
-            # In another run, a loss of the same file may be idle.
-            is_same = _schedule(other) == _schedule(group) and _losses(other) == _losses(group)
-            return other if is_same else replace(other, lost_files=None)
-    return None
+def _sparing(item: _Item, losses: Sequence[LossNote]) -> _Item:
+    """Return ``item``; if it is the crash of some of the ``losses``, with their files spared."""
+    own = {it.form for it in losses if it.at == item["at"] and [it.server] == item.get("servers")}
+    return item | {"spares": sorted({*item.get("spares", ()), *own})} if own else item
 
 
-def sparing(run: HarnessRun, forms: Iterable[str]) -> RunSchedule:
-    """Return the schedule of a run of the world, in which no crash loses these kinds of files."""
-    assert run.world is not None
-    assert run.world.schedule is not None
-    (end, items, _), spared = run.world.schedule, {"spares": sorted(forms)}
-    losing = "power", "torn-record"
-    return RunSchedule(end, tuple(it | spared if it["kind"] in losing else it for it in items))
+def _prefixes(group: SimilarViolations) -> list[RunSchedule]:
+    """Return the schedules that end just after a fault, after the last item before the violation,
+    or after the violation. The shortest comes first."""
+    schedule = schedule_of(group)
+    violation = shown_at(group)
+    last_item = max((it["at"] for it in schedule.items if it["at"] <= violation), default=0)
+    times = sorted({last_item, violation, *(it["at"] for it in schedule.faults)})
+    ends = (time + MILLISECOND for time in times if time <= violation)
+    return [
+        RunSchedule(end, tuple(it for it in schedule.items if it["at"] < end))
+        for end in ends
+        if end < schedule.end
+    ]
 
 
-def _schedule(group: SimilarViolations) -> RunSchedule:
-    assert group.run.world is not None
-    assert group.run.world.schedule is not None
-    return group.run.world.schedule
-
-
-def _shown_at(group: SimilarViolations) -> int:
-    return int((group.finding.harm or group.finding).time * _MILLISECOND)
-
-
-def _losses(group: SimilarViolations) -> tuple[LossNote, ...]:
-    losses = group.run.world.losses if group.run.world else ()
-    return tuple(loss for loss in losses if loss.at <= _shown_at(group))
+def _distant_faults(group: SimilarViolations, draws: int, seed: int) -> Iterator[list[_Item]]:
+    """Yield random sets of faults to remove. A fault is the likelier in a set, the further it is
+    from a crash that loses data, or else from the last fault."""
+    faults = [*enumerate(schedule_of(group).faults)]
+    random = Random(seed)  # noqa: S311 - no secret
+    lossy = {loss.at for loss in losses_of(group)}
+    centers = [place for place, it in faults if it["at"] in lossy] or [len(faults) - 1]
+    for _ in range(draws):
+        center = max(random.choices(centers, k=2))
+        chance = random.uniform(0.7, 0.95)
+        distant = [it for place, it in faults if random.random() > chance ** abs(place - center)]
+        if distant:
+            yield distant
 
 
 def _lighter_loads(schedule: RunSchedule) -> Iterator[RunSchedule]:
