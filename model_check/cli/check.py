@@ -14,9 +14,6 @@ from pathlib import Path
 import click
 
 from model_check.adequacy import OF_SEARCH
-from model_check.check.answer import check_answer, core_name
-from model_check.check.graph import FORMATS, graph_file
-from model_check.check.report import report
 from model_check.cli.answers import give_answer
 from model_check.cli.check_replay import export_run
 from model_check.cli.command import LongCommand
@@ -45,6 +42,9 @@ from model_check.cli.output import STARTING, live_progress
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_progress
 from model_check.cli.verbose import verbose_option
+from model_check.core_check.answer import check_answer, core_name
+from model_check.core_check.graph import FORMATS, graph_file
+from model_check.core_check.report import report
 from model_check.explain.runs import Rendering
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError

@@ -6,14 +6,14 @@ from pathlib import Path
 
 import click
 
-from model_check.check.answer import replay_answer
-from model_check.check.report import ReplayVerdict, SavedReport, replay_report
 from model_check.cli.answers import give_answer
 from model_check.cli.options.common import refuse_to_share_stdout, report_option, show_option
 from model_check.cli.options.groups import pass_options
 from model_check.cli.output import readable
 from model_check.cli.saved_runs import ReplayedCore, replay_saved, report_in
 from model_check.cli.verbose import verbose_option
+from model_check.core_check.answer import replay_answer
+from model_check.core_check.report import ReplayVerdict, SavedReport, replay_report
 from model_check.explain.pytest_file import as_pytest
 from model_check.explain.runs import Rendering, as_mermaid
 from model_check.inputs.documents import read_json_or_text

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import click
 
-from model_check.check.report import SavedReport
 from model_check.cli.saved_runs import ReplayedCore, read_run
 from model_check.conform.answer.stepped.replay import NAME_THE_CORE, is_finding
 from model_check.conform.replay import saved_label
+from model_check.core_check.report import SavedReport
 from model_check.raft.named_core import NamedCore
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.steps import TextSchedule

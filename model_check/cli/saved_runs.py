@@ -12,10 +12,10 @@ from pathlib import Path
 
 import click
 
-from model_check.check.report import SavedReport, is_report, parse_report
 from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import as_usage_error
 from model_check.cli.output import readable
+from model_check.core_check.report import SavedReport, is_report, parse_report
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.inputs.documents import read_json_or_text, require_json
 from model_check.inputs.sources import InputFile

@@ -14,8 +14,6 @@ from pathlib import Path
 
 import click
 
-from model_check.check.answer import replay_answer
-from model_check.check.report import SavedReport
 from model_check.cli.answers import give_answer
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
@@ -30,6 +28,8 @@ from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.conform.locations import located
 from model_check.conform.options import CheckOptions
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
+from model_check.core_check.answer import replay_answer
+from model_check.core_check.report import SavedReport
 from model_check.findings.signature import Baseline
 from model_check.raft.bounds import Bounds
 from model_check.stepped.protocol import core as mutant_adapter

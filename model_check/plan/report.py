@@ -12,7 +12,7 @@ from typing import Literal, TypeVar
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from model_check.check.report import CheckReport, report
+from model_check.core_check.report import CheckReport, report
 from model_check.explain.report import BoundsPart, ProfileName
 from model_check.findings.consequence import ConsequenceKind
 from model_check.findings.grouping import ViolationGroup

@@ -436,7 +436,7 @@ def test_a_graph_that_is_too_large_is_refused_before_anything_is_explored(
     def explore(*_: object) -> None:
         raise AssertionError("it explores")
 
-    monkeypatch.setattr("model_check.check.graph.GRAPH_LIMIT", 100)
+    monkeypatch.setattr("model_check.core_check.graph.GRAPH_LIMIT", 100)
     monkeypatch.setattr("model_check.cli.check.check", explore)
     path = tmp_path / "graph.json"
     outcome = Outcome([*SMALL, "--graph", str(path)], capsys)

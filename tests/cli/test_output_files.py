@@ -12,9 +12,9 @@ from pathlib import Path
 import click
 import pytest
 
-from model_check.check.answer import check_answer
 from model_check.cli.main import cli, run
 from model_check.cli.output_files import Output
+from model_check.core_check.answer import check_answer
 from model_check.output.files import kinds
 from model_check.output.files.writer import write, write_new
 from raft_ref.examples import toy

@@ -31,13 +31,13 @@ from model_check.bench.report import (
     TraceBenchReport,
     WireBenchReport,
 )
-from model_check.check.report import CheckReport, ReplayReport
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.conform.report.failure import FailureReport
 from model_check.conform.report.plan import AdapterPlanReport
 from model_check.conform.report.replay import PlayedScheduleReport, ScheduleReport
 from model_check.conform.report.single_search import CampaignReport, ExploredReport
 from model_check.conform.report.threads import ThreadedReport
+from model_check.core_check.report import CheckReport, ReplayReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.liveness.report import (

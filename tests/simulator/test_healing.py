@@ -13,8 +13,8 @@ from unittest.mock import patch
 import msgspec
 import pytest
 
-from model_check.check.report import report
 from model_check.cli.main import run as command
+from model_check.core_check.report import report
 from model_check.explain.pytest_file import as_pytest
 from model_check.explain.runs import run_steps
 from model_check.explain.stalls import _describe_last_loss

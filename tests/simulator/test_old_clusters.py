@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from model_check.check.report import parse_report, report
+from model_check.core_check.report import parse_report, report
 from model_check.explain.pytest_file import as_pytest
 from model_check.kernel.counterexample import replay
 from model_check.output.report import as_json

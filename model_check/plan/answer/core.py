@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.check.answer import core_finding, explain_run
+from model_check.core_check.answer import core_finding, explain_run
 from model_check.explain.advice import advice_after_stop
 from model_check.explain.allowed import allowed_by_rule, allowed_caveat
 from model_check.explain.bounds import NETWORK_FAULTS, describe_bounds

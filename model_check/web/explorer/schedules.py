@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import filterfalse
 from typing import Any, NamedTuple
 
-from model_check.check.report import SavedReport
+from model_check.core_check.report import SavedReport
 from model_check.encoding.messages import understood
 from model_check.findings.promises import promise_label_in
 from model_check.findings.stall import PROGRESS, Stall

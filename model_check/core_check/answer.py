@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from model_check.check.report import ReplayVerdict, SavedReport, report
+from model_check.core_check.report import ReplayVerdict, SavedReport, report
 from model_check.explain.advice import advice_after_stop
 from model_check.explain.allowed import allowed_caveat
 from model_check.explain.bounds import bounds_caveat

@@ -12,7 +12,7 @@ from typing import Annotated, Literal, NamedTuple, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from model_check.check.migration import upgraded_report
+from model_check.core_check.migration import upgraded_report
 from model_check.explain.report import (
     BoundsPart,
     ExplorationReport,
