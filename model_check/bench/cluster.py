@@ -1,5 +1,9 @@
-"""Measures the throughput and latency of a cluster of three servers, and where its leader spends
-time."""
+"""Measures the throughput and latency of the key-value store `raft_ref.cluster`, for
+``raft-ref bench cluster``.
+
+It starts three servers, lets clients write for some seconds, and asks the leader where its time
+went. `measure_catch_up` times a server that returns after it was down.
+"""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ OPTIONS = (
 
 
 @dataclass(frozen=True, slots=True)
-class Slip:
+class OneLineBug:
     """A bug of one line: in the core's ``function``, ``wrong`` stands in place of ``right``."""
 
     function: str
@@ -48,16 +48,16 @@ class Slip:
         return f"{path}:{self.function}"
 
 
-SLIPS = (
-    Slip("begin_round", "round=reads.round + 1", "round=reads.confirmed + 1"),
-    Slip("is_up_to_date", "log.last_index)", "log.snapshot_index)"),
-    Slip("handle_install_snapshot", "== state.current_term", "== state.log.last_term"),
-    Slip("ready_target", "state.log.last_index", "state.last_applied"),
-    Slip("snapshot_for", "index=state.log.snapshot_index", "index=state.commit_index"),
-    Slip("handle_quorum_check", ", active=frozenset()", ""),
-    Slip("has_leader", "isinstance(role, Leader) or ", ""),
-    Slip("obeys", " and is_current", ""),
-    Slip("may_lead", "> state.commit_index", "> state.log.snapshot_index"),
+ONE_LINE_BUGS = (
+    OneLineBug("begin_round", "round=reads.round + 1", "round=reads.confirmed + 1"),
+    OneLineBug("is_up_to_date", "log.last_index)", "log.snapshot_index)"),
+    OneLineBug("handle_install_snapshot", "== state.current_term", "== state.log.last_term"),
+    OneLineBug("ready_target", "state.log.last_index", "state.last_applied"),
+    OneLineBug("snapshot_for", "index=state.log.snapshot_index", "index=state.commit_index"),
+    OneLineBug("handle_quorum_check", ", active=frozenset()", ""),
+    OneLineBug("has_leader", "isinstance(role, Leader) or ", ""),
+    OneLineBug("obeys", " and is_current", ""),
+    OneLineBug("may_lead", "> state.commit_index", "> state.log.snapshot_index"),
 )
 """A choice of the mechanical mutants that were held out from tuning.
 
@@ -106,7 +106,7 @@ class _Report(msgspec.Struct):
 
 def measure_oracles(
     commands: Sequence[Sequence[str]],
-    slips: Sequence[Slip],
+    bugs: Sequence[OneLineBug],
     budget: float,
     on_progress: Callable[[str], None],
 ) -> list[OracleSpeed]:
@@ -123,9 +123,9 @@ def measure_oracles(
     of_one = [_steps_per_second(each, budget, ["--workers=1", *adapter]) for each in commands]
     tries = []
     with TemporaryDirectory(prefix="raft-ref-") as directory:
-        for slip in slips:
-            on_progress(f"a bug in {slip.function}")
-            options = [f"--option=mutant={slip.written(Path(directory))}", *adapter]
+        for bug in bugs:
+            on_progress(f"a bug in {bug.function}")
+            options = [f"--option=mutant={bug.written(Path(directory))}", *adapter]
             tries.append([_first_finding(each, budget, options) for each in commands])
     on_progress("the core in process")
     of_core = [_steps_per_processor_second(each, budget) for each in commands]

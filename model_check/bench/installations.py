@@ -1,4 +1,9 @@
-"""Runs installations of raft-ref as their users do, so that one can be compared with another."""
+"""Runs and times raft-ref as a child process, as its users do.
+
+An *installation* is the command that starts one copy of raft-ref. The benchmarks run this copy and
+another, such as an earlier release, on the same input, since only times on the same machine can be
+compared.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The same search on threads and on the actors of a private Ray cluster."""
+"""Measures what it costs to distribute the model checker with Ray: ``raft-ref bench ray``.
+
+The same breadth-first search runs on threads, and on the actors of a private Ray cluster on this
+machine. A superstep is one round in which all workers expand states and then exchange the
+successors.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""How fast ``raft-ref trace`` judges long traces, as a whole process."""
+"""Measures how fast ``raft-ref trace`` checks a long trace, the log of each server's Raft steps.
+
+`recordings` generates the traces. The command is timed as a whole process, with its start, and also
+on a tenth of the lines, which shows whether the time grows linearly.
+"""
 
 from __future__ import annotations
 

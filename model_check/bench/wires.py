@@ -1,4 +1,9 @@
-"""How fast ``raft-ref wire`` judges a long wire, and in how much memory, as a whole process."""
+"""Measures the time and memory in which ``raft-ref wire`` checks a long wire, a recording of the
+messages between Raft servers.
+
+`busy_wire` generates the recording. The command is timed as a whole process, on two lengths, which
+shows how both costs grow.
+"""
 
 from __future__ import annotations
 

@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 import click
 
 from model_check.adapters.kits import GOROUTINES
-from model_check.bench.conform import SLIPS, measure_oracles
+from model_check.bench.conform import ONE_LINE_BUGS, measure_oracles
 from model_check.bench.libraries import (
     GO_EXAMPLE,
     QuickCheck,
@@ -109,8 +109,8 @@ def conform_command(
     refuse(given("seeds"), "needs a library or a commit")
     with measuring() as on_progress:
         commands = installations(against)
-        speeds = measure_oracles(commands, SLIPS, seconds, on_progress)
-    functions = [slip.function for slip in SLIPS]
+        speeds = measure_oracles(commands, ONE_LINE_BUGS, seconds, on_progress)
+    functions = [bug.function for bug in ONE_LINE_BUGS]
     report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
     if write_json(report, json_path):
         show_table(conform_table(speeds))

@@ -154,7 +154,9 @@ class RunConditions:
             if isinstance(step.event, Receive):
                 # A message whose sending was not observed, such as a relayed read, counts as sent
                 # once.
-                if undelivered.setdefault(message := step.event.message, 1):
+                message = step.event.message
+                undelivered.setdefault(message, 1)
+                if undelivered[message]:
                     undelivered[message] -= 1
                 else:
                     met.add(DUPLICATE + type(message).__name__)

@@ -131,7 +131,8 @@ def logs_of(
     names: dict[Path, Path] = {}
     for file in files:
         name = _unpacked_name(file)
-        if names.setdefault(name, file) != file:
+        names.setdefault(name, file)
+        if names[name] != file:
             cause = f"a file is given twice, also as {names[name]}"
             raise InputError(cause, "give only one of them", file=str(file))
     logs: dict[Path, list[tuple[_Order, Path]]] = {}

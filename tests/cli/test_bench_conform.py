@@ -14,7 +14,7 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.bench import conform
-from model_check.bench.conform import SLIPS, OracleSpeed
+from model_check.bench.conform import ONE_LINE_BUGS, OracleSpeed
 from model_check.bench.installations import timed
 from model_check.cli.main import run
 from model_check.cli.options import bench
@@ -44,18 +44,18 @@ def _this(monkeypatch):
     )
 
 
-@pytest.mark.parametrize("slip", SLIPS, ids=lambda each: each.function)
-def test_each_bug_changes_one_line_of_the_core(slip, tmp_path):
-    (change,) = mutant_named(slip.written(tmp_path)).substitutions
+@pytest.mark.parametrize("bug", ONE_LINE_BUGS, ids=lambda each: each.function)
+def test_each_bug_changes_one_line_of_the_core(bug, tmp_path):
+    (change,) = mutant_named(bug.written(tmp_path)).substitutions
     right = inspect.getsource(change.original).splitlines()
-    wrong = (tmp_path / f"{slip.function}.py").read_text("utf-8").splitlines()[1:]
+    wrong = (tmp_path / f"{bug.function}.py").read_text("utf-8").splitlines()[1:]
     assert sum(old != new for old, new in zip(right, wrong, strict=True)) == 1
 
 
 @pytest.mark.expensive
 def test_two_installations_are_compared_by_their_reports(tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr("model_check.cli.bench_conform.SLIPS", SLIPS[:3])
-    other, path = shlex.join(release(200, SLIPS[1].function)), tmp_path / "report.json"
+    monkeypatch.setattr("model_check.cli.bench_conform.ONE_LINE_BUGS", ONE_LINE_BUGS[:3])
+    other, path = shlex.join(release(200, ONE_LINE_BUGS[1].function)), tmp_path / "report.json"
     words = ["--against", other]
     assert run(["bench", "conform", *words, "--json", str(path)]) == 0
     report = json.loads(path.read_text("utf-8"))

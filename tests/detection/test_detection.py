@@ -7,7 +7,7 @@ import ast
 import libcst as cst
 import pytest
 
-from model_check.bench.conform import Slip
+from model_check.bench.conform import OneLineBug
 from model_check.raft.own_core import CORE_FUNCTIONS
 from tests.detection import record
 from tests.detection.harm import HarmSearch, Suspect, replay_known_runs
@@ -49,10 +49,10 @@ def test_a_mutant_is_written_as_a_function_with_its_imports(tmp_path):
 @pytest.mark.expensive
 def test_the_search_tells_harm_from_its_absence(tmp_path):
     slips = [
-        Slip("is_up_to_date", "return (", "return True and ("),
-        Slip("known_leader", "state.role.leader if", "None if"),
-        Slip("start_election", "voted_for=config.id", "voted_for=None"),
-        Slip("count_votes", "    if members", "    if 1 / 0 and members"),
+        OneLineBug("is_up_to_date", "return (", "return True and ("),
+        OneLineBug("known_leader", "state.role.leader if", "None if"),
+        OneLineBug("start_election", "voted_for=config.id", "voted_for=None"),
+        OneLineBug("count_votes", "    if members", "    if 1 / 0 and members"),
     ]
     same, silent, unvoted, failing = suspects = [Suspect(each.written(tmp_path)) for each in slips]
     search = HarmSearch(suspects, seed=0, share=1)
@@ -65,7 +65,7 @@ def test_the_search_tells_harm_from_its_absence(tmp_path):
 
 @pytest.mark.expensive
 def test_known_runs_show_the_harm_that_is_too_deep_for_random_ones(tmp_path):
-    slip = Slip("handle_append_entries_reply", "or reply.term != state.current_term", "")
+    slip = OneLineBug("handle_append_entries_reply", "or reply.term != state.current_term", "")
     suspect = Suspect(slip.written(tmp_path))
     replay_known_runs(suspect)
     assert suspect.harm[False].violated == "COMMIT-QUORUM"

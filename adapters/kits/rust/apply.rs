@@ -1,5 +1,8 @@
-//! The apply thread, and the snapshots of its state machine. The machine keeps no commands, since
-//! raft-ref checks them as they are applied.
+//! Simulates the thread that applies committed entries and snapshots to a server's state machine.
+//!
+//! The library hands them to its `Host`, which queues them. raft-ref, the checker, decides when the
+//! thread takes a turn, so other events and crashes can come first. The machine keeps no commands,
+//! since raft-ref checks them as they are applied.
 
 use crate::disk::Save;
 use crate::protocol::Applied;

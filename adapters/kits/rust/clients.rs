@@ -1,4 +1,8 @@
-//! The requests of clients and operators: commands, reads and changes of members.
+//! Passes the requests of clients and operators to the library under test: commands, reads and
+//! changes of members.
+//!
+//! Each arrives as an event from the checker raft-ref. This module remembers which clients wait, so
+//! that it can report their answers once their entries are applied.
 
 use crate::server::Server;
 use crate::world::World;

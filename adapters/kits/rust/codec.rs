@@ -1,4 +1,5 @@
-//! Encodings of messages.
+//! Encodes a library's messages as text. The checker raft-ref acts as the network, and holds that
+//! text until it delivers the message. Equal messages must have equal texts, so that runs repeat.
 
 use crate::protocol::adapter_error;
 use serde::{de::DeserializeOwned, Serialize};

@@ -1,4 +1,8 @@
-//! Records that cannot be read after a crash.
+//! Simulates log records and snapshots that cannot be read after a crash: a write that was torn, or
+//! a synced record that has gone bad.
+//!
+//! The library finds the damage in `Disk::damage` when it starts. An adapter asks for these faults
+//! with `Library::disk_faults`.
 
 use crate::disk::Save;
 use crate::world::World;

@@ -1,4 +1,7 @@
-//! The library's state, messages and entries in the terms of the paper.
+//! The types in which an adapter describes its library's state, messages and entries.
+//!
+//! They use the terms of the Raft paper, whatever the library calls them. The checker raft-ref sees
+//! only these descriptions, and compares them with the rules of Raft.
 
 use crate::{protocol, Id, Members, Position, Role};
 

@@ -1,4 +1,7 @@
-//! The content of a disk at one moment.
+//! The content of a server's simulated disk at one moment: its term, vote, log and snapshot.
+//!
+//! A server has two such values: what the library has saved, which it reads back, and what is
+//! durable, which a crash leaves. A `Save` is one change of either.
 
 use crate::log_view::{Describe, LogView};
 use crate::{Damage, Id, Members, Position, Snapshot, Store};

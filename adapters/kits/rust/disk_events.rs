@@ -1,4 +1,8 @@
-//! The reserved events by which raft-ref causes the faults of a disk.
+//! The events by which the checker raft-ref causes the faults of a simulated disk.
+//!
+//! One kind makes later calls fail, or the disk work again. The other restarts the server, and
+//! chooses what the crash leaves. The adapter protocol reserves their names; see "Disk faults" in
+//! `raft-ref adapter protocol`.
 
 use crate::errors::{Access, Effect};
 use crate::protocol::{CustomEvent, ListedEvent};

@@ -1,4 +1,8 @@
-//! Writes, syncs and reads that return errors.
+//! Makes the writes, syncs and reads of a simulated disk return errors.
+//!
+//! An event of the checker raft-ref says which call is to fail, and how much of it takes effect all
+//! the same. The library meets the error in `Host::try_write`, `Host::try_sync` or
+//! `Host::try_read`. `stop` has what happens to the server afterwards.
 
 use crate::protocol::adapter_error;
 use crate::stores::{set_of, Stores};

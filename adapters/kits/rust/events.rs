@@ -1,4 +1,8 @@
-//! The calls and faults for which raft-ref has no standard event. Saved runs contain their names.
+//! Declares and runs the custom events of a server: the calls and faults for which the checker
+//! raft-ref has no standard event, such as a forced campaign.
+//!
+//! raft-ref chooses among them in its searches, as it does among timeouts and messages. Saved runs
+//! contain their names, so do not rename them.
 
 use crate::disk_events::DiskEvent;
 use crate::protocol::{adapter_error, CustomEvent, Event, ListedEvent};

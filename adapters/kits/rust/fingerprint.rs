@@ -1,4 +1,5 @@
-//! The digest by which raft-ref recognizes a state. The protocol adds all that `State` shows.
+//! Hashes a server's state, so that the checker raft-ref recognizes a state that it has explored
+//! before. The protocol adds all that `State` shows.
 //!
 //! Without `Library::fingerprint`, the library's private state is missing. The adapter then
 //! declares `partial_fingerprints`, and raft-ref never takes one state for another.

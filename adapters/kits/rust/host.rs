@@ -1,4 +1,9 @@
-//! The calls by which a node hands its library's work to the kit.
+//! The interface through which a Raft library under test uses its simulated disk, network and state
+//! machine.
+//!
+//! An adapter's `Node` gets a `Host` when it starts, and calls it wherever the library saves, sends
+//! or applies. The `World` behind it queues that work, and the checker raft-ref decides when each
+//! part happens.
 
 use crate::apply::Task;
 use crate::disk::Save;

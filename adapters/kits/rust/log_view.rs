@@ -1,4 +1,7 @@
-//! A log as raft-ref sees it.
+//! A copy of a server's log in the form that is reported to the checker raft-ref, without the
+//! library's own entry type.
+//!
+//! The kit keeps one for each write that is not durable yet, so copies must be cheap.
 
 use crate::protocol::{adapter_error, Log, Stored};
 use crate::{Entry, Id, Members, Position};

@@ -1,5 +1,9 @@
-//! The transport. raft-ref gets each message as a description, which it checks, and as a payload,
-//! which it hands back on delivery.
+//! The simulated transport: it takes the messages that a library sends, and reports them to the
+//! checker raft-ref, which acts as the network.
+//!
+//! raft-ref gets each message as a description, which it checks, and as a payload, which it hands
+//! back on delivery. A message that the library sends after a sync waits until that sync is
+//! complete.
 
 use crate::clients::READ_ID_STEP;
 use crate::description::Variant;

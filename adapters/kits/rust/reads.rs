@@ -1,4 +1,7 @@
-//! The reads that wait at a server.
+//! Tracks the linearizable reads (ReadIndex) that wait at a server.
+//!
+//! A read waits until the library confirms it with an index, and then until the state machine has
+//! applied that index. `clients` begins the reads.
 
 use crate::protocol::AnsweredRead;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,8 @@
-//! One server as raft-ref sees it: its starts and its shutdown, its events, and its state.
+//! One server of the cluster under test: a library's `Node` with its simulated disk and network.
+//!
+//! The checker raft-ref sends it one event at a time, such as a timeout, a message or a restart. It
+//! passes the event to the node, lets the resulting work run, and answers with the outputs and the
+//! new state.
 
 use crate::disk_events::DiskEvent;
 use crate::protocol::{self, About, DiskHealth, Effects, Event, Init, State};

@@ -1,4 +1,7 @@
-//! Settings: the choices that raft-ref draws anew for each run, and names in its findings.
+//! Lets an adapter declare the settings of its library, such as `check_quorum`, with the values to
+//! try.
+//!
+//! The checker raft-ref draws them anew for each run, and a finding names those that it needs.
 
 use crate::protocol::{self, Init, PerServer};
 use crate::Id;

@@ -1,4 +1,8 @@
-//! The handshake: what an adapter declares to raft-ref follows from its functions and features.
+//! Answers the checker's first request, `init`, in which an adapter declares what its library can
+//! do.
+//!
+//! The features, events and state fields follow from the functions that the adapter has given to
+//! its `Library`. Combinations that cannot work are refused here, before any run.
 
 use crate::disk_events::{self, DiskEvent};
 use crate::messages::{FORWARDED, TERMLESS_HEARTBEAT};

@@ -1,4 +1,8 @@
-//! A server after an error of its disk: its memory, which the disk no longer shows, and its stop.
+//! Handles a server after an error of its simulated disk, and its deliberate stop.
+//!
+//! After a failed write, the library's memory and the disk may differ for good, so this module
+//! tracks what the checker raft-ref is to see of each. A library may stop on such an error. That is
+//! no crash, and the server restarts once its disk works.
 
 use crate::errors::Attempt;
 use crate::parts::LogView;

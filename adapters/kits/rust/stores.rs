@@ -1,4 +1,8 @@
-//! The separate stores of a disk, and the orders in which their writes can complete.
+//! Simulates a disk with separate files or tables (stores) for the vote, the log and the snapshot.
+//!
+//! Writes to one store become durable in order, but writes to different stores may overtake each
+//! other unless a sync or a barrier orders them. So a crash can keep a later write, and lose an
+//! earlier one.
 
 use crate::errors::Effect;
 use crate::world::World;

@@ -1,4 +1,7 @@
-//! The timers of a server. raft-ref has no clock: it decides which timer expires.
+//! Fires the timers of a library under test.
+//!
+//! There is no clock. The checker raft-ref decides which timer of which server expires next, and so
+//! can try orders that real time seldom produces.
 
 use crate::protocol::Event;
 use crate::server::Server;

@@ -1,4 +1,8 @@
-//! The state behind a host. Its methods run under the host's lock, and so never call a node.
+//! All that the kit simulates for one server: its disk with the queue of writes, its outgoing
+//! messages, its apply thread and its clients.
+//!
+//! The library reaches it through a `Host`. Its methods run under the host's lock, and so never
+//! call the library's node. A crash replaces it, and keeps only the durable disk and `Lasting`.
 
 use crate::apply::Task;
 use crate::clients::Client;

@@ -5,8 +5,9 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Compares the committed entries of a simulated run with each other, and with the answers to
- * clients.
+ * Looks for signs of lost writes in a simulated run: servers that commit different entries at one
+ * index, or an answer to a client that contradicts the committed entry. Such a run is returned to
+ * raft-ref, which gives the verdict.
  */
 final class SimulationCommits extends SimulationHashes {
   private final SimulationRun run;

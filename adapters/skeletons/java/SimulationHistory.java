@@ -3,7 +3,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Relates a simulated step to the other servers, and to the earlier steps of its run. */
+/**
+ * Compares a step of a simulated run with the other servers, and with the run's earlier steps. That
+ * shows what no single step can, such as a contradiction between two servers, or a stale read. The
+ * run then counts as surprising, and is returned to raft-ref for the verdict.
+ */
 final class SimulationHistory extends SimulationHashes {
   /**
    * A read, with the length of the run and the highest applied index at its start. It has a term if

@@ -4,7 +4,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 
-/** One simulated run: its network, the moves that the protocol allows, and how they are taken. */
+/**
+ * One random run of a cluster inside the adapter's process. It holds the servers and the messages
+ * in flight, and takes moves: an event at a server, or the delivery or loss of a message. It takes
+ * only moves that raft-ref can replay.
+ */
 final class SimulationRun {
   /** A move with its effects. */
   static final class Step {

@@ -4,7 +4,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 
-/** Chooses the moves of a simulated run, by the scripts and rates that raft-ref has sent. */
+/**
+ * Chooses the moves of a simulated run. Uniformly random moves seldom get far in Raft. So raft-ref
+ * sends scripts, short lists of actions such as an election, a partition or a crash, with the rates
+ * at which to draw them. This class follows them, and delivers messages in between.
+ */
 final class SimulationScripts {
   /** The most moves for each server that follow one action. */
   private static final int SETTLING = 20;

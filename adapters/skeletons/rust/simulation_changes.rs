@@ -1,4 +1,5 @@
-//! Draws the membership changes of a simulated run.
+//! Draws the membership changes of a simulated run, one of the random runs that the adapter makes
+//! in its own process. Most are changes that an operator would make, and some are invalid.
 
 use super::protocol::{Event, Id};
 use super::run::Run;

@@ -1,5 +1,6 @@
-//! Compares the committed entries of a simulated run with each other, and with the answers to
-//! clients.
+//! Looks for signs of lost writes in a simulated run: servers that commit different entries at one
+//! index, or an answer to a client that contradicts the committed entry. Such a run is returned to
+//! raft-ref, which gives the verdict.
 
 use super::kinds::Step;
 use super::protocol::{self, number_in, Event, Id};

@@ -1,4 +1,6 @@
-//! Relates a simulated step to the other servers, and to the earlier steps of its run.
+//! Compares a step of a simulated run with the other servers, and with the run's earlier steps.
+//! That shows what no single step can, such as a contradiction between two servers, or a stale
+//! read. The run then counts as surprising, and is returned to raft-ref for the verdict.
 
 use super::commits::Commits;
 use super::kinds::{bits, hash, order, Step};

@@ -1,4 +1,6 @@
-//! One run of a simulation: its network, the moves that the protocol allows, and how they are taken.
+//! One random run of a cluster inside the adapter's process. It holds the servers and the messages
+//! in flight, and takes moves: an event at a server, or the delivery or loss of a message. It takes
+//! only moves that raft-ref can replay.
 
 use super::history::History;
 use super::kinds::{panic_symptom, Step};

@@ -1,4 +1,6 @@
-//! Chooses the moves of a simulated run, by the scripts and rates that raft-ref has sent.
+//! Chooses the moves of a simulated run. Uniformly random moves seldom get far in Raft. So raft-ref
+//! sends scripts, short lists of actions such as an election, a partition or a crash, with the
+//! rates at which to draw them. This file follows them, and delivers messages in between.
 
 use super::kinds::Step;
 use super::protocol::{CustomEvent, Event, Id};

@@ -1,4 +1,5 @@
-//! Compact, immutable copies of the states and messages in a simulation.
+//! Compact, immutable copies of the servers' states and messages, by which a simulated run compares
+//! a server before and after a step. They have the same form for every Raft.
 
 use super::kinds::{bits, hash, text};
 use super::protocol::{self, Body, Entry, Id, ListedEvent, Position, Reads, Role, Stored};

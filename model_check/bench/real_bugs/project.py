@@ -1,4 +1,10 @@
-"""Puts a user's adapter into copies of a library, and times it beside the shipped adapter."""
+"""Lets the benchmark of real bugs use an adapter that a user has written, in place of the shipped
+one.
+
+An adapter is the program through which raft-ref drives a Raft library. `OwnAdapter` copies the
+user's into a checkout of the library and builds it there. `compare_speeds` times the random runs of
+both adapters.
+"""
 
 from __future__ import annotations
 

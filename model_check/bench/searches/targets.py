@@ -1,4 +1,9 @@
-"""Chooses the builds and the bugs to time, and tells which known bug a violation shows."""
+"""Chooses the library builds on which two search strategies are compared, and names the bug that a
+search has found.
+
+A build is a release of a Raft library, perhaps with a bug from its history put back. A release may
+have several known bugs, so `credited_bug` decides to which one the time until a violation counts.
+"""
 
 from __future__ import annotations
 

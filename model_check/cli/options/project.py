@@ -93,7 +93,8 @@ def use_project_file(context: click.Context, parsed: Mapping[str, Any]) -> None:
         if context.command.name == "conform replay":  # it would accept the finding to be shown
             values.pop("baseline", None)
         flagged = {text.partition("=")[0] for text in parsed.get("adapter_options", ())}
-        if values.pop("options", None):
+        has_options = bool(values.pop("options", None))
+        if has_options:
             use.options = {name: it for name, it in project.options.items() if name not in flagged}
         parameters = {parameter.name: parameter for parameter in context.command.params}
         for key, value in values.items():

@@ -146,7 +146,8 @@ def drafted(directory: Path, data: bytes) -> Iterator[Path]:
     file = draft.open("xb")
     try:
         with file:
-            if file.write(data):
+            file.write(data)
+            if data:
                 file.flush()
                 os.fsync(file.fileno())
         yield draft

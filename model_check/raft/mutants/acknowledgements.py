@@ -1,4 +1,9 @@
-"""Bugs in what a follower acknowledges (§5.3), as mutants."""
+"""Planted bugs (mutants) in what a follower acknowledges (§5.3).
+
+A leader commits by counting acknowledgements, so a follower may acknowledge only the entries that
+the request has shown to match the leader's. Each function replaces one function of `raft_ref`;
+`mutant.Mutant` explains the decorator's arguments.
+"""
 
 from __future__ import annotations
 

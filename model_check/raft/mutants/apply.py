@@ -1,4 +1,8 @@
-"""Bugs in applying committed entries (§5.3) and in redirecting clients (§8), as mutants."""
+"""Planted bugs (mutants) in applying committed entries (§5.3) and in redirecting clients (§8).
+
+A server must apply each entry once, in order, and only after its commit. The checks of this project
+are tested by whether they find these bugs; see `mutant.Mutant`.
+"""
 
 from __future__ import annotations
 

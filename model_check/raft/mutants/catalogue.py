@@ -1,4 +1,8 @@
-"""The mutants by id and by the rule that they break."""
+"""Collects the mutants, the planted bugs and harmless changes of the core, from this package's
+modules.
+
+``--mutant ID`` looks one up here. So do the checks that measure which bugs a search finds.
+"""
 
 from __future__ import annotations
 

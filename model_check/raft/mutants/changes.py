@@ -1,4 +1,10 @@
-"""Bugs in which membership changes a leader accepts, and when (§6; dissertation §4.1)."""
+"""Planted bugs (mutants) in which membership changes a leader accepts, and when (§6; dissertation
+§4.1).
+
+These bugs need too many steps for a full search, so their bounds have a script of the events that
+are not message deliveries. In ``"timeout 1, change 1, timeout 2"``, S1 times out and proposes a
+change, and then S2 times out. A configuration such as ``"1+2"`` has the voters S1 and S2.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Bugs in committing (§5.3, §5.4.2), as mutants."""
+"""Planted bugs (mutants) in how leaders and followers advance the commit index (§5.3, §5.4.2).
+
+Each function replaces the function of `raft_ref` that its decorator names. Its ``bounds`` are the
+smallest known cluster and run in which the model checker shows the bug; see `mutant.Mutant`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""A variant of the core that commits by vote, as raft-rs does (``spec/profiles/raft-rs.toml``)."""
+"""A safe variant of the core in which vote messages also spread the commit index, as in raft-rs.
+
+It is a control: the checks must not report it. ``spec/profiles/raft-rs.toml`` has the deviation
+from the rules that it needs.
+"""
 
 from __future__ import annotations
 

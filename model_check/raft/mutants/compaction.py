@@ -1,4 +1,10 @@
-"""Bugs in compacting a log, and in code that forgets that a log may be compacted (§7)."""
+"""Planted bugs (mutants) in compacting a log, and in code that forgets that a log may be compacted
+(§7).
+
+`snapshots` has those in sending and installing a snapshot. A script such as
+``"timeout 1, request 1, compact 1"`` limits the search for a bug to runs with these events, at
+these servers.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Bugs in terms and candidacies (§5.1, §5.2), as mutants."""
+"""Planted bugs (mutants) in terms and candidacies (§5.1, §5.2). `voters` has those in granting
+votes.
+
+Each function replaces the function of `raft_ref` that its decorator names. ``breaks`` is the id of
+the rule of `spec` that it breaks, and ``expected`` the property that the model checker must then
+find violated.
+"""
 
 from __future__ import annotations
 

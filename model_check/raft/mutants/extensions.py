@@ -1,4 +1,9 @@
-"""Bugs in conflict hints and pipelining, as mutants, and changes to them that only cost time."""
+"""Planted bugs (mutants) in conflict hints and pipelining, and harmless changes of both.
+
+Both extensions only speed up replication. They are safe as long as neither a hint nor the sending
+of an entry counts as its acknowledgement. The checks must report the changes that do so, and pass
+the others (``@control``), which only cost time.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Bugs in reads at followers (dissertation §6.4), and legal variants."""
+"""Planted bugs (mutants) in linearizable reads at followers (dissertation §6.4), and legal
+variants.
+
+A follower asks the leader for a read index, and answers once it has applied that far. The bugs
+answer too early, or use an index from before the read began.
+"""
 
 from __future__ import annotations
 

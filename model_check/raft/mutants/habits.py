@@ -1,6 +1,7 @@
-"""Harmless mutants that do what real implementations do around their core.
+"""Harmless changes of the core that imitate real implementations, and that no check may report.
 
-They commit and apply on threads of their own, and shut down once they are removed.
+Real libraries commit and apply on separate threads, and so later than Figure 2 does, and shut a
+server down once it is removed. See `mutant.Mutant` for how a change is put in force.
 """
 
 from __future__ import annotations

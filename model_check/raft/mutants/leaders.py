@@ -1,4 +1,8 @@
-"""Bugs in how a leader replicates its log (§5.3), as mutants."""
+"""Planted bugs (mutants) in how a leader replicates its log (§5.3): in what it sends, in how it
+reads replies, and in changing its own entries.
+
+`replication` has the followers' bugs, and `mutant.Mutant` explains the decorator's arguments.
+"""
 
 from __future__ import annotations
 

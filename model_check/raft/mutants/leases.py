@@ -1,4 +1,9 @@
-"""Bugs in leases (dissertation §6.4.1). Each gives a stale read although clocks are as assumed."""
+"""Planted bugs (mutants) in reads under a leader's lease (dissertation §6.4.1).
+
+A leader answers reads alone for an election timeout after it has sent a round of heartbeats that a
+majority answers. That majority must elect no one meanwhile. Each bug breaks one side of this, and
+gives a stale read even with perfect clocks.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Safe ways in which real libraries differ from the core, each with the nearest unsafe one."""
+"""Safe ways in which real Raft libraries differ from the paper, each beside the nearest unsafe one.
+
+Both are written as replacements of functions of `raft_ref` (see `mutant.Mutant`). A pair tests that
+the checks draw the line in the right place: they must pass the ``@control``, and report the
+``@mutant``.
+"""
 
 from __future__ import annotations
 

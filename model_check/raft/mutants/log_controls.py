@@ -1,4 +1,8 @@
-"""Controls that change logs, leaders and restarts; see `model_check.raft.mutants.controls`."""
+"""Harmless changes (controls) in how the core treats logs, leads and restarts.
+
+Each looks like a bug, and its docstring argues why it is safe. They test that the checks raise no
+false alarm. `controls` has those in votes and terms.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Bugs in membership changes that keep safety and cost liveness; see `liveness`."""
+"""Planted bugs (mutants) in membership changes that lose no data, but can stop a cluster's
+progress.
+
+The checks of safety must pass them, so they have the kind ``control``. They are there to test the
+checks of `model_check.liveness`.
+"""
 
 from __future__ import annotations
 

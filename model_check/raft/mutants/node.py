@@ -1,4 +1,8 @@
-"""Servers that run a mutant of the core."""
+"""Runs a mutant, a copy of the core with a planted bug, as the servers of a model-checked cluster.
+
+`MutantNode` puts the mutant's functions in force for each step. For a bug that sends messages
+before their write is durable, it also keeps the state that a crash would leave (`BeforeSync`).
+"""
 
 from __future__ import annotations
 

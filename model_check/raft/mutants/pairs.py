@@ -1,4 +1,8 @@
-"""Bugs that need two extensions at once: with either of them off, the mutant is safe."""
+"""Planted bugs (mutants) in the interplay of two extensions, such as snapshots and asynchronous
+writes.
+
+With either extension off, each is safe. So they test that a check tries features together.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Bugs in persistence (Figure 2, "Persistent state on all servers"), as mutants."""
+"""Planted bugs (mutants) in what survives a crash (Figure 2, "Persistent state on all servers").
+
+Some replace `raft_ref.node.restart`, and forget a part of the state. The others (``@written_late``)
+send a message before its write is durable: their function returns what a crash leaves of that
+write.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Bugs in whose votes and acknowledgements count while the members change (§6)."""
+"""Planted bugs (mutants) in whose votes and acknowledgements count while the members change (§6).
+
+A joint configuration needs a majority of the old voters and one of the new. Learners and removed
+servers count for neither. `changes` explains the scripts in the ``bounds``.
+"""
 
 from __future__ import annotations
 

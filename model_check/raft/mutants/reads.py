@@ -1,4 +1,9 @@
-"""Bugs in reads that bypass the log (§8; dissertation §6.4), and legal variants."""
+"""Planted bugs (mutants) in ReadIndex reads (§8; dissertation §6.4), and legal variants.
+
+Such a read bypasses the log. The leader waits for a commit in its term, notes its commit index,
+confirms its leadership by a round of heartbeats, and answers once it has applied that index. The
+bugs skip or weaken one of these steps.
+"""
 
 from __future__ import annotations
 

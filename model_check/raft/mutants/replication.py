@@ -1,4 +1,9 @@
-"""Bugs in how a follower accepts and stores entries (§5.3), as mutants."""
+"""Planted bugs (mutants) in how a follower accepts and stores entries (§5.3).
+
+``RULE_1`` to ``RULE_4`` are the receiver's rules for AppendEntries in Figure 2. Each function
+replaces the function of `raft_ref` that its decorator names; `mutant.Mutant` explains the other
+arguments.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Controls that do more than Figure 2 allows, which built-in deviations or the rules tolerate."""
+"""Safe shortcuts that go beyond Figure 2, written as changes of the core (controls).
+
+Real libraries take them, for example by committing an entry of an earlier term that all servers
+hold. They test that the rules of `spec`, or one of the deviations that a check allows by default,
+accept them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Bugs in sending and installing snapshots (§7, Figure 13), and legal variants."""
+"""Planted bugs (mutants) in sending and installing snapshots (§7, Figure 13), and legal variants.
+
+`compaction` has those in taking a snapshot. Each function replaces the function of `raft_ref` that
+its decorator names, and ``also`` lists further replacements that the bug needs.
+"""
 
 from __future__ import annotations
 

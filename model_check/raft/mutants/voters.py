@@ -1,4 +1,9 @@
-"""Bugs in how a server votes (§5.2, §5.4.1), as mutants."""
+"""Planted bugs (mutants) in how a server grants its vote (§5.2, §5.4.1).
+
+A server votes once in a term, and only for a candidate whose log is at least as up-to-date as its
+own. Breaking the first rule elects two leaders, and breaking the second loses committed entries.
+`mutant.Mutant` explains the decorator's arguments.
+"""
 
 from __future__ import annotations
 

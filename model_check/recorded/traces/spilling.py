@@ -102,7 +102,9 @@ class Blocks(dict[Hashable, dict[K, V]]):
     def __missing__(self, name: Hashable) -> dict[K, V]:
         if len(self) > ITEMS_IN_MEMORY // BLOCK:
             older = list(islice(self, len(self) // 4 + 1))
-            self._file.store((each, items) for each in older if (items := self.pop(each)))
+            self._file.store((each, self[each]) for each in older if self[each])
+            for each in older:
+                del self[each]
         block: dict[K, V] = self._file.get(name) or {}
         self[name] = block
         return block

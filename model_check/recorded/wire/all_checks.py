@@ -131,7 +131,8 @@ class AllChecks:
             late_start.saw(request.sender, request.term)
         if kind in LEADER_REQUESTS:
             self._elections.send(request)
-            if sent := self._resumed_terms.send(request):
+            sent = self._resumed_terms.send(request)
+            if sent:
                 self._acks.resumes(request, sent)
             if late_start:
                 late_start.request(request)

@@ -136,7 +136,8 @@ class ClusterKnowledge:
             known.newest_term, known.heard[term] = term, known.told
         if commit > known.told:
             known.told, known.told_line = commit, request.line
-        if commit > known.heard.setdefault(term, origins.empty):
+        heard = known.heard.setdefault(term, origins.empty)
+        if commit > heard:
             known.heard[term] = commit
             matched = known.matched.get(term, NO_TERM)
             if matched > known.confirmed and commit > known.confirmed:

@@ -168,7 +168,8 @@ class ShapeTable:
             NotUnderstood: if one of the two may be a pre-vote.
         """
         mode = {name: value[name] for name in shape.modes if value[name]}
-        if (first := self._modes.setdefault(method, mode)) != mode:
+        first = self._modes.setdefault(method, mode)
+        if first != mode:
             self.may_have_pre_votes = True
             name = min(name for name, _ in mode.items() ^ first.items())
             raise NotUnderstood(f"its field {name} has several values, and may mark a pre-vote")

@@ -262,7 +262,8 @@ def _messages_after(
 ) -> Iterator[SentRecord]:
     new = dict.fromkeys(() if moment.outcome is None else moment.outcome.messages, True)
     for record in before.messages:
-        if new.pop(record.message, False):
+        is_sent_again = new.pop(record.message, False)
+        if is_sent_again:
             yield SentRecord(record.number, record.message, before.number + 1)
         elif (move.word, move.number) == ("deliver", record.number):
             yield record._replace(is_delivered=True)

@@ -166,7 +166,8 @@ class LiveNode:
 
     def answer(self, request: RequestId, answer: AdminAnswer) -> None:
         """Answer an operator, if it is still connected."""
-        if not (waiting := self._orders.pop(request)).done():
+        waiting = self._orders.pop(request)
+        if not waiting.done():
             waiting.set_result(answer)
 
     def start_job(self, job: FileJob) -> None:

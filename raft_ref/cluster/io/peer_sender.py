@@ -81,7 +81,8 @@ class PeerSender:
             idle.write(self._encoded(frame))
             return
         self._idle = None
-        if dropped := self._outbox.put(frame):
+        dropped = self._outbox.put(frame)
+        if dropped:
             self.metrics.dropped.inc(dropped)
         self._wake_up.set()
 

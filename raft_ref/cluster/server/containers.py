@@ -103,7 +103,8 @@ class SortedSetValue:
 
     def discard(self, member: bytes) -> None:
         """Remove a member, if it exists."""
-        if (score := self.content.pop(member, None)) is not None:
+        score = self.content.pop(member, None)
+        if score is not None:
             del self.ranked[bisect_left(self.ranked, (score, member))]
 
     def between(self, start: int, stop: int) -> tuple[bytes, ...]:

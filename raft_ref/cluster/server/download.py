@@ -110,7 +110,8 @@ class Downloads:
             return
         current.early[chunk.offset] = chunk.data
         current.progress_at, current.patience = now, max(1, current.patience // 2)
-        while (data := current.early.pop(current.submitted, None)) is not None:
+        while current.submitted in current.early:
+            data = current.early.pop(current.submitted)
             self.effects.jobs.append(AppendChunk(current.file, current.submitted, data))
             current.submitted += len(data)
 

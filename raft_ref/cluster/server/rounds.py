@@ -63,7 +63,8 @@ class ThriftyRounds:
             return messages
         leaving: list[Message] = []
         while held and (held[0][0] <= now or held[0][1].round <= leader.reads.confirmed):
-            if (earlier := held.popleft()[1]).round > leader.reads.confirmed:
+            _, earlier = held.popleft()
+            if earlier.round > leader.reads.confirmed:
                 leaving.append(earlier)
         quorum = self._quorum(leader) if messages else None
         for each in messages:

@@ -411,7 +411,7 @@ def _require_indexes(
     """Raise `TargetError` if a log was compacted, but its remaining entries got lower indexes."""
     before, after = ({it: index for index, it in log.items() if it[1]} for log in (old, new))
     shifts = {index - after[entry] for entry, index in before.items() if entry in after}
-    if len(shifts) == 1 and (shift := shifts.pop()) > 0:
+    if len(shifts) == 1 and (shift := min(shifts)) > 0:
         entries = [*before]
         if entries[0] not in after and entries[-1] in after:
             raise TargetError(

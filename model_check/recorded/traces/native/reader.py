@@ -197,8 +197,10 @@ class _Reader:
         try:
             line = self._mended(record) if isinstance(record, Loose) else record
             plain = self._plain.get(self._parts.numbers.get(line.server))
-            if plain is not None and plain.add(place, line):
-                return
+            if plain is not None:
+                was_added = plain.add(place, line)
+                if was_added:
+                    return
             server = self._parts.number(place, line.server)
             self._leave_plain(server, has_output=isinstance(line, OutputLine))
             if isinstance(line, OutputLine):
