@@ -5,11 +5,10 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Sequence
 
-from rich.table import Table
-
 from model_check.bench.against_etcd import EtcdComparison
 from model_check.bench.catch_up import LARGE, CatchUp
 from model_check.bench.cluster import TIMES, ClusterMeasurement
+from model_check.output.answer import Table
 
 REMARKS = (
     "The percentages are shares of the leader's time. The clients and all servers share the "
@@ -22,45 +21,52 @@ def cluster_table(measurements: Sequence[ClusterMeasurement]) -> Table:
     """The operations, their latencies, and the share of each activity in the leader's time."""
     times = ("disk", "Raft, store", "frames", "other")
     columns = ("clients", "writes/s", "p50 ms", "p90 ms", "p99 ms", "writes/save", *times)
-    table = Table(*columns, title="three servers, on loopback; each client has one write at a time")
+    rows: list[Sequence[str]] = []
     for each in measurements:
         disk, handle, encode, decode = (each.shares[name] for name in TIMES)
         rest = max(0.0, 1 - disk - handle - encode - decode)
-        table.add_row(
-            f"{each.clients:,}",
-            f"{each.operations_per_second:,}",
-            *(f"{value * 1000:.1f}" for value in each.latency_seconds.values()),
-            f"{each.operations / max(1, each.saves):.1f}",
-            *(f"{share:.0%}" for share in (disk, handle, encode + decode, rest)),
+        rows.append(
+            [
+                f"{each.clients:,}",
+                f"{each.operations_per_second:,}",
+                *(f"{value * 1000:.1f}" for value in each.latency_seconds.values()),
+                f"{each.operations / max(1, each.saves):.1f}",
+                *(f"{share:.0%}" for share in (disk, handle, encode + decode, rest)),
+            ]
         )
-    return table
+    return Table(
+        columns, rows, title="three servers, on loopback; each client has one write at a time"
+    )
 
 
 def etcd_table(found: EtcdComparison) -> Table:
     """The rates and the 99th percentiles of both systems, and ours divided by etcd's."""
     columns = ("ours /s", "etcd /s", "ratio", "ours p99 ms", "etcd p99 ms", "ratio")
-    table = Table("load", "clients", *columns, title=f"beside etcd {found.version}, in turns")
+    header = ["load", "clients", *columns]
+    rows: list[Sequence[str]] = []
     for each in found.loads:
         both = each.ours, each.etcd
-        table.add_row(
-            each.kind,
-            f"{each.clients:,}",
-            *(f"{one.operations_per_second:,}" for one in both),
-            f"{each.rate_ratio:.2f}",
-            *(f"{one.p99_seconds * 1000:.1f}" for one in both),
-            f"{each.p99_ratio:.2f}",
+        rows.append(
+            [
+                each.kind,
+                f"{each.clients:,}",
+                *(f"{one.operations_per_second:,}" for one in both),
+                f"{each.rate_ratio:.2f}",
+                *(f"{one.p99_seconds * 1000:.1f}" for one in both),
+                f"{each.p99_ratio:.2f}",
+            ]
         )
-    return table
+    return Table(header, rows, title=f"beside etcd {found.version}, in turns")
 
 
 def recording_table(found: EtcdComparison) -> Table:
     """The rates of etcd's writes through ``raft-ref record etcd`` and without, and their ratio."""
     columns = ("clients", "recorded /s", "direct /s", "ratio")
-    table = Table(*columns, title="etcd's writes through the proxy")
+    rows: list[Sequence[str]] = []
     for each in found.recording:
         rates = (f"{one.operations_per_second:,}" for one in (each.recorded, each.direct))
-        table.add_row(f"{each.clients:,}", *rates, f"{each.rate_ratio:.2f}")
-    return table
+        rows.append([f"{each.clients:,}", *rates, f"{each.rate_ratio:.2f}"])
+    return Table(columns, rows, title="etcd's writes through the proxy")
 
 
 def describe_catch_up(caught_up: CatchUp) -> str:

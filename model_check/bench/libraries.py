@@ -16,10 +16,10 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 import psutil
-from rich.table import Table
 
 from model_check.adapters.kits import GOROUTINES
 from model_check.bench.installations import BenchFailed, TimedProcess, python_of, timed
+from model_check.output.answer import Table
 from model_check.output.report import Duration, ReportPart
 
 GO_EXAMPLE = "go"
@@ -164,13 +164,21 @@ def _memory_of_children() -> int:
 
 def checks_table(checks: Sequence[QuickCheck]) -> Table:
     """Return a table of the checks, with the ratio of this installation's time to the other's."""
-    table = Table("checked", "seed", "processor seconds", "the other's", "ratio", "memory")
-    if has_runs := any(any(check.runs) for check in checks):
-        table.add_column("runs a minute")
+    has_runs = any(any(check.runs) for check in checks)
+    header = [
+        "checked",
+        "seed",
+        "processor seconds",
+        "the other's",
+        "ratio",
+        "memory",
+        *(["runs a minute"] if has_runs else []),
+    ]
+    rows: list[Sequence[str]] = []
     for check in checks:
         own, other = check.processor_seconds
         times = f"{own:.0f}", f"{other:.0f}", f"{own / other:.2f}" if other else ""
         memory = f"{check.memory_bytes[0] >> 20} MiB"
         pace = 60 * sum(check.runs[:1]) / (own or 1)
-        table.add_row(check.library, str(check.seed), *times, memory, *[f"{pace:.0f}"] * has_runs)
-    return table
+        rows.append([check.library, str(check.seed), *times, memory, *[f"{pace:.0f}"] * has_runs])
+    return Table(header, rows)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from rich.table import Table
-
 from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement
 from model_check.bench.histories import HistorySpeed
@@ -13,6 +11,7 @@ from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireCost, WireSpeed
+from model_check.output.answer import Table
 
 LEAST_STORED = 10_000
 """With fewer states than this, bytes per state are not shown."""
@@ -21,55 +20,61 @@ LEAST_STORED = 10_000
 def engines_table(measurements: Sequence[Measurement]) -> Table:
     """A row for each way to explore each configuration."""
     figures = ("states", "stored", "transitions", "seconds", "states/s", "trans./s", "bytes")
-    table = Table("three servers", *figures, "faster", "fewer")
+    header = ["three servers", *figures, "faster", "fewer"]
+    rows: list[Sequence[str]] = []
     configuration = ""
     for each in measurements:
         if configuration != each.configuration:
             configuration = each.configuration
-            table.add_section()
-            table.add_row(configuration)
-        table.add_row(
-            f"  {_way(each)}",
-            *(f"{figure:,}" for figure in (each.states, each.orbits, each.transitions)),
-            f"{each.seconds:.1f}",
-            f"{each.states_per_second:,.0f}",
-            f"{each.transitions_per_second:,.0f}",
-            _bytes(each),
-            _times(each.speedup),
-            _times(each.reduction),
+            rows.append([configuration])
+        rows.append(
+            [
+                f"  {_way(each)}",
+                *(f"{figure:,}" for figure in (each.states, each.orbits, each.transitions)),
+                f"{each.seconds:.1f}",
+                f"{each.states_per_second:,.0f}",
+                f"{each.transitions_per_second:,.0f}",
+                _bytes(each),
+                _times(each.speedup),
+                _times(each.reduction),
+            ]
         )
-    return table
+    return Table(header, rows)
 
 
 def profiles_table(profiles: Sequence[ProfiledSearch]) -> Table:
     """A row for each way in which the profiled search was run."""
     figures = ("states", "transitions", "probes", "seconds", "expanding", "storing", "bytes")
-    table = Table("2 terms, in processor time", *figures, "times as long")
-    for each in profiles:
-        table.add_row(
+    header = ["2 terms, in processor time", *figures, "times as long"]
+    rows = [
+        [
             each.way,
             *(f"{figure:,}" for figure in (each.states, each.transitions, each.probes)),
             *(f"{seconds:.1f}" for seconds in (each.seconds, each.expanding, each.storing)),
             f"{each.bytes_per_state:.0f}",
             f"{each.seconds / profiles[0].seconds:.2f}",
-        )
-    return table
+        ]
+        for each in profiles
+    ]
+    return Table(header, rows)
 
 
 def tlc_table(comparisons: Sequence[Comparison]) -> Table:
     """A row for each configuration that TLC and the compiled engine have explored."""
     figures = ("states", "transitions", "TLC, s", "compiled, s", "times faster")
-    table = Table("three servers, no properties", *figures)
-    for each in comparisons:
-        table.add_row(
+    header = ["three servers, no properties", *figures]
+    rows = [
+        [
             each.configuration,
             f"{each.states:,}",
             f"{each.transitions:,}",
             f"{each.tlc_seconds:.1f}",
             f"{each.seconds:.1f}",
             _times(each.ratio),
-        )
-    return table
+        ]
+        for each in comparisons
+    ]
+    return Table(header, rows)
 
 
 def ray_table(searches: Sequence[TimedSearch]) -> Table:
@@ -94,15 +99,14 @@ def ray_table(searches: Sequence[TimedSearch]) -> Table:
         }
         for each in searches
     ]
-    table = Table(f"{threads.states:,} states", *(each.engine for each in searches))
-    for name in columns[0]:
-        table.add_row(name, *(column[name] for column in columns))
-    return table
+    header = [f"{threads.states:,} states", *(each.engine for each in searches)]
+    rows = [[name, *(column[name] for column in columns)] for name in columns[0]]
+    return Table(header, rows)
 
 
 def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
     """A column for each installation, and their ratio if there are two."""
-    rows: dict[str, list[float | None]] = {
+    figures: dict[str, list[float | None]] = {
         "judged steps a second": [each.steps_per_second for each in speeds],
         "the same with one worker": [each.steps_per_second_of_one for each in speeds],
         f"bugs found, of {len(speeds[0].found)}": [sum(each.found) for each in speeds],
@@ -112,29 +116,32 @@ def conform_table(speeds: Sequence[OracleSpeed]) -> Table:
         ],
         "core in process: steps a processor second": [it.core_steps_per_second for it in speeds],
     }
-    table = Table("conform", "this", *(["the other", "ratio"] if speeds[1:] else []))
-    for name, (own, *others) in rows.items():
+    header = ["conform", "this", *(["the other", "ratio"] if speeds[1:] else [])]
+    rows: list[Sequence[str]] = []
+    for name, (own, *others) in figures.items():
         ratios = (own / other if own is not None and other else None for other in others)
-        table.add_row(name, *(_times(each).removesuffix(".0") for each in (own, *others, *ratios)))
-    return table
+        rows.append([name, *(_times(each).removesuffix(".0") for each in (own, *others, *ratios))])
+    return Table(header, rows)
 
 
 def traces_table(speeds: Sequence[TraceSpeed]) -> Table:
     """The lines that each installation judges in a processor second, and their ratio."""
     others = ["the other", "ratio"] if speeds[0].processor_seconds[1:] else []
-    table = Table("lines a second", "this", *others, "time, to that of a tenth")
+    header = ["lines a second", "this", *others, "time, to that of a tenth"]
+    rows: list[Sequence[str]] = []
     for each in speeds:
         own, *rest = each.processor_seconds
         rates = (f"{each.lines / seconds:,.0f}" for seconds in each.processor_seconds)
         ratios = (*(other / own for other in rest), own / each.processor_seconds_of_a_tenth)
-        table.add_row(each.workload, *rates, *map(_times, ratios))
-    return table
+        rows.append([each.workload, *rates, *map(_times, ratios)])
+    return Table(header, rows)
 
 
 def wires_table(speeds: Sequence[WireSpeed]) -> Table:
     """The lines that each installation judges in a processor second, and its peak memory."""
     others = ["the other", "its MiB", "ratio"] if speeds[0].against else []
-    table = Table("lines", "lines a second", "MiB", *others)
+    header = ["lines", "lines a second", "MiB", *others]
+    rows: list[Sequence[str]] = []
     for each in speeds:
         cells = [f"{each.lines:,}"]
         costs: list[WireSpeed | WireCost] = [each, each.against] if each.against else [each]
@@ -143,21 +150,22 @@ def wires_table(speeds: Sequence[WireSpeed]) -> Table:
             cells += [f"{rate:,.0f}", f"{cost.memory_bytes / 2**20:.0f}"]
         if each.against:
             cells.append(f"{each.against.processor_seconds / each.processor_seconds:.2f}")
-        table.add_row(*cells)
-    return table
+        rows.append(cells)
+    return Table(header, rows)
 
 
 def histories_table(speeds: Sequence[HistorySpeed]) -> Table:
     """Processor seconds of each installation, and their ratio if there are two."""
     has_other = len(speeds[0].verdicts) > 1
-    table = Table("processor seconds", "operations", "this", *(["the other", "faster"] * has_other))
+    header = ["processor seconds", "operations", "this", *(["the other", "faster"] * has_other)]
+    rows: list[Sequence[str]] = []
     for each in speeds:
         signs = ["> " * (verdict == "undecided") for verdict in each.verdicts]
         own, *others = each.processor_seconds
         cells = [f"{sign}{took:.2f}" for sign, took in zip(signs, [own, *others], strict=True)]
         cells += ["" if signs[0] or not own else signs[1] + _times(other / own) for other in others]
-        table.add_row(each.history, f"{each.operations:,}", *cells)
-    return table
+        rows.append([each.history, f"{each.operations:,}", *cells])
+    return Table(header, rows)
 
 
 def _way(each: Measurement) -> str:

@@ -8,18 +8,16 @@ from pathlib import Path
 import click
 
 from model_check.cli.adapter_new import new_command
-from model_check.cli.determinism import saved_nondeterminism
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import WithSpeed, long_phase, write_json
+from model_check.cli.output import WithSpeed, long_phase
 from model_check.cli.verbose import verbose_option
-from model_check.output.rows import as_rows
-from model_check.present.json.self_test import self_test_report
-from model_check.present.text.self_test import describe_self_test
+from model_check.conform.adapter_test.answer import adapter_test_answer
+from model_check.conform.adapter_test.report import self_test_report
 from model_check.raft.bounds import Bounds
 from model_check.stepped.self_test.checks import self_test, with_five_servers
 from model_check.stepped.self_test.contradictions import with_contradictions
@@ -80,10 +78,8 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
         refuse_bad_options(adapter, result.failure)
         result = result if chosen("servers") else with_five_servers(result)
         visible = visibility_after(result)
-    if write_json(self_test_report(result, visible), json_path):
-        rows = as_rows(saved_nondeterminism(result.failure))
-        click.echo("\n".join([describe_self_test(result, visible), *rows]))
-    return EXIT_CODES[result.verdict]
+    answer = adapter_test_answer(result, visible)
+    return give_answer(answer, self_test_report(result, visible), json_path=json_path)
 
 
 @adapter_command.command("protocol")

@@ -42,9 +42,9 @@ def give_answer(
     """Write the files, print ``answer`` and any annotations, and return the exit code.
 
     ``report`` is the command's own part of the JSON, or a function that builds it. If the JSON goes
-    to standard output, only a failed adapter is told, on standard error. ``to_stderr`` keeps
-    standard output free for something else, such as a diagram; the answer on unusable input always
-    goes there.
+    to standard output, only an error is printed, on standard error. ``to_stderr`` keeps standard
+    output free for something else, such as a diagram; the answer on unusable input always goes
+    there.
     """
     if json_path is not None and report is not None:
         _write_report(answer, report() if callable(report) else report, json_path)
@@ -52,9 +52,10 @@ def give_answer(
         _write_page(answer, html_path)
     directory = None
     has_report_on_stdout = str(json_path) == "-"
+    is_error = answer.status in ("malformed", "adapter-failed")
     if not has_report_on_stdout:
         directory = _print(answer, to_stderr=to_stderr or answer.status == "malformed")
-    elif answer.status == "adapter-failed":
+    elif is_error:
         directory = _print(answer, to_stderr=True)
     if junit_path is not None:
         write_junit(answer, junit_path, directory)

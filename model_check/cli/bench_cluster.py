@@ -17,8 +17,7 @@ from model_check.bench.cluster_text import (
     etcd_table,
     recording_table,
 )
-from model_check.cli.output import live_status, write_json
-from model_check.present.text.tables import show_table
+from model_check.cli.output import live_status, show_table, write_json
 
 
 def bench_cluster(

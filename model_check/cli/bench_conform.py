@@ -36,10 +36,9 @@ from model_check.cli.options.bench import against_option, installations, measuri
 from model_check.cli.options.common import json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE
-from model_check.cli.output import write_json
+from model_check.cli.output import show_table, write_json
 from model_check.cli.output_files import usable
 from model_check.plan.search import DEPTHS, Depth
-from model_check.present.text.tables import show_table
 from model_check.targets.catalogue import choose
 from model_check.targets.errors import TargetError
 from raft_ref.entry.systems import require

@@ -17,12 +17,12 @@ from model_check.cli.output_files import usable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import be_verbose
+from model_check.conform.adapter_test.report import SelfTestReport
 from model_check.conform.answer import answer_of
 from model_check.conform.answer.threads.scope import warning_rows
 from model_check.conform.answer.threads.self_test import self_test_answer
 from model_check.conform.options import CheckOptions
 from model_check.conform.threads import ThreadedCheck
-from model_check.present.json.self_test import SelfTestReport
 from model_check.recorded.threaded.examples.keeping import names_file
 from model_check.recorded.threaded.examples.saved import REMEDY, read_saved
 from model_check.recorded.threaded.runs import BadSchedule

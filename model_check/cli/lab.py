@@ -2,29 +2,25 @@
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
 
 import click
 
 from model_check.adequacy import OF_RECORDING
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, jobs_option, json_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, write_json
+from model_check.cli.output import live_status
 from model_check.cli.output_files import OutputDirectory
-from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.kernel.deadline import enforced
-from model_check.output.files.failures import saving
 from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.check import check_lab
 from model_check.recorded.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions
-from model_check.recorded.lab.text import lab_lines
 from raft_ref.entry.systems import require
 
 
@@ -118,16 +114,7 @@ def lab_command(
     )
     with live_status("reading the checkout") as update, enforced(deadline):
         report = check_lab(directory, options, deadline, update)
-    has_stdout = write_json(report, json_path)
-    if html_path is not None:
-        from model_check.web.pages.lab import write_lab  # it takes long to import
-
-        with saving(html_path):
-            write_lab(report, html_path)
-    is_error = report.verdict == "malformed"
-    if has_stdout or is_error:
-        flags = given("real_time", "no_restarts", "no_snapshots", "duplicates")
-        command = "raft-ref", "lab", str(directory), *flags
-        answer = partial(lab_answer, report, command, str(fields_path) if fields_path else None)
-        show_lines(answer, lab_lines(report), is_error=is_error)
-    return EXIT_CODES[report.verdict]
+    flags = given("real_time", "no_restarts", "no_snapshots", "duplicates")
+    command = "raft-ref", "lab", str(directory), *flags
+    answer = lab_answer(report, command, str(fields_path) if fields_path else None)
+    return give_answer(answer, report, json_path=json_path, html_path=html_path)

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
 from model_check.adequacy import OF_HISTORY
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option, note_hidden
 from model_check.cli.options.untested import untested_option
-from model_check.cli.output import live_status, readable, write_json
-from model_check.cli.short_answers import show_lines
+from model_check.cli.output import live_status, readable
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
@@ -26,13 +26,13 @@ from model_check.linearizability.judging import (
     require_one_run,
     with_adequacy,
     without_collection,
-    worst_verdict,
 )
 from model_check.linearizability.values import initial_readings
-from model_check.output.files.failures import saving
-from model_check.present.text.linearizable import outcome_lines
-from model_check.present.text.linearizable_answer import linearizable_answer
+from model_check.recorded.histories.answer import linearizable_answer
 from raft_ref.files.errors import InputError
+
+if TYPE_CHECKING:
+    from model_check.output.report import Report
 
 
 def _initial(_context: object, _option: object, text: str | None) -> str | None:
@@ -137,8 +137,10 @@ def linearizable_command(
     flags = {"merge": merge, "independent": independent}
     options = [f"--{'' if on else 'no-'}{name}" for name, on in flags.items() if on is not None]
     options += [] if initial is None else [f"--initial={initial}"]
-    _present(outcomes, options, json_path, html_path)
-    return EXIT_CODES[worst_verdict(outcomes)]
+    answer = linearizable_answer(outcomes, options)
+    with without_collection():  # the report has an object for each operation
+        report = partial(_report, outcomes)
+        return give_answer(answer, report, json_path=json_path, html_path=html_path)
 
 
 def _not_judged(
@@ -152,24 +154,8 @@ def _not_judged(
     ]
 
 
-def _present(
-    outcomes: Sequence[HistoryOutcome],
-    options: Sequence[str],
-    json_path: Path | None,
-    html_path: Path | None,
-) -> None:
-    # Reports and pages take longer to import than a small history takes to judge.
-    if json_path is not None:
-        from model_check.present.json.linearizable import outcomes_report
+def _report(outcomes: Sequence[HistoryOutcome]) -> Report:
+    # It takes longer to import than a small history takes to judge.
+    from model_check.recorded.histories.report import outcomes_report
 
-        with without_collection():
-            write_json(outcomes_report(outcomes), json_path)
-    if html_path is not None:
-        from model_check.web.pages.history import write_histories
-
-        with saving(html_path):
-            write_histories(outcomes, html_path)
-    is_error = len(outcomes) == 1 and isinstance(outcomes[0], UnreadHistory)
-    if is_error or str(json_path) != "-":
-        answer = partial(linearizable_answer, outcomes, options)
-        show_lines(answer, outcome_lines(outcomes), is_error=is_error)
+    return outcomes_report(outcomes)

@@ -18,7 +18,6 @@ from typing import NamedTuple
 import click
 
 from model_check.cli.answers import give_answer
-from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import json_option
@@ -32,18 +31,16 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, write_json
+from model_check.cli.output import live_status
 from model_check.cli.output_files import OutputDirectory
-from model_check.cli.short_answers import show_answer
 from model_check.cli.spreading import Spreading
-from model_check.cli.verbose import is_verbose, verbose_option
+from model_check.cli.verbose import verbose_option
 from model_check.conform.answer.failure import failure_answer
 from model_check.conform.report.failure import failure_report
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
-from model_check.liveness import text
 from model_check.liveness.adapter import TimedAdapter
-from model_check.liveness.answer import failure_examples, liveness_answer
+from model_check.liveness.answer import liveness_answer
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.reconfigurations import FIXED, Reconfigurations
 from model_check.liveness.report import liveness_report
@@ -63,8 +60,6 @@ from model_check.liveness.topology import MOST_ENUMERATED, SAMPLE, Topology, cho
 from model_check.liveness.variations import variation_cells
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE
-from model_check.output.rows import as_rows
-from model_check.present.text.tables import show_table
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
@@ -290,36 +285,13 @@ def _check(
         if mutant is not None and (variations or is_small):
             update("comparing with the unchanged core")
             table = compared_with_unchanged(table, budget)
-    if write_json(liveness_report(columns[0].command, table), options.json_path):
-        show_answer(partial(liveness_answer, table), partial(_show_table, table))
-    if (directory := options.html_path) is not None:
+    report = liveness_report(columns[0].command, table)
+    exit_code = give_answer(liveness_answer(table), report, json_path=options.json_path)
+    directory = options.html_path
+    if directory is not None:
         # Imported here, since templates take time to import.
         from model_check.web.pages.liveness import write_liveness
 
         with saving(directory):
             write_liveness(table, directory)
-    return EXIT_CODES[table.verdict]
-
-
-def _show_table(table: LivenessTable) -> None:
-    click.echo("\n".join([text.headline(table), *as_rows(text.summary_rows(table))]))
-    if len(table.cells) == 1:
-        show_lassos(table.cells[0])
-        return
-    show_table(text.grid(table))
-    if table.variations:
-        show_table(text.variations_table(table.variations))
-    click.echo(text.LEGEND)
-    for cell in (table.of_mutant or [it for it in table.cells if it.result.failures])[:1]:
-        click.echo(f"To see a lasso: {cell.command}")
-    # The saved details of a default answer have the lasso of each of its causes.
-    for cell, failure in () if is_verbose() else failure_examples(table):
-        click.echo(f"\n{cell.command}\n{text.describe_liveness_failure(failure)}")
-        show_table(text.lasso_table(failure.lasso))
-
-
-def show_lassos(cell: LivenessCell) -> None:
-    """Print each failure with its lasso."""
-    for failure in cell.result.failures:
-        click.echo(f"\n{text.describe_liveness_failure(failure)}")
-        show_table(text.lasso_table(failure.lasso))
+    return exit_code

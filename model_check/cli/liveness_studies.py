@@ -7,29 +7,24 @@ dead-ends`` searches for a state from which no commit is possible any more.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 import click
-from rich.table import Table
 
-from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.liveness import mutant_option, show_lassos
+from model_check.cli.answers import give_answer
+from model_check.cli.liveness import mutant_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import option_field, parameter_field, pass_options
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, write_json
+from model_check.cli.output import live_status
 from model_check.cli.spreading import Spreading
-from model_check.cli.table_verdict import TableVerdict
-from model_check.explain.runs import run_steps
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
-from model_check.liveness import text
 from model_check.liveness.dead_ends import find_dead_ends
 from model_check.liveness.known import KNOWN_CASES
 from model_check.liveness.mutants import (
@@ -47,11 +42,11 @@ from model_check.liveness.report import (
 )
 from model_check.liveness.servers import ELECTION_FEATURES
 from model_check.liveness.step_bugs import STEP_BUGS, StepBug, run_step_bug
-from model_check.liveness.table import LivenessCell
-from model_check.output.rows import as_rows
-from model_check.output.tables import table_lines
-from model_check.output.text import steps_table
-from model_check.present.text.tables import show_table
+from model_check.liveness.study_answers import (
+    dead_ends_answer,
+    known_answer,
+    liveness_mutants_answer,
+)
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 
@@ -79,16 +74,8 @@ def known_command(
         spreading.search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline)
     )
     found = list(zip(chosen, cells, strict=False))
-    unreproduced = {case.id: cell.result for case, cell in found if not case.is_reproduced_by(cell)}
-    verdict = TableVerdict(
-        claim="each case has its known result",
-        unexpected=[name for name, result in unreproduced.items() if result.stopped_by is None],
-        is_unfinished=bool(unreproduced or deadline.ended),
-    )
-    if write_json(known_report(found, deadline.ended), json_path):
-        click.echo(verdict.headline)
-        show_study(text.known_table(found), cells if ids else (), deadline)
-    return verdict.exit_code
+    answer = known_answer(found, deadline.ended, shows_runs=bool(ids))
+    return give_answer(answer, known_report(found, deadline.ended), json_path=json_path)
 
 
 @click.command("mutants liveness")
@@ -123,29 +110,13 @@ def liveness_mutants_command(
             step_bugs, "{.id}", lambda bug, budget, _: run_step_bug(bug, budget), deadline
         )
     ]
-    found = [(run.bug.id, run.verdict) for run in runs]
-    found += [(run.bug.id, run.verdict) for run in by_step]
-    counts = Counter(result for _, result in found)
-    verdict = TableVerdict(
-        claim="each mutant is killed",
-        unexpected=[name for name, result in found if result == "survived"],
-        is_unfinished=bool(counts["inconclusive"] or deadline.ended),
-    )
     report = LivenessBugsReport(
         stopped_by=deadline.ended,
         mutants=[*map(bug_part, runs)],
         by_step=[*map(step_bug_part, by_step)],
     )
-    if write_json(report, json_path):
-        click.echo(verdict.headline)
-        click.echo(", ".join(f"{name}: {count}" for name, count in counts.most_common()))
-        if by_step:
-            show_table(text.step_bugs_table(by_step))
-        for run in by_step if ids else ():
-            click.echo("\n".join(text.step_bug_lines(run)))
-        if runs or deadline.ended:
-            show_study(text.bugs_table(runs), [run.cell for run in runs if ids], deadline)
-    return verdict.exit_code
+    answer = liveness_mutants_answer(runs, by_step, deadline.ended, shows_runs=bool(ids))
+    return give_answer(answer, report, json_path=json_path)
 
 
 def run_liveness_bugs(
@@ -157,16 +128,6 @@ def run_liveness_bugs(
             bugs, "{.id}", lambda bug, budget, _: run_liveness_bug(bug, budget), deadline
         )
     ]
-
-
-def show_study(table: Table, cells: Iterable[LivenessCell], deadline: Deadline) -> None:
-    """Print a table with the assumptions that its rows share, and the lassos of ``cells``."""
-    show_table(table)
-    rows = *text.COMMON_ROWS, ("stopped by", deadline.ended or "")
-    click.echo("\n".join([*as_rows(rows), text.LEGEND]))
-    for cell in cells:
-        click.echo(f"\n{cell.command}")
-        show_lassos(cell)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -204,9 +165,4 @@ def dead_ends_command(
     deadline = deadline_of(max_seconds)
     with live_status("exploring"), enforced(deadline):
         found = find_dead_ends(setup, Budget(deadline=deadline), options.max_edges)
-    if write_json(dead_ends_report(found), json_path):
-        click.echo(text.describe_dead_ends(found))
-        if found.run is not None:
-            click.echo(f"The nearest dead end is reached in {len(found.run.moments)} actions.")
-            click.echo("\n".join(table_lines(steps_table(run_steps(found.run)))))
-    return EXIT_CODES[found.verdict]
+    return give_answer(dead_ends_answer(found), dead_ends_report(found), json_path=json_path)

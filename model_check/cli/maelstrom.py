@@ -2,27 +2,23 @@
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
 
 import click
 
 from model_check.adequacy import OF_SERVICE
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.values import CountOption, DurationOption
-from model_check.cli.output import live_status, usable, write_json
+from model_check.cli.output import live_status, usable
 from model_check.cli.output_files import OutputDirectory
-from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
-from model_check.output.files.failures import saving
 from model_check.recorded.maelstrom.answer import maelstrom_answer
 from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromOptions, check_nodes
-from model_check.recorded.maelstrom.text import maelstrom_lines
 from raft_ref.entry.systems import require
 
 
@@ -122,15 +118,10 @@ def maelstrom_command(
     with usable(directory), live_status("starting the nodes") as update:
         deadline = deadline_of(max_seconds)
         result = check_nodes(options, deadline, update)
-    report, history = result.report, result.history
-    has_stdout = write_json(report, json_path)
-    if html_path is not None:
-        from model_check.web.pages.maelstrom import write_maelstrom  # it takes long to import
-
-        with saving(html_path):
-            write_maelstrom(report, history, html_path)
-    is_error = report.verdict == "node-failed"
-    if has_stdout or is_error:
-        answer = partial(maelstrom_answer, result, deadline.ended)
-        show_lines(answer, maelstrom_lines(report), is_error=is_error)
-    return EXIT_CODES[report.verdict]
+    return give_answer(
+        maelstrom_answer(result, deadline.ended),
+        result.report,
+        json_path=json_path,
+        html_path=html_path,
+        to_stderr=result.report.verdict == "node-failed",
+    )

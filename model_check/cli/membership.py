@@ -6,14 +6,13 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.output import in_turn, write_json
-from model_check.cli.table_verdict import TableVerdict
-from model_check.present.text.tables import show_table
+from model_check.cli.output import in_turn
+from model_check.rules.answer import membership_answer
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
 from model_check.rules.report import membership_report
-from model_check.rules.text import variants_table
 
 
 @click.command("rules membership")
@@ -32,20 +31,5 @@ def membership_command(
     chosen = with_ids(ids, known, "safety rule of membership", "rules")
     cases, deadline = [each for each in CASES if each.rule in chosen], deadline_of(max_seconds)
     runs = dict(zip(cases, in_turn(cases, "{}", explore_case, deadline), strict=False))
-    decided = {case: run.need for case, run in runs.items() if run.need != "inconclusive"}
-    verdict = TableVerdict(
-        claim="leaving out each rule has its expected effect in each variant",
-        unexpected=[
-            str(case) for case, need in decided.items() if (need == "needed") != case.is_needed
-        ],
-        is_unfinished=len(decided) != len(cases),
-    )
-    if write_json(membership_report(runs, deadline.ended), json_path):
-        click.echo(verdict.headline)
-        show_table(variants_table(runs))
-        for case, run in runs.items():
-            if run.need == "redundant":
-                click.echo(f"{case}: nothing breaks within {run.explored[-1].search}")
-        if deadline.ended:
-            click.echo(f"stopped by {deadline.ended}: {len(runs)} of {len(cases)} searches begun")
-    return verdict.exit_code
+    answer = membership_answer(runs, len(cases), deadline.ended)
+    return give_answer(answer, membership_report(runs, deadline.ended), json_path=json_path)

@@ -2,26 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
 import click
 
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
-from model_check.cli.output import write_json
+from model_check.cli.output import show_table, write_json
 from model_check.cli.output_files import OutputDirectory
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
-from model_check.cli.table_verdict import TableVerdict
+from model_check.mutants.answer import catalogue_table, mutants_answer
+from model_check.mutants.report import mutant_list_report, mutants_report
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE
-from model_check.present.json.mutants import mutant_list_report, mutants_report
-from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table
-from model_check.present.text.tables import show_table
-from model_check.raft.mutant_run import MutantRun, run_mutant
+from model_check.raft.mutant_run import run_mutant
 from model_check.raft.mutants import MUTANTS
 from spec.properties import PROPERTY_NAMES
 
@@ -70,22 +68,16 @@ def mutants_command(
     deadline = deadline_of(max_seconds)
     explore = partial(run_mutant, without=without)
     runs = list(spreading.search_each(chosen, "{.id}", explore, deadline))
-    stopped_by = deadline.ended
-    verdict = _verdict_on(runs, stopped_by)
-    if write_json(mutants_report(runs, without, stopped_by), json_path):
-        click.echo(verdict.headline)
-        if runs:
-            show_table(mutants_table(runs))
-            click.echo(describe_mutants(runs))
-        if stopped_by is not None:
-            click.echo(f"stopped by {stopped_by}: {len(runs)} of {len(chosen)} mutants begun")
+    answer = mutants_answer(runs, len(chosen), deadline.ended)
+    report = mutants_report(runs, without, deadline.ended)
+    exit_code = give_answer(answer, report, json_path=json_path)
     if html_path is not None:
         # Imported here, since templates take time to import.
         from model_check.web.pages.pages import write_mutants
 
         with saving(html_path):
             write_mutants(runs, html_path)
-    return verdict.exit_code
+    return exit_code
 
 
 @mutants_command.command("list")
@@ -97,16 +89,3 @@ def list_command(*, ids: tuple[str, ...], json_path: Path | None) -> int:
     if write_json(mutant_list_report(chosen), json_path):
         show_table(catalogue_table(chosen))
     return 0
-
-
-def _verdict_on(runs: Sequence[MutantRun], stopped_by: str | None) -> TableVerdict:
-    others = [run for run in runs if not _is_as_expected(run)]
-    return TableVerdict(
-        claim="each mutant has its expected result",
-        unexpected=[run.mutant.id for run in others if run.verdict != "inconclusive"],
-        is_unfinished=bool(others or stopped_by),
-    )
-
-
-def _is_as_expected(run: MutantRun) -> bool:
-    return run.verdict == ("killed" if run.mutant.kind == "bug" else run.mutant.kind)

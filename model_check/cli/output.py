@@ -24,7 +24,9 @@ from model_check.cli.output_files import save
 from model_check.cli.output_files import usable as usable
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
+from model_check.output.answer import Table
 from model_check.output.files.kinds import REPORT
+from model_check.output.tables import table_lines
 from model_check.stepped.protocol.speed import SPEED
 from raft_ref.files.text import shortened
 
@@ -83,6 +85,12 @@ def write_json(report: Report, path: Path | None) -> bool:
     elif path is not None:
         save(path, REPORT, as_json(report))
     return str(path) != "-"
+
+
+def show_table(table: Table) -> None:
+    """Print the table of a command that only lists or measures. A check has its tables in its
+    answer."""
+    click.echo("\n".join(table_lines(table)))
 
 
 @contextmanager

@@ -15,10 +15,10 @@ from pathlib import Path
 import click
 from msgspec.structs import replace
 
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
-from model_check.cli.output import live_status, write_json
+from model_check.cli.output import live_status
 from model_check.cli.prove_core import (
     SolverChoice,
     core_command,
@@ -33,32 +33,22 @@ from model_check.cli.prove_core import (
     subject_of,
 )
 from model_check.cli.prove_progress import progress_command
-from model_check.cli.short_answers import show_lines
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.proof.core.answer import theorem_answer
+from model_check.kernel.deadline import enforced
+from model_check.proof.answer import proof_answer, satisfiable_answer, theorem_answer
 from model_check.proof.core.scope import FIXED_FEATURES, PROVED_FEATURES
-from model_check.proof.core.text import theorem_lines
 from model_check.proof.execution import EXECUTION, SERVERS
 from model_check.proof.extended_replay import ExtendedReplay, TakenAction
 from model_check.proof.extended_run import sample_run
 from model_check.proof.failure import prove_or_explain
 from model_check.proof.finite_models import is_possible
-from model_check.proof.progress.answer import progress_headline, with_progress
+from model_check.proof.progress.answer import progress_summary
 from model_check.proof.progress.prove import prove_progress
 from model_check.proof.progress.report import progress_part
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult, replay
 from model_check.proof.report import prove_report, satisfiable_report
-from model_check.proof.text import (
-    describe_end,
-    describe_step,
-    extended_run_lines,
-    proof_answer,
-    proof_lines,
-    satisfiable_headline,
-)
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from spec.proof.actions import ACTIONS
 from spec.proof.extended.guards import ADDED_GUARDS
@@ -195,19 +185,15 @@ def prove_command(
     refuted = failure.obligation.name if failure and failure.example else None
     report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core, refuted)
     answer = proof_answer(proof, chosen, theory, extended_theory, failure, deadline.ended)
-    lines = proof_lines(proof, chosen, solvers, theory, extended_theory, failure)
-    verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
-    if (safety := of_core) is not None:
-        answer = theorem_answer(verbose[0], safety, answer)
+    if of_core is not None:
+        safety, summary = of_core, ""
         # It comes last, so that it takes nothing of the budget for safety.
         if safety.verdict != "violated" and deadline.ended is None:
             progress = prove_progress(subject, solvers, lambda _: safety, deadline, seed)
             report = replace(report, progress=progress_part(progress))
-            answer = with_progress(answer, progress)
-            verbose += ["", f"progress: {progress_headline(progress)}"]
-    if write_json(report, json_path):
-        show_lines(lambda: answer, verbose)
-    return EXIT_CODES[report.verdict]
+            summary = progress_summary(progress)
+        answer = theorem_answer(safety, proof, answer, summary)
+    return give_answer(answer, report, json_path=json_path)
 
 
 prove_command.add_command(core_command)
@@ -228,8 +214,25 @@ def satisfiable_command(*, max_seconds: float | None, json_path: Path | None) ->
     Exit codes: 0 it does; 2 usage; 4 unknown: something was not found to be possible.
     """
     require_installed(("z3",))
-    is_satisfiable = _show_satisfiable(deadline_of(max_seconds), json_path)
-    return EXIT_CODES["proved" if is_satisfiable else "unknown"]
+    deadline = deadline_of(max_seconds)
+    actions: dict[str, bool] = {}
+    run: list[StepResult] = []
+    extended_runs: dict[str, list[TakenAction]] = {}
+    with deadline.interruptible(), live_status("evaluating the hypotheses"), enforced(deadline):
+        for action in ACTIONS:
+            deadline.check()
+            actions[action.name] = is_possible(action)
+        for when in ("append", "apply"):
+            extended_runs[when] = []
+            steps = sample_run(on_apply=when == "apply")
+            for _ in ExtendedReplay(steps, SERVERS, taken=extended_runs[when]).run():
+                deadline.check()
+        for step in replay(EXECUTION):
+            run.append(step)
+            deadline.check()
+    extended = [action for taken in extended_runs.values() for action in taken]
+    report = satisfiable_report(actions, run, deadline.ended, extended)
+    return give_answer(satisfiable_answer(report, run, extended_runs), report, json_path=json_path)
 
 
 def usual_properties(rules: tuple[str, ...]) -> tuple[str, ...]:
@@ -264,42 +267,3 @@ def _extended_theory(
         return None
     kept = tuple(each for each in EXTENDED_INVARIANTS if each.name not in invariants)
     return ExtendedTheory(kept, frozenset(rules))
-
-
-# --- raft-ref prove satisfiable ------------------------------------------------------------------
-
-
-def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
-    """Look for a world in which each action is possible, then follow a run.
-
-    Returns whether each action is possible, and the run breaks no hypothesis and no invariant.
-    """
-    lines: list[str] = []
-    say = lines.append
-    actions: dict[str, bool] = {}
-    run: list[StepResult] = []
-    extended: list[TakenAction] = []
-    with deadline.interruptible(), live_status("evaluating the hypotheses"), enforced(deadline):
-        say("each action, in a small world in which all invariants hold (z3):")
-        for action in ACTIONS:
-            deadline.check()
-            actions[action.name] = is_possible(action)
-            found = "possible" if actions[action.name] else "not found to be possible"
-            say(f"  {action.name:<12} {found}")
-        for when in ("append", "apply"):
-            say(f"\nthe extended proof, on a run with asynchronous disks and changes on {when}:")
-            steps, first = sample_run(on_apply=when == "apply"), len(extended)
-            for _ in ExtendedReplay(steps, SERVERS, taken=extended).run():
-                deadline.check()
-            say("\n".join(extended_run_lines(extended[first:])))
-        say("\na run with commits, a snapshot and a read, with every hypothesis evaluated")
-        say("at each action, and every invariant after it:")
-        for step in replay(EXECUTION):
-            run.append(step)
-            say(describe_step(len(run), step))
-            deadline.check()
-        say(describe_end(run[-1]))
-    report = satisfiable_report(actions, run, deadline.ended, extended)
-    if write_json(report, json_path):
-        click.echo("\n".join([satisfiable_headline(report), "", *lines]))
-    return report.verdict == "satisfiable"

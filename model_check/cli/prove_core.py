@@ -14,14 +14,13 @@ from typing import Literal, TypeAlias
 
 import click
 
-from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.github import annotate, github_option
+from model_check.cli.answers import give_answer
+from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.usage import as_usage_error
-from model_check.cli.output import live_status, write_json
+from model_check.cli.output import live_status
 from model_check.cli.output_files import OutputFile, save
-from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline
 from model_check.output.files.kinds import VECTORS
@@ -33,6 +32,7 @@ from model_check.proof.core.path_questions import (
     staged_questions,
 )
 from model_check.proof.core.paths import CasePaths, large_style, paths_of, small_style
+from model_check.proof.core.paths_answer import paths_answer
 from model_check.proof.core.prove import CoreProof, in_order, prove_core
 from model_check.proof.core.report import ProveCoreReport, core_part, paths_report
 from model_check.proof.core.scope import (
@@ -41,8 +41,8 @@ from model_check.proof.core.scope import (
     PROVED_FEATURES,
     without_changes,
 )
+from model_check.proof.core.scripts import pytest_text
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.text import core_lines, paths_lines, pytest_text
 from model_check.proof.core.vectors import has_effect, vector_text
 from model_check.proof.solvers import SOLVER_NAMES, SolverName, missing
 from raft_ref.entry.installation import how_to_add
@@ -214,13 +214,10 @@ def core_command(
     report = ProveCoreReport(
         verdict=proof.verdict, solvers=solvers, seed=seed, core=core_part(proof)
     )
-    annotate(partial(core_answer, proof))
-    if write_json(report, json_path):
-        if show == "pytest" and proof.breach is not None:
-            click.echo(pytest_text(proof, proof.breach))
-        else:
-            show_lines(partial(core_answer, proof), core_lines(proof), is_error=show == "pytest")
-    return EXIT_CODES[proof.verdict]
+    is_for_pytest = show == "pytest" and str(json_path) != "-"
+    if is_for_pytest and proof.breach is not None:
+        click.echo(pytest_text(proof, proof.breach))
+    return give_answer(core_answer(proof), report, json_path=json_path, to_stderr=is_for_pytest)
 
 
 @click.command("paths")
@@ -300,6 +297,4 @@ def paths_command(
     report = paths_report(found, chosen, deadline.ended)
     if path is not None and deadline.ended is None:
         save(path, VECTORS, vector_text(found))
-    if write_json(report, json_path):
-        click.echo("\n".join(paths_lines(report)))
-    return EXIT_CODES[report.verdict]
+    return give_answer(paths_answer(report), report, json_path=json_path)

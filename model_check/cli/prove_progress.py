@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
 
 import click
 
-from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.github import annotate, github_option
+from model_check.cli.answers import give_answer
+from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
-from model_check.cli.output import write_json
 from model_check.cli.prove_core import (
     SolverChoice,
     core_option,
@@ -23,11 +21,10 @@ from model_check.cli.prove_core import (
     solvers_of,
     subject_of,
 )
-from model_check.cli.short_answers import show_lines
 from model_check.cli.verbose import verbose_option
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.report import core_part
-from model_check.proof.progress.answer import progress_answer, progress_lines
+from model_check.proof.progress.answer import progress_answer
 from model_check.proof.progress.prove import prove_progress
 from model_check.proof.progress.report import ProveProgressReport, progress_part
 
@@ -76,8 +73,4 @@ def progress_command(
         progress=progress_part(proof),
         core=core_part(proof.safety) if proof.safety else None,
     )
-    answer = partial(progress_answer, proof, deadline.ended)
-    annotate(answer)
-    if write_json(report, json_path):
-        show_lines(answer, progress_lines(proof))
-    return EXIT_CODES[proof.verdict]
+    return give_answer(progress_answer(proof, deadline.ended), report, json_path=json_path)

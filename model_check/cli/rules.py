@@ -14,22 +14,21 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.liveness_studies import run_liveness_bugs, show_study
+from model_check.cli.answers import give_answer
+from model_check.cli.liveness_studies import run_liveness_bugs
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import pass_options
-from model_check.cli.output import write_json
+from model_check.cli.output import show_table, write_json
 from model_check.cli.output_files import OutputDirectory, OutputFile, save
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
-from model_check.cli.table_verdict import TableVerdict
 from model_check.explain.statements import without_guard
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import PAGE, PROFILE_LOCK
-from model_check.present.text.tables import show_table
+from model_check.rules.answer import deviations_answer, necessity_answer, sufficiency_answer
 from model_check.rules.deviations import ExploredProfile, explore_deviations, lock_text, scopes_for
 from model_check.rules.necessity import SUFFICIENT, find_need, find_sufficiency
 from model_check.rules.report import (
@@ -39,14 +38,7 @@ from model_check.rules.report import (
     rules_report,
     sufficiency_report,
 )
-from model_check.rules.text import (
-    necessity_table,
-    needs_table,
-    profiles_table,
-    rules_table,
-    run_lines,
-    sufficiency_table,
-)
+from model_check.rules.tables import profiles_table, rules_table
 from spec.monitor.profiles import PROFILES, ProfileError, lock_of, read_profile
 from spec.rules import RULES_BY_ID
 
@@ -128,20 +120,8 @@ def sufficient_command(
     if path is not None:
         return _judge_deviations(path, spreading, deadline, json_path)
     explored = list(spreading.search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
-    found = [(str(each.search), each.exploration.verdict) for each in explored]
-    verdict = TableVerdict(
-        claim="the rules imply the properties within these bounds",
-        unexpected=[name for name, result in found if result == "violated"],
-        is_unfinished=bool(deadline.ended) or any(result == "inconclusive" for _, result in found),
-    )
-    report = sufficiency_report(explored, deadline.ended)
-    if write_json(report, json_path):
-        click.echo(verdict.headline)
-        show_table(sufficiency_table(explored))
-        if report.stopped_by is not None:
-            begun = f"{len(explored)} of {len(SUFFICIENT)} searches begun"
-            click.echo(f"stopped by {report.stopped_by}: {begun}")
-    return verdict.exit_code
+    answer = sufficiency_answer(explored, deadline.ended)
+    return give_answer(answer, sufficiency_report(explored, deadline.ended), json_path=json_path)
 
 
 def _judge_deviations(
@@ -152,9 +132,9 @@ def _judge_deviations(
     except ProfileError as error:
         raise click.ClickException(str(error)) from None
     if not profile.safety_deviations:
-        if write_json(deviations_report(ExploredProfile(profile, ()), None), json_path):
-            click.echo(f"holds: no deviation concerns safety, so {path} needs no search or lock")
-        return EXIT_CODES["holds"]
+        result = ExploredProfile(profile, ())
+        answer = deviations_answer(result, path, None, None)
+        return give_answer(answer, deviations_report(result, None), json_path=json_path)
     OutputFile(PROFILE_LOCK).require_usable(lock)
     explored = []
     for each in spreading.search_each(
@@ -165,22 +145,13 @@ def _judge_deviations(
             break
     result = ExploredProfile(profile, tuple(explored))
     stopped_by = deadline.ended or explored[-1].exploration.stopped_by
-    match result.verdict:
-        case "holds":
-            wrote = f"; wrote {lock}" if save(lock, PROFILE_LOCK, lock_text(result)) else ""
-            why = f"the deviations keep the properties within these scopes{wrote}"
-        case "violated":
-            lock.unlink(missing_ok=True)
-            why = "the deviations allow a run that violates a property"
-        case _:
-            unused = f"no explored step uses {', '.join(result.unused)}"
-            why = f"stopped by {stopped_by}" if stopped_by else unused
-    if write_json(deviations_report(result, stopped_by), json_path):
-        click.echo(f"{result.verdict}: {why}")
-        show_table(sufficiency_table(explored))
-        for line in (line for each in explored for line in run_lines(each, f"With {path}:")):
-            click.echo(line)
-    return EXIT_CODES[result.verdict]
+    is_saved = False
+    if result.verdict == "holds":
+        is_saved = save(lock, PROFILE_LOCK, lock_text(result))
+    elif result.verdict == "violated":
+        lock.unlink(missing_ok=True)
+    answer = deviations_answer(result, path, stopped_by, lock if is_saved else None)
+    return give_answer(answer, deviations_report(result, stopped_by), json_path=json_path)
 
 
 @rules_command.command("necessary")
@@ -213,26 +184,5 @@ def necessary_command(
     runs = list(spreading.search_each(of_safety, "without {.id}", find_need, deadline))
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], spreading, deadline)
     cycles = dict(zip(bugs, found, strict=False))
-    surprises: dict[str, str] = {run.rule.id: run.need for run in runs if not run.is_as_known}
-    surprises |= {
-        name: each.verdict for name, each in cycles.items() if not each.shows_need_of(name)
-    }
-    verdict = TableVerdict(
-        claim="leaving out each rule has its expected effect",
-        unexpected=[name for name, need in surprises.items() if need != "inconclusive"],
-        is_unfinished=bool(surprises or deadline.ended),
-    )
-    if write_json(necessity_report(runs, deadline.ended, cycles), json_path):
-        click.echo(verdict.headline)
-        if of_safety:
-            show_table(necessity_table(runs))
-        for run in runs if ids else ():
-            title = f"Without {run.rule.id}: {run.rule.statement}"
-            for line in run_lines(run.explored[-1], title):
-                click.echo(line)
-        if cycles:
-            show_study(needs_table(cycles.items()), [each.cell for each in found if ids], deadline)
-        if deadline.ended:
-            begun = len(runs) + len(cycles)
-            click.echo(f"stopped by {deadline.ended}: {begun} of {len(chosen)} rules begun")
-    return verdict.exit_code
+    answer = necessity_answer(runs, cycles, len(chosen), deadline.ended, shows_runs=bool(ids))
+    return give_answer(answer, necessity_report(runs, deadline.ended, cycles), json_path=json_path)

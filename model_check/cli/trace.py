@@ -6,29 +6,28 @@ import gc
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from typing import get_args
 
 import click
 
 from model_check.adequacy import OF_RECORDING
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
-from model_check.cli.output import live_bar, readable, write_json
-from model_check.cli.short_answers import show_lines
+from model_check.cli.output import live_bar, readable
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
+from model_check.output.answer import Answer
+from model_check.recorded.traces.answer import trace_answer
 from model_check.recorded.traces.fallbacks import judge_with_fallbacks
 from model_check.recorded.traces.files import TraceFormat, read_trace
 from model_check.recorded.traces.migration import with_note_on_claims
 from model_check.recorded.traces.report import malformed_report, trace_report
 from model_check.recorded.traces.steps import TraceError
-from model_check.recorded.traces.text import trace_answer, trace_lines
 from spec.monitor.fallbacks import fallbacks_for, with_conditional
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 
@@ -90,9 +89,9 @@ def trace_command(
         ):
             trace = read_trace(paths, trace_format, update)
     except TraceError as error:
-        write_json(malformed_report(paths, trace_format, str(error)), json_path)
-        click.echo(f"malformed: {error}", err=True)
-        return EXIT_CODES["malformed"]
+        answer = Answer(verdict="malformed", status="malformed", headline=str(error))
+        report = malformed_report(paths, trace_format, str(error))
+        return give_answer(answer, report, json_path=json_path)
     if incomplete:
         trace = trace.without_claims()
     chosen = profile or PROFILES[PROFILE_OF[trace_format]]
@@ -112,13 +111,11 @@ def trace_command(
         if not incomplete:
             verdict = with_note_on_claims(verdict, deadline)
     verdict = verdict.with_adequacy(allow_untested)
-    if write_json(trace_report(verdict, paths, trace_format), json_path):
-        replay = ["raft-ref", "trace", *map(str, paths), *given("incomplete")]
-        replay += ["--format", trace_format] if given("trace_format") else []
-        replay += ["--profile", profile.name] if profile else []
-        answer = partial(trace_answer, verdict, replay if all(map(Path.is_file, paths)) else ())
-        show_lines(answer, trace_lines(verdict))
-    return EXIT_CODES[verdict.verdict]
+    command = ["raft-ref", "trace", *map(str, paths), *given("incomplete")]
+    command += ["--format", trace_format] if given("trace_format") else []
+    command += ["--profile", profile.name] if profile else []
+    answer = trace_answer(verdict, command if all(map(Path.is_file, paths)) else ())
+    return give_answer(answer, trace_report(verdict, paths, trace_format), json_path=json_path)
 
 
 @contextmanager

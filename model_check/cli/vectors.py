@@ -9,19 +9,18 @@ from pathlib import Path
 import click
 import msgspec
 
-from model_check.cli.exit_codes import exit_code
+from model_check.cli.answers import give_answer
 from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import STARTING, live_progress, prepare_explorer, write_json
+from model_check.cli.output import STARTING, live_progress, prepare_explorer
 from model_check.cli.output_files import OutputDirectory
 from model_check.cli.subcommands import subcommand_follows
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import VECTORS, VECTORS_README, VECTORS_SCHEMA
 from model_check.output.files.writer import write
-from model_check.present.json.vectors import VectorsReport, path_file_report, vectors_report
-from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds
+from model_check.stepped.vectors.answer import vectors_answer
 from model_check.stepped.vectors.format import (
     MOST_SERVERS,
     README,
@@ -32,6 +31,7 @@ from model_check.stepped.vectors.format import (
 )
 from model_check.stepped.vectors.paths import read_path_file
 from model_check.stepped.vectors.reading import NoSuite, read_suite
+from model_check.stepped.vectors.report import VectorsReport, path_file_report, vectors_report
 
 _KINDS = {
     STEP_FILE: VECTORS,
@@ -89,8 +89,7 @@ def vectors_command(
         for name, text in texts.items():
             write(directory / name, _KINDS[name], text)
     report = vectors_report(directory, suite.files, texts, None, time.monotonic() - started)
-    _show(report, json_path)
-    return 0
+    return _give(report, json_path)
 
 
 @vectors_command.command("check")
@@ -117,8 +116,8 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
             raise click.ClickException(f"{what}: {error}") from None
         problems = list(wrong_answers(directory.name, file.cases))
         seconds = time.monotonic() - started
-        _show(path_file_report(directory, len(file.cases), size, problems, seconds), json_path)
-        return exit_code(is_wrong=bool(problems))
+        report = path_file_report(directory, len(file.cases), size, problems, seconds)
+        return _give(report, json_path)
     try:
         written = read_suite(directory)
     except NoSuite as error:
@@ -132,10 +131,8 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
             problems = check_earlier_suite(written, release, on_progress)
     seconds = time.monotonic() - started
     report = vectors_report(directory, written.files, written.texts, problems, seconds)
-    _show(msgspec.structs.replace(report, release=release and release.commit), json_path)
-    return exit_code(is_wrong=bool(problems))
+    return _give(msgspec.structs.replace(report, release=release and release.commit), json_path)
 
 
-def _show(report: VectorsReport, json_path: Path | None) -> None:
-    if write_json(report, json_path):
-        click.echo("\n".join(suite_lines(report)))
+def _give(report: VectorsReport, json_path: Path | None) -> int:
+    return give_answer(vectors_answer(report), report, json_path=json_path)

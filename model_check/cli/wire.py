@@ -3,26 +3,22 @@
 from __future__ import annotations
 
 import sqlite3
-from functools import partial
 from pathlib import Path
 
 import click
 
 from model_check.adequacy import OF_RECORDING
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, html_option, json_option
 from model_check.cli.options.untested import untested_option
-from model_check.cli.output import live_status, readable, write_json
-from model_check.cli.short_answers import show_lines
+from model_check.cli.output import live_status, readable
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
-from model_check.output.files.failures import saving
 from model_check.recorded.wire.answer import wire_answer
 from model_check.recorded.wire.corrections import FieldCorrections, read_corrections
 from model_check.recorded.wire.files import check_wire_file
 from model_check.recorded.wire.report import WireVerdict, wire_report
-from model_check.recorded.wire.text import wire_lines
 
 fields_option = click.option(
     "--fields",
@@ -82,15 +78,5 @@ def wire_command(
         left = map(str, paths[len(wires) :])
         wires += [WireVerdict(file=each, verdict="inconclusive", reasons=reasons) for each in left]
     report = wire_report(wires, allow_untested)
-    has_stdout = write_json(report, json_path)
-    if html_path is not None:
-        from model_check.web.pages.wires import write_wires  # it takes long to import
-
-        with saving(html_path):
-            write_wires(report, html_path)
-    is_error = len(wires) == 1 and report.verdict == "malformed"
-    if has_stdout or is_error:
-        fields = str(fields_path) if fields_path else None
-        answer = partial(wire_answer, report, fields, deadline.ended)
-        show_lines(answer, wire_lines(report), is_error=is_error)
-    return EXIT_CODES[report.verdict]
+    answer = wire_answer(report, str(fields_path) if fields_path else None, deadline.ended)
+    return give_answer(answer, report, json_path=json_path, html_path=html_path)

@@ -33,7 +33,7 @@ from raft_ref.cluster.workload import COUNTING
 from raft_ref.types import NodeId
 from spec.monitor.profiles import PAPER
 
-ClusterAnswer: TypeAlias = Literal["holds", "violated", "inconclusive"]
+ClusterVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
 
 MAX_SECONDS = 600.0
 """The usual time limit for checking the history, and for judging the traces."""
@@ -45,7 +45,7 @@ class ClusterJudgement:
 
     question: str
     """The property that was checked."""
-    answer: ClusterAnswer
+    answer: ClusterVerdict
     reason: str
     """One line: how much was checked, or why it does not hold."""
     details: tuple[str, ...] = ()
@@ -64,10 +64,10 @@ def cluster_adequacy(
     return adequacy(OF_SERVICE, reached, remedy, allowed=allowed, bounded=bounded)
 
 
-def overall(judged: Iterable[ClusterJudgement]) -> ClusterAnswer:
+def overall(judged: Iterable[ClusterJudgement]) -> ClusterVerdict:
     """The worst answer; ``holds`` if there is none."""
     found = {each.answer for each in judged}
-    order: tuple[ClusterAnswer, ...] = ("violated", "inconclusive")
+    order: tuple[ClusterVerdict, ...] = ("violated", "inconclusive")
     return next((answer for answer in order if answer in found), "holds")
 
 

@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, overall
+from model_check.cluster.checks import ClusterJudgement, ClusterVerdict, overall
 from model_check.cluster.simulated import Series, Total
 from model_check.output.report import Count, Duration, Report, ReportPart
 from raft_ref.cluster.history import RecordedOperation
@@ -48,7 +48,7 @@ class TortureReport(Report, frozen=True, kw_only=True):
     """A live cluster under faults."""
 
     command: Literal["cluster torture"] = "cluster torture"
-    verdict: ClusterAnswer
+    verdict: ClusterVerdict
     scale: TortureScale
     faults: FaultCounts
     leaders: Count
@@ -107,7 +107,7 @@ class SimulationReport(Report, frozen=True, kw_only=True):
     """Many simulated runs."""
 
     command: Literal["cluster simulate"] = "cluster simulate"
-    verdict: ClusterAnswer
+    verdict: ClusterVerdict
     scale: SimulationScale
     first_seed: Count
     runs: Count

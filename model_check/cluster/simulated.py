@@ -10,8 +10,8 @@ from pathlib import Path
 
 from model_check.adequacy import Adequacy
 from model_check.cluster.checks import (
-    ClusterAnswer,
     ClusterJudgement,
+    ClusterVerdict,
     conforms,
     exactly_once,
     linearizable,
@@ -146,7 +146,7 @@ class Total:
             self.wrong.append(judged)
 
     @property
-    def answer(self) -> ClusterAnswer:
+    def answer(self) -> ClusterVerdict:
         """The worst answer; a series that is interrupted or has tested too little never holds."""
         found = overall(judgement for each in self.wrong for judgement in each.wrong)
         is_short = self.is_interrupted or self.adequacy.untested

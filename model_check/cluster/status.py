@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
+import rich.table
 from rich.box import SIMPLE
-from rich.table import Table
 
+from model_check.output.answer import Table
 from raft_ref.cluster.io.admin import leader_in, leader_status
 from raft_ref.cluster.io.admin_protocol import ServerStatus
 from raft_ref.cluster.io.local_cluster import LocalCluster
@@ -30,10 +31,11 @@ COLUMNS = {
 """By column heading: the name of the fact in the server's answer to INFO."""
 
 
-def table_of(cluster: LocalCluster, infos: Infos) -> Table:
-    """The state of the servers, one per row."""
+def table_of(cluster: LocalCluster, infos: Infos) -> rich.table.Table:
+    """The state of the servers, one per row, in colours for a live display."""
     # Without edges, to fit into 80 columns.
-    table = Table("server", "pid", "port", *COLUMNS, box=SIMPLE, show_edge=False, pad_edge=False)
+    columns = (rich.table.Column(it, overflow="fold") for it in ("server", "pid", "port", *COLUMNS))
+    table = rich.table.Table(*columns, box=SIMPLE, show_edge=False, pad_edge=False)
     for number, info in infos.items():
         member = cluster.members[number]
         about = (
@@ -61,7 +63,7 @@ def members_table(found: dict[NodeId, ServerStatus | str]) -> Table:
         "commit",
         "snapshot",
     )
-    table = Table(*columns, box=SIMPLE, show_edge=False, pad_edge=False)
+    rows: list[Sequence[str]] = []
     for member in leader_status(found).members:
         own = found.get(member.server)
         kind = "voter" if member.is_voter else "learner"
@@ -69,8 +71,8 @@ def members_table(found: dict[NodeId, ServerStatus | str]) -> Table:
         if isinstance(own, ServerStatus):
             numbers = (own.term, own.last_index, own.commit_index, own.snapshot_index)
             about = [own.client, kind, own.role, *map(str, numbers)]
-        table.add_row(f"S{member.server}", member.address or "-", *about)
-    return table
+        rows.append([f"S{member.server}", member.address or "-", *about])
+    return Table(columns, rows, has_borders=False)
 
 
 def remarks_on(found: dict[NodeId, ServerStatus | str]) -> Iterator[str]:

@@ -1,8 +1,12 @@
-"""The default answer of ``raft-ref liveness`` and ``raft-ref conform liveness``."""
+"""The `Answer` of ``raft-ref liveness`` and ``raft-ref conform liveness``.
+
+Their result is a table. A row is a *topology*, a set of dead links, and a column is a set of
+features. Each *cell*, or case, is one search for a *lasso*: a run into a cycle that repeats for
+ever without progress. The answer has one cause for each kind of failure, such as a livelock.
+"""
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections import Counter
 from collections.abc import Iterator
@@ -13,47 +17,78 @@ from model_check.liveness.lasso import Lasso
 from model_check.liveness.marks import FAILURES
 from model_check.liveness.search import LivenessFailure
 from model_check.liveness.table import LivenessCell, LivenessTable, missing_for_dead_links
-from model_check.liveness.text import ON_APPLY, describe_step, headline, summary_rows
+from model_check.liveness.wording import (
+    LEGEND,
+    assumption_rows,
+    cell_text,
+    cycle_row,
+    describe_environment,
+    describe_links,
+    describe_server,
+    describe_size,
+    describe_step,
+    replayed_row,
+)
+from model_check.output.answer import Answer, Cause, Finding, Replay, Row, RunStep, Section, Table
 from model_check.output.rows import count
-from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer, rows_without
+from model_check.output.verdicts import STATUSES
 from model_check.raft.own_core import mutant_named
 from raft_ref import Follower, role_name
+from raft_ref.files.text import shortened
 
 _HARDER = "--servers, --flaky and --max-losses try harder environments"
 _REMEDY = "with dead links, Raft needs pre-vote, leader stickiness and check-quorum together"
-_TIMERS = {
-    "weak": "a timer that stays expired fires in the end",
-    "strong": "a timer that expires again and again fires in the end",
-}
-_CYCLES = {
-    "weak": "as long as some server is always slower than another",
-    "strong": "although every election timer gets its turn",
-}
-"""By the fairness of a cycle."""
+_VARIED = "{} more cases with losses, transfers, reads, snapshots, pipelining and changing members"
+_ON_APPLY = (
+    "changes of members on apply can get stuck for ever: "
+    "raft-ref liveness known --id leader-leaves-on-apply"
+)
 
 
-def liveness_answer(table: LivenessTable) -> ShortAnswer:
+def liveness_answer(table: LivenessTable) -> Answer:
     """The verdict with its assumptions, and one example of each kind of failure."""
-    examples, is_pass = failure_examples(table), table.verdict == "live"
-    advice = _HARDER if is_pass else _advice(table, examples[0][0]) if examples else ""
+    examples = _failure_examples(table)
+    advice = _HARDER
     if table.verdict == "inconclusive":
         last_stop = next(reversed(_unfinished(table)), None)
         advice = advice_after_stop(last_stop, "read each case in the details")
         advice += "; --dead LINKS checks fewer cases"
-    cases, stopped = count(len(table.cells), "case"), _unfinished(table).total()
-    cases = f"{len(table.cells) - stopped} of {cases}" if stopped else cases
-    return ShortAnswer(
+    elif examples:
+        advice = _advice(table, examples[0][0])
+    cases = count(len(table.cells), "case")
+    stopped = _unfinished(table).total()
+    if stopped:
+        cases = f"{len(table.cells) - stopped} of {cases}"
+    return Answer(
+        verdict=table.verdict,
+        status=STATUSES[table.verdict],
         headline=headline(table),
-        is_pass=is_pass,
-        causes=[_cause(table, *each) for each in examples],
+        causes=[_cause(table, cell, failure) for cell, failure in examples],
         checked=f"{cases} of {table.subject}",
-        caveats=[*_caveats(table)],
+        caveats=[*_live_cases(table), *limit_rows(table)],
         advice=advice,
-        replay=shlex.split(examples[0][0].command) if examples else (),
+        sections=[
+            Section(rows=figure_rows(table)),
+            *_result_sections(table),
+            *(lasso_section(cell, failure) for cell, failure in examples),
+        ],
     )
 
 
-def failure_examples(table: LivenessTable) -> list[tuple[LivenessCell, LivenessFailure]]:
+def headline(table: LivenessTable) -> str:
+    """The reason for the verdict."""
+    if table.verdict == "live":
+        return "under these assumptions, every run ends with a leader that stays and commits"
+    if table.verdict == "violated" and len(table.cells) == 1:
+        return cell_text(table.cells[0].result)
+    cases = sum(cell.result.verdict == table.verdict for cell in table.cells)
+    what = "could not be decided"
+    if table.verdict == "violated":
+        what = "can fail to get a leader that stays and commits"
+    return f"{cases} of {len(table.cells)} cases {what}"
+
+
+def _failure_examples(table: LivenessTable) -> list[tuple[LivenessCell, LivenessFailure]]:
     """A case for each kind of failure. A mutant's own come first, then those without an escape.
 
     Without a comparison, a mutant is the likely cause where no feature is missing.
@@ -102,72 +137,131 @@ def _unfinished(table: LivenessTable) -> Counter[str]:
     return Counter(filter(None, (cell.result.stopped_by for cell in table.cells)))
 
 
-def _links(dead: str) -> str:
-    """Links in the notation of ``--dead``, in words.
+def _live_cases(table: LivenessTable) -> Iterator[Row]:
+    """Yield in how many topologies each column is live, unless the verdict says that already."""
+    if table.verdict == "live" or len(table.cells) == 1:
+        return
+    for index, column in enumerate(zip(*table.rows, strict=True)):
+        live = sum(cell.result.verdict == "live" for cell in column)
+        rows = len(column) if index else count(len(column), "topology", "topologies")
+        yield "live in", f"{live} of {rows} with {_setup(column[0])}"
 
-    >>> _links("1-2,3>1")
-    'between S1 and S2, from S3 to S1'
-    """
-    words = re.sub(r"(\d+)>(\d+)", r"from S\1 to S\2", dead.replace(",", ", "))
-    words = re.sub(r"(\d+)-(\d+)", r"between S\1 and S\2", words)
-    return re.sub(r"\b(\d+)\b", r"all of S\1", words)
 
-
-def _caveats(table: LivenessTable) -> Iterator[Caveat]:
-    if table.verdict != "live" and table.cells[1:]:
-        for at, column in enumerate(zip(*table.rows, strict=True)):
-            live = sum(cell.result.verdict == "live" for cell in column)
-            rows = len(column) if at else count(len(column), "topology", "topologies")
-            yield "live in", f"{live} of {rows} with {_setup(column[0])}"
-    fairness = table.cells[0].result.assumptions.fairness
-    timing = f"messages outrun timers; election timers fire one at a time, {fairness}ly fair"
-    yield "assumed", f"{timing}: {_TIMERS[fairness]}", timing
-    for why, number in _unfinished(table).items():
-        yield "stopped by", f"{why}, with {count(number, 'case')} unfinished"
-    details = "checked", "timing", "fairness", "explored", "variations", "topologies", "stopped by"
-    dead = " or ".join(_links(row[0].result.assumptions.dead) for row in table.rows)
-    failing = (cell.column.replace("_", "-") for cell in table.cells if cell.result.failures)
+def limit_rows(table: LivenessTable) -> Iterator[Row]:
+    """Yield the assumptions that cover all rows of the table, and what else limits its verdict."""
+    cells = table.cells
+    results = [cell.result for row in table.rows for cell in row]
+    yield "the mutant", _comparison(table)
+    weakest = min(results, key=lambda result: result.has_term_quotient)
+    dead = " or ".join(describe_links(row[0].result.assumptions.dead) for row in table.rows)
+    yield from assumption_rows(weakest, table.topologies or dead)
+    for reason, number in _unfinished(table).items():
+        yield "stopped by", f"{reason}, with {count(number, 'case')} unfinished"
+    asked = len(weakest.assumptions.configurations[1:])
+    done = min(result.changes for result in results)
+    if done < asked:
+        where = "in some cases, " if len(cells) > 1 else ""
+        yield "note", f"{where}no explored run commits change {done + 1} of {asked}"
+    if not all(cell.result.assumptions.has_connected_quorums for cell in cells):
+        yield "note", "without a mutually connected quorum, Raft guarantees no progress"
     # The known dead end limits a pass, but does not explain a failure without that feature.
-    is_unrelated = table.verdict == "violated" and not any("on-apply" in it for it in failing)
-    full, brief = (
-        rows_without(summary_rows(table, links, _links), details)
-        for links in (table.topologies or dead, count(len(table.rows), "topology", "topologies"))
+    concerned = [it for it in cells if it.result.failures or table.verdict != "violated"]
+    if any("on-apply" in cell.column.replace("_", "-") for cell in concerned):
+        yield "note", _ON_APPLY
+    if any(result.assumptions.is_target_cut_off for result in results):
+        yield "note", "Raft guarantees no transfer to a server with dead or flaky links"
+
+
+def _comparison(table: LivenessTable) -> str:
+    failing = sum(bool(cell.result.failures) for cell in table.cells)
+    if table.of_mutant is None or not failing:
+        return ""
+    if not table.of_mutant:
+        return "has no failure of its own: the unchanged core fails alike in these cases"
+    where = f" in {len(table.of_mutant)} of these cases" * (len(table.cells) > 1)
+    return f"has a failure that the unchanged core lacks{where}"
+
+
+def figure_rows(table: LivenessTable) -> list[Row]:
+    """The size of the searches."""
+    variations = _VARIED.format(len(table.variations)) if table.variations else ""
+    return [("variations", variations), ("explored", describe_size(table.cells))]
+
+
+def _result_sections(table: LivenessTable) -> Iterator[Section]:
+    """Yield the result of every cell, if there are several."""
+    if len(table.cells) == 1:
+        return
+    header = ["dead links", *(shortened(cell.column) for cell in table.rows[0])]
+    rows = [
+        [row[0].result.assumptions.dead, *(cell_text(cell.result) for cell in row)]
+        for row in table.rows
+    ]
+    columns = zip(*table.rows, strict=True)
+    live = (sum(cell.result.verdict == "live" for cell in column) for column in columns)
+    rows.append(["live in", *(f"{number} of {len(table.rows)}" for number in live)])
+    yield Section(title="Each case", table=Table(header, rows), lines=[LEGEND])
+    if table.variations:
+        rows = [
+            [cell.column, describe_environment(cell.result.assumptions), cell_text(cell.result)]
+            for cell in table.variations
+        ]
+        yield Section(title="Variations", table=Table(["features", "environment", "result"], rows))
+
+
+def lasso_section(cell: LivenessCell, failure: LivenessFailure) -> Section:
+    """A failure as a table, with each server's state after each step. An arrow marks the cycle."""
+    lasso = failure.lasso
+    servers = (f"S{server}" for server in range(1, len(lasso.run.initial) + 1))
+    arrow = ["╭▶", *["│"] * (len(lasso.cycle) - 2), "╰─"] if len(lasso.cycle) > 1 else ["↻"]
+    marked = zip([""] * len(lasso.stem) + arrow, (*lasso.stem, *lasso.cycle), strict=True)
+    rows = []
+    for number, (mark, step) in enumerate(marked, start=1):
+        commits = "" if step.committing is None else f"S{step.committing}"
+        states = map(describe_server, step.states)
+        rows.append([mark, str(number), describe_step(step), *states, commits])
+    return Section(
+        title=f"The {failure.kind} of {cell.command}",
+        rows=[
+            ("meaning", FAILURES[failure.kind].meaning),
+            cycle_row(failure),
+            replayed_row(failure),
+        ],
+        table=Table(["", "", "step", *servers, "commits"], rows),
     )
-    for (label, text), (_, briefer) in zip(full, brief, strict=True):
-        if not (text == ON_APPLY and is_unrelated):
-            yield "the mutant" if label == "mutant" else label, text, briefer
 
 
-def _cause(table: LivenessTable, cell: LivenessCell, failure: LivenessFailure) -> AnswerCause:
-    title, lasso = f"{failure.kind}: {FAILURES[failure.kind].meaning}", failure.lasso
-    case = f"dead links: {_links(cell.result.assumptions.dead)}; with {_setup(cell)}"
+def _cause(table: LivenessTable, cell: LivenessCell, failure: LivenessFailure) -> Cause:
+    title = f"{failure.kind}: {FAILURES[failure.kind].meaning}"
+    dead = describe_links(cell.result.assumptions.dead)
+    case = f"dead links: {dead}; with {_setup(cell)}"
     if table.mutant and _is_of_mutant(table, cell) is False:
         case += "; also without the mutant"
     elif table.mutant and table.of_mutant is None and missing_for_dead_links(cell.column):
         case += "; perhaps also without the mutant"
-    first, last = len(lasso.stem) + 1, len(lasso.stem) + len(lasso.cycle)
-    cycle = f"steps {first} to {last} repeat" if first < last else f"step {last} repeats"
-    cycle += f", {_CYCLES[failure.fairness]}"
-    cycle += "; no other order of timeouts leads to a stable leader" * failure.is_permanent
-    return AnswerCause(
+    finding = Finding(
+        violates="",
+        key=failure.kind,
         severity="PROGRESS BUG",
         title=title,
         summary=f"{title} ({case})",
-        briefer=[f"{failure.kind} ({case})"],
         rows=[
             ("mutant", mutant_named(table.mutant).title if table.mutant else ""),
-            ("case", case * bool(table.cells[1:])),
-            ("cycle", cycle),
+            ("case", case if len(table.cells) > 1 else ""),
+            cycle_row(failure),
         ],
-        steps=[*_steps(lasso, cell.result.assumptions.dead)],
+        steps=[*_steps(failure.lasso, dead)],
+        replay=Replay(shlex.split(cell.command)),
     )
+    return Cause(findings=[finding])
 
 
-def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
-    before, steps = lasso.run.initial, (*lasso.stem, *lasso.cycle)
+def _steps(lasso: Lasso, dead: str) -> Iterator[RunStep]:
+    """Yield each step with the changes of roles and terms. ``dead`` names the links that die."""
+    before = lasso.run.initial
+    steps = *lasso.stem, *lasso.cycle
     cycle = f"the run repeats from step {len(lasso.stem) + 1}, for ever"
     cycle += f": a cycle of {count(len(lasso.cycle), 'step')}"
-    change = f"the dead links are now: {_links(dead)}"
     for number, step in enumerate(steps, start=1):
         effects = [
             f"S{server} is {role_name(new.role).replace('_', '-')} in term {new.current_term}"
@@ -175,8 +269,13 @@ def _steps(lasso: Lasso, dead: str) -> Iterator[KeyStep]:
             if (role_name(old.role), old.current_term) != (role_name(new.role), new.current_term)
             and not (isinstance(old.role, Follower) and isinstance(new.role, Follower))
         ]
-        text = "; ".join([describe_step(step, tick="time passes", change=change), *effects])
-        mark = cycle * (number == len(steps))
-        weight = 2 * bool(effects) + (number > len(lasso.stem)) + 4 * (step.stimulus[0] == "change")
-        yield KeyStep(str(number), text, mark, weight)
+        is_change = step.stimulus[0] == "change"
+        is_in_cycle = number > len(lasso.stem)
+        event = f"the dead links are now: {dead}" if is_change else describe_step(step)
+        yield RunStep(
+            str(number),
+            "; ".join([event, *effects]),
+            mark=cycle if number == len(steps) else "",
+            weight=4 * is_change + 2 * bool(effects) + is_in_cycle,
+        )
         before = step.states

@@ -16,8 +16,8 @@ from model_check.liveness.mutants import LivenessBugRun, LivenessBugVerdict
 from model_check.liveness.search import LivenessVerdict
 from model_check.liveness.step_bugs import StepBugRun
 from model_check.liveness.table import LivenessCell, LivenessTable
-from model_check.liveness.text import assumption_rows
 from model_check.liveness.timing import StimulusKind
+from model_check.liveness.wording import assumption_rows
 from model_check.output.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.setup import NetworkName
 from model_check.stepped.describe import describe_action

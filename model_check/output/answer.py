@@ -160,10 +160,13 @@ class Cause:
 
 
 class Table(NamedTuple):
-    """A table of texts. A cell may have several lines."""
+    """A table of texts. A cell may have several lines, and a row may lack its last cells."""
 
     header: Sequence[str]
     rows: Sequence[Sequence[str]]
+    title: str = ""
+    """A line above it on the terminal. In an answer, the `Section` has the title."""
+    has_borders: bool = True
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -236,6 +239,12 @@ class Answer:
     def exit_code(self) -> int:
         """The exit code of the command."""
         return EXIT_CODES[self.status]
+
+    def as_section(self, title: str) -> Section:
+        """Return the verdict and all rows, as a part of a larger answer. Causes are left out."""
+        rows = [*self.explanation, ("checked", self.checked), *self.caveats]
+        rows += (row for section in self.sections for row in section.rows)
+        return Section(title=f"{title}: {self.first_line}", rows=rows)
 
     def replays(self) -> Iterator[Replay]:
         """Yield every replay in the answer, that of the worst finding first."""

@@ -210,6 +210,8 @@ class _Writer:
                 self._add_printed(step.printed)
             place = f"{'>' if step.mark else ''} {as_line(step.place)}  ".rjust(INDENT)
             self._add_text(place if step.place else "  ", step.text)
+            if step.event and not self._is_capped:
+                self._add_text(label_column(""), step.event)
             if step.mark:
                 self._add_text(f"{label_column('')}^ ", step.mark, indent=INDENT + 2)
 

@@ -1,4 +1,4 @@
-"""A failed proof of the rules in words: the claim, a step that breaks it, and a real run."""
+"""A failed proof of the rules in words: the claim, and a step that breaks it."""
 
 from __future__ import annotations
 
@@ -10,19 +10,13 @@ from itertools import product
 from typing import Any, get_args
 
 from model_check.explain.statements import statement_of
-from model_check.findings.severity import severity_of
-from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
+from model_check.output.answer import Row
 from model_check.proof.failure import ProofFailure
 from model_check.proof.finite_models import CounterexampleToInduction, is_of_step
 from model_check.proof.solvers import missing
-from model_check.raft.most_general import MostGeneralRun, most_general_steps
-from model_check.rules.necessity import NECESSITY
-from model_check.stepped.describe import describe_action, describe_log, describe_output
-from raft_ref import HeartbeatTimeout, Leader, NodeState, RoleName, role_name
+from model_check.rules.general_steps import stored_text
+from raft_ref import RoleName
 from raft_ref.schema import fields_of
-from spec.monitor.checker import RuleChecker
-from spec.monitor.run import rule_violations
-from spec.most_general.reads import is_chosen
 from spec.proof import vocabulary
 from spec.proof.extended import vocabulary as extended
 from spec.proof.extended.state import ExtendedClusterState
@@ -60,16 +54,6 @@ _SHOWN = re.compile("current_term|has_voted|voted_for|role|commit_index|log_|wri
 """The parts of the state that the rows of servers and of the step show."""
 
 
-def state_text(state: NodeState) -> str:
-    """The role, term, vote, log and commit index of a server."""
-    stored = _stored_text(state.current_term, state.voted_for, describe_log(state.log))
-    return f"{role_name(state.role)}, {stored}, commit {state.commit_index}"
-
-
-def _stored_text(term: int, vote: int | None, log: str) -> str:
-    return f"term {term}, {'no vote' if vote is None else f'voted S{vote}'}, log {log}"
-
-
 def failure_headline(failure: ProofFailure) -> str:
     """The reason why a proof fails, if a counterexample or a run shows it."""
     kind, lacks = failure.obligation.kind, ", ".join(sorted(failure.theory.induction().without))
@@ -78,7 +62,7 @@ def failure_headline(failure: ProofFailure) -> str:
     return f"the proof fails{lacks and f' without {lacks}'}: {reason}"
 
 
-def failure_rows(failure: ProofFailure) -> Iterator[AnswerRow]:
+def failure_rows(failure: ProofFailure) -> Iterator[Row]:
     """The claim that is not proved, its counterexample, and whether a run can reach that."""
     own, whole = failure.obligation, type(failure.theory)()
     proof, without = whole.induction(), failure.theory.induction().without
@@ -157,7 +141,7 @@ class _Example:
                     return "; ".join([*dict.fromkeys(self._read)][-5:])
         return ""
 
-    def rows(self, does: str) -> Iterator[AnswerRow]:
+    def rows(self, does: str) -> Iterator[Row]:
         """The servers, the step, the servers that it changes, and the history that matters."""
         own, proof = self._found.obligation, self._proof
         if is_of_step(own):
@@ -197,7 +181,7 @@ class _Example:
         snapshot = f"(snapshot to index {base} of term {value(log.base_term)}) " * bool(base)
         entries = (self._text(log.at(expr_of(at + 1))) for at in range(base, value(log.length)))
         vote = value(server.voted_for) if value(server.has_voted) else None
-        return _stored_text(value(server.current_term), vote, f"{snapshot}[{' '.join(entries)}]")
+        return stored_text(value(server.current_term), vote, f"{snapshot}[{' '.join(entries)}]")
 
     def _step(self, step: SymbolicStep, does: str) -> str:
         event, output, text = step.event, step.output, self._text
@@ -241,31 +225,3 @@ class _Example:
             entries = (self._text(vocabulary.sent_entry(message, at + 1)) for at in indexes)
             values["entries"] = f"[{' '.join(entries)}]"
         return f"{kind.__name__}({', '.join(f'{at}={it}' for at, it in values.items())}) {way}"
-
-
-def run_cause(rule: str, run: MostGeneralRun) -> AnswerCause:
-    """A run without a rule: the property that it breaks, and each step with its server's state."""
-    checker = RuleChecker(features=NECESSITY[rule].searches[0].features)
-    breaches = rule_violations(run.initial, most_general_steps(run.moments), checker)
-    first, steps = next((it.action for it in breaches if it.rule.id == rule), None), []
-    for at, moment in enumerate(run.moments, start=1):
-        assert moment.before is not None
-        assert moment.outcome is not None
-        old, new = moment.before, moment.outcome.state
-        made = [*map(describe_output, filter(is_chosen, moment.outcome.outputs))]
-        wins = isinstance(new.role, Leader) and not isinstance(old.role, Leader)
-        commits = old.commit_index < new.commit_index
-        does = re.sub(r"(?<=\w)\(.*\)", "", describe_action(moment.action))
-        if isinstance(
-            getattr(moment.action, "event", None), HeartbeatTimeout
-        ):  # any moment will do
-            does = f"S{moment.node} {'is elected' if wins else 'commits' if commits else 'acts'}"
-        weight = (
-            2 * (wins or commits or old.log != new.log) + bool(made) + 3 * (at == len(run.moments))
-        )
-        text = "; ".join([f"{does}: {state_text(new)}", *made])
-        steps.append(KeyStep(str(at), text, f"breaks {rule}" * (at == first), weight))
-    assert run.violation is not None
-    title = f"without {rule}, a run breaks {run.violation.property}: {run.violation.explanation}"
-    severity = severity_of([run.violation.property])
-    return AnswerCause(severity=severity, title=title, steps=steps, run_length=len(steps))

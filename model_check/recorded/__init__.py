@@ -6,6 +6,8 @@ record:
 - `traces` are the steps and states that servers write to a file: ``raft-ref trace``.
 - A *wire* has only the messages between servers (`wire`): ``raft-ref wire``.
 
+`histories` has the output of ``raft-ref linearizable``, which checks what clients have recorded.
+
 These packages run a program, and record its messages:
 
 - `threaded` runs a library that has its own threads and timers: ``raft-ref conform``.

@@ -68,7 +68,7 @@ def test_without_a_comparison_a_case_with_all_features_leads():
     assumed = Assumptions(dead="3", max_log=0)
     row = [core_column(3, each, LOCAL_TERM).check(assumed) for each in ("pre-vote", "all")]
     found = liveness_answer(LivenessTable("", "", [row], mutant=LOCAL_TERM))
-    assert "all" in found.replay
+    assert "all" in found.causes[0].worst.replay.command
     assert "Raft needs" not in found.advice
 
 

@@ -24,7 +24,7 @@ from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs
 from model_check.recorded.maelstrom.runs import check_nodes
-from model_check.recorded.wire.answer import wire_causes
+from model_check.recorded.wire.answer import wire_findings
 from model_check.recorded.wire.files import read_and_check_wire
 from model_check.stepped.protocol.cluster import Adapter
 from spec import formats
@@ -210,7 +210,7 @@ def test_wire(answer, tmp_path, copies):
         (directory / f"{number}.ndjson").write_text(example)
     text = answer(1, "wire", directory)
     assert "^ breaks RESTART-VOTE" in text
-    assert ("and 23 more" in text) == (copies == 30)
+    assert ("and 25 more" in text) == (copies == 30)
     answer(1, "", *replay_in(text))
 
 
@@ -220,7 +220,7 @@ def test_the_finding_with_the_earliest_evidence_is_the_cause(tmp_path):
     cause = read_and_check_wire(path, None)[1].findings[0]
     evidence = [structs.replace(cause.messages[0], line=99)]
     effect = structs.replace(cause, line=1, summary="an effect", messages=evidence)
-    assert wire_causes([effect, cause], {})[0].title == cause.summary
+    assert wire_findings([effect, cause], {})[0].title == cause.summary
 
 
 @pytest.mark.expensive
@@ -264,7 +264,7 @@ def test_liveness(answer):
     assert "[1] PROGRESS BUG: livelock" in text
     assert "╭▶" in details_in(text)
     answer(1, "", *replay_in(text))
-    assert "weakly fair" in answer(0, "liveness --dead 1-3 --max-log 0 --features all")
+    assert "fairness    weak: " in answer(0, "liveness --dead 1-3 --max-log 0 --features all")
 
 
 @pytest.mark.expensive

@@ -12,7 +12,6 @@ from model_check.explain.notes import Note, note_rows
 from model_check.explain.wording import BROKEN_CONDITIONS, plain_mismatch
 from model_check.findings.consequence import Consequence
 from model_check.findings.severity import severity_of
-from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for, brief_assumptions_for
 from spec.monitor.profiles import PROFILES
 from spec.rule_forms import Mismatch
 
@@ -72,12 +71,6 @@ def test_only_a_rule_of_liveness_without_harm_is_safe():
     assert severity_of(["REMOVED-LEADER"]) == "minor"
     assert severity_of(["REMOVED-LEADER"], harmful={"REMOVED-LEADER"}) == "BROKEN RULE"
     assert severity_of(["REMOVED-LEADER", "VOTE-ONCE"]) == "BROKEN RULE"
-
-
-@pytest.mark.parametrize("features", [frozenset(), frozenset(PROVED_FEATURES)], ids=len)
-def test_each_assumption_of_the_proof_has_a_brief_form(features):
-    brief = brief_assumptions_for(features, is_asynchronous=True)
-    assert len(brief) == len(assumptions_for(features, is_asynchronous=True))
 
 
 def test_wrong_members_are_not_called_safe():

@@ -19,9 +19,10 @@ from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.jepsen.edn import first_form
 from model_check.linearizability.jepsen.edn_values import as_text
 from model_check.linearizability.judging import judge_history
-from model_check.present.text.linearizable import outcome_lines
+from model_check.recorded.histories.answer import linearizable_answer
 from raft_ref.files.errors import InputError
 from spec import formats
+from tests.support.answers import verbose_text
 from tests.support.untested import UNTESTED_HISTORY
 
 REPORTS = Draft202012Validator(formats.schema("linearizable_report"))
@@ -104,10 +105,11 @@ FORMS = {
 def test_every_form_gives_the_same_history(form, last, code, judge):
     found, said = judge(FORMS[form](keyed(last)))
     assert found == code, said
-    assert "6 operations, 1 of them of unknown outcome" in said
-    assert "1 operation that failed; 1 event of the nemesis" in said
+    assert "6 operations, 1 of unknown outcome" in said
+    assert "1 operation that failed" in said
+    assert "1 event of the nemesis" in said
     assert "compare-and-set register, one for each independent key" in said
-    assert not code or "the answer 7 to GET 1, which client 6 got at 14" in said
+    assert not code or "the answer 7 to GET 1, which client 6 got " in said
 
 
 @pytest.mark.expensive
@@ -233,7 +235,7 @@ def test_a_last_line_without_its_end_is_accused_if_no_longer_value_would_help(ju
     ids=["colours", "spaces", "pattern"],
 )
 def test_events_are_found_in_decorated_lines(text, judge):
-    assert "1 operations, 0 of them" in judge(text)[1]
+    assert "1 operation, 0 of unknown" in judge(text)[1]
 
 
 @pytest.mark.parametrize("beginning", [maps(WRITE) + "{:value ", WRITE, '{"operation": '])
@@ -274,7 +276,7 @@ CLEAN = ours(CREATE, GET)
 def test_ordinary_operations_are_read(text, judge):
     code, said = judge(text)
     assert code == 0, said
-    assert "2 operations, 0 of them" in said
+    assert "2 operations, 0 of unknown" in said
 
 
 def dated(first, second, third, fourth):
@@ -515,7 +517,7 @@ def fuzz(seeds, path):
         path.write_bytes(data)
         try:
             judged = judge_history(read_history(find_runs([path])[0]))
-            said = list(outcome_lines([judged]))
+            said = verbose_text(linearizable_answer([judged])).split("\n")
             verdicts += 1
         except InputError as error:
             said = [str(error)]

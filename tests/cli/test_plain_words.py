@@ -5,12 +5,12 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.table_verdict import TableVerdict
+from model_check.cluster.answer import torture_headline
 from model_check.cluster.checks import ClusterJudgement
-from model_check.cluster.text import torture_headline
 from model_check.explain.allowed import allowed_by_rule
 from model_check.explain.causes import ExplainedRun
 from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.output.expected_results import expected_results_answer
 from model_check.runs.consequences.dependence import BlamedBreaches
 from model_check.stepped.describe import describe_message
 from raft_ref import Members, Receive, Send
@@ -62,16 +62,16 @@ def test_the_first_line_of_a_crash(monkeypatch):
     [("", False, 0), ("", True, 4), ("a", False, 1), ("abcde", True, 1)],
 )
 def test_the_line_above_a_table_agrees_with_the_exit_code(unexpected, is_unfinished, code):
-    verdict = TableVerdict(claim="", unexpected=[*unexpected], is_unfinished=is_unfinished)
-    assert EXIT_CODES[verdict.headline.partition(":")[0]] == verdict.exit_code == code
+    answer = expected_results_answer("", unexpected=[*unexpected], is_unfinished=is_unfinished)
+    assert EXIT_CODES[answer.verdict] == answer.exit_code == code
 
 
 @pytest.mark.parametrize(
     ("answers", "line"),
     [
-        ("holds holds", "holds: the cluster passes all 2 checks of this run"),
-        ("holds inconclusive", "inconclusive: this run has no result for the check that 1"),
-        ("inconclusive violated violated", "violated: this run fails the check that 1, and 1 more"),
+        ("holds holds", "the cluster passes all 2 checks of this run"),
+        ("holds inconclusive", "this run has no result for the check that 1"),
+        ("inconclusive violated violated", "this run fails the check that 1, and 1 more"),
     ],
 )
 def test_the_first_line_of_a_torture_has_the_worst_answer(answers, line):

@@ -36,13 +36,14 @@ def test_a_conforming_trace(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["trace", UNTESTED, path]) == 0
     assert capsys.readouterr().out.splitlines() == [
         "conforms: Raft allows every step, and nothing is violated",
-        "  servers      S1, S2, S3",
-        f"  read         305 lines of {path}",
-        "  steps        S1 54, S2 53, S3 79",
-        "  allowed      186 of 186 steps, up to line 305",
-        "  profile      paper",
-        "  not tested   no leader was elected, so ElectionSafety, LogMatching and "
+        "  checked     Raft allows 186 of 186 steps; servers S1, S2, S3",
+        f"  read        305 lines of {path}",
+        "  steps       S1 54, S2 53, S3 79",
+        "  up to       line 305",
+        "  profile     paper",
+        "  not tested  no leader was elected, so ElectionSafety, LogMatching and "
         "LeaderCompleteness were not tested",
+        "  next        this covers one recorded run; raft-ref conform searches others",
     ]
     code, report = report_on(capsys, path)
     assert (code, report["verdict"], report["steps_allowed"]) == (0, "conforms", 186)
@@ -63,7 +64,7 @@ def test_fields_that_are_not_logged_are_reported(
     path = tmp_path / "trace.ndjson"
     path.write_bytes(b"".join(changed(random_trace(3, 100, 1), without_log)))
     assert run(["trace", UNTESTED, str(path)]) == 0
-    assert "  not shown    log in 97% of the steps" in capsys.readouterr().out.splitlines()
+    assert "  not shown   log in 97% of the steps" in capsys.readouterr().out.splitlines()
     _, report = report_on(capsys, str(path))
     assert report["steps_showing"]["log"] == 3
     assert report["steps_showing"]["role"] == report["steps"] == 103
@@ -75,7 +76,7 @@ def test_a_violation(capsys: pytest.CaptureFixture[str]) -> None:
     out = capsys.readouterr().out
     assert "violates: RESTART-VOTE at line 15" in out
     assert "expected for S2, observed none" in out
-    assert "Raft would allow any one of these changes:" in out
+    assert "S2 keeps its state, or changes only to follower" in out
     code, report = report_on(capsys, path)
     violation = report["violation"]
     assert (code, violation["rule"], violation["place"]["line"]) == (1, "RESTART-VOTE", 15)

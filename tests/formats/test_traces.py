@@ -230,7 +230,7 @@ def test_two_votes_in_a_term_never_conform(judge, kind, fields, verdict):
 def test_a_harmless_kind_is_named(judge):
     report, text = judge([SPARSE, START, BEAT, sends("Gossip", term=1), receives("Gossip")])
     assert (report["verdict"], report["read"]["doubt"]) == ("conforms", None)
-    assert "  other kinds  Gossip (2)\n" in text
+    assert "  other kinds Gossip (2)\n" in text
 
 
 def test_an_unknown_word_of_etcd_is_inconclusive(judge):
@@ -244,17 +244,15 @@ def test_the_verdict_says_what_was_read(judge):
     logged = ["hello", SPARSE, START | {"ts": 1, "zone": "a"}, TIMEOUT | {"ts": 2}, "bye"]
     report, text = judge({"a/s1": logged, "s2": b"", "README.md": ["Logs."], "raft.db": b"SQL\0"})
     assert report["verdict"] == "conforms"
-    assert text.splitlines()[2:6] == [
-        "  read         3 lines of a/s1",
-        "  steps        S1 2, S2 0, S3 0",
-        "  skipped      2 other lines, such as line 1: hello",
-        "  ignored      the fields ts, zone",
-    ]
-    assert text.splitlines()[-3:] == [
-        "note: README.md has no line of a trace",
-        "note: raft.db is not a text file",
-        "note: s2 is empty",
-    ]
+    assert {
+        "  read        3 lines of a/s1",
+        "  steps       S1 2, S2 0, S3 0",
+        "  skipped     2 other lines, such as line 1: hello",
+        "  ignored     the fields ts, zone",
+        "  note        README.md has no line of a trace",
+        "  note        raft.db is not a text file",
+        "  note        s2 is empty",
+    } <= {*text.splitlines()}
     assert [each["lines"] for each in report["read"]["files"]] == [0, 0, 0, 3]
 
 

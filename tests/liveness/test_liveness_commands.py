@@ -187,7 +187,7 @@ def test_the_failures_of_a_mutant_are_told_from_those_of_the_core(capsys, monkey
     shown = capsys.readouterr().out
     assert "violated: 2 of 3 cases" in shown
     assert "that the unchanged core lacks in 1 of these cases" in shown
-    assert "lasso: raft-ref liveness --servers 2" in shown
+    assert "replay      raft-ref liveness --servers 2" in shown
 
 
 @pytest.mark.expensive
@@ -200,9 +200,7 @@ def test_only_the_plain_command_has_variations(capsys, monkeypatch, tmp_path) ->
     assert (broken_links(tmp_path), len([*tmp_path.glob("case-*")])) == ([], 1)
     shown = capsys.readouterr().out
     assert "stuck read" in shown
-    assert (
-        "lasso: raft-ref liveness --servers 2 --dead none --max-losses 1 --features all,r" in shown
-    )
+    assert "raft-ref liveness --servers 2 --dead none --max-losses 1 --features all,r" in shown
 
 
 # --- adapters ------------------------------------------------------------------------------------

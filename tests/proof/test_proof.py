@@ -12,9 +12,9 @@ from jsonschema import Draft202012Validator
 from model_check.cli import prove as command
 from model_check.cli.main import run
 from model_check.cli.prove import usual_properties
+from model_check.proof.answer import proof_answer
 from model_check.proof.prove import UNSAT_CORES, ProofQuestion, ProofResult, Strategy, prove
 from model_check.proof.solvers import Attempt, is_proved
-from model_check.proof.text import proof_lines
 from spec import formats
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
@@ -166,15 +166,15 @@ def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str
     assert run(arguments) == 4
     out = capsys.readouterr().out
     assumed = len(GUARDS) - len(READ_GUARDS) - 1
-    assert f"rules        {assumed} of {len(SAFETY_RULES)} are assumed" in out
+    assert f"servers obey {assumed} of the {len(SAFETY_RULES)} rules" in out
     for each, reason in WITHOUT_GUARD.items():
-        assert f"not assumed by raft-ref prove: {each}, since {reason}" in out
+        assert f"not assumed {each}, since {reason}" in out
 
 
 def test_the_verdict_names_the_fixed_membership() -> None:
     proved = ProofQuestion("a", "lemma", "", "a", "", "").result("z3", "proved", attempts=1)
-    lines = proof_lines(ProofResult((proved,), 1, 0.1), (), ("z3",), Theory())
-    assert next(lines).endswith("log length, on synchronous disks, with a fixed membership")
+    answer = proof_answer(ProofResult((proved,), 1, 0.1), (), Theory())
+    assert answer.headline.endswith("log length, on synchronous disks, with a fixed membership")
 
 
 @pytest.mark.parametrize(

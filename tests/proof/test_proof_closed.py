@@ -19,10 +19,10 @@ from model_check.proof.core.effects import without_effect
 from model_check.proof.core.fresh_import import other_than_imported
 from model_check.proof.core.prove import prove_core
 from model_check.proof.core.scope import PROVED_FEATURES
+from model_check.proof.core.scripts import script_text
 from model_check.proof.core.shapes import ArbitraryValues
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.text import script_text
 from raft_ref import (
     ClientRequest,
     Config,

@@ -11,6 +11,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
+from model_check.proof.answer import proof_answer, theorem_answer
 from model_check.proof.core import case_proofs, goals, path_questions, paths, prove, refutation
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.calls import InterpretedCall
@@ -23,12 +24,12 @@ from model_check.proof.core.replay import StepGivenUp, first_breach
 from model_check.proof.core.scope import cases_of
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.text import core_lines, theorem_lines
 from model_check.proof.prove import ProofQuestion, ProofResult, discharge
 from raft_ref import Config, ElectionTimeout, Entry, Event, Message, Role
 from raft_ref.features import FEATURES
 from raft_ref.schema import members_of
 from spec.proof.guards import GUARDS
+from spec.proof.obligations import Theory
 from spec.proof.received import received_obligations
 from tests.support.core_proofs import ALL, CORE, case_named, reported, result_of
 from tests.support.rewrites import APPEND, HARMFUL, VOTE, Rewrite
@@ -130,7 +131,7 @@ def test_the_theorem_needs_both_proofs():
     unknown = ProofResult((replace(RECEIVED[0], verdict="unknown"),), 1, 0)
 
     def headline(core, rules):
-        return next(theorem_lines(core, rules, iter([f"{rules.verdict}: the rules"])))
+        return theorem_answer(core, rules, proof_answer(rules, (), Theory())).first_line
 
     assert headline(WHOLE, proved).startswith("proved: raft_ref.step keeps the properties")
     for pair in (
@@ -335,7 +336,6 @@ def test_only_a_core_that_may_lack_a_feature_is_told_to_leave_it_out(
     monkeypatch.setattr(type(proof), "breach", breach)
     proof = replace(proof, subject=ProofSubject(core=core))
     assert ("--figure-2" in core_answer(proof).advice) == is_advised
-    assert ("--figure-2" in "".join(core_lines(proof))) == is_advised
 
 
 @pytest.mark.parametrize(

@@ -10,15 +10,15 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.present.text.layout import FAILURE_LINES, fitted_answer
+from model_check.output.text import answer_text
 from model_check.proof import explanation, failure
+from model_check.proof.answer import proof_answer
 from model_check.proof.core.answer import core_answer
 from model_check.proof.core.case_proofs import CaseResult, OpenGoal
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.prove import ProofQuestion, ProofResult
-from model_check.proof.text import proof_answer
 from raft_ref import Config, ElectionTimeout, NodeState, PersistentState
 from spec.proof.actions import ACTIONS
 from spec.proof.invariants import INVARIANTS
@@ -49,9 +49,9 @@ def test_without_a_rule_a_small_step_and_a_real_run_fit_one_screen():
     assert "term 2 has committed up to index 1" in rows["and now"]
     assert rows["reachable"].startswith("not known")
     (cause,) = answer.causes
-    assert [each.text[:10] for each in cause.steps if each.mark] == ["S1 commits"]
-    lines = fitted_answer(answer, details=["path"]).lines
-    assert len(lines) <= FAILURE_LINES
+    assert [each.text[:10] for each in cause.worst.steps if each.mark] == ["S1 commits"]
+    lines = answer_text(answer, is_capped=True).lines
+    assert len(lines) < 40
     assert "budget" not in "".join(lines)
 
 

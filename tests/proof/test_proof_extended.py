@@ -279,9 +279,9 @@ def test_the_report_names_exactly_the_clusters_whose_obligations_were_asked(
 def test_the_text_names_the_clusters_and_assumptions(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["prove", "--property", "LinearizableReads", "--jobs", "1"]) == 4
     out = " ".join(capsys.readouterr().out.split())
-    assert f"rules {len(GUARDS) + len(ADDED_GUARDS)} of {len(SAFETY_RULES)} are assumed" in out
-    assert "- asynchronous disks, single-server and joint changes on append" in out
-    assert "- asynchronous disks, single-server and joint changes on apply" in out
+    assert f"obey {len(GUARDS) + len(ADDED_GUARDS)} of the {len(SAFETY_RULES)} rules" in out
+    assert "clusters asynchronous disks, single-server and joint changes on append" in out
+    assert "clusters asynchronous disks, single-server and joint changes on apply" in out
     assert all(each in out for each in EXTENDED_ASSUMPTIONS.values())
 
 

@@ -8,6 +8,7 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.proof.core import refutation
+from model_check.proof.core.answer import core_answer
 from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import prove_case
 from model_check.proof.core.history import led_to
@@ -15,7 +16,6 @@ from model_check.proof.core.monitor_methods import monitor_methods
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.core.replay import MonitoredServerRun, first_breach
 from model_check.proof.core.subject import ProofSubject
-from model_check.proof.core.text import core_lines
 from raft_ref import (
     AppendEntries,
     Config,
@@ -31,6 +31,7 @@ from raft_ref import (
     types,
 )
 from raft_ref.types import IndexMap, Leader, Reads, WaitingRead
+from tests.support.answers import verbose_text
 from tests.support.core_proofs import CORE, case_named
 from tests.support.proof_subjects import subject_of
 from tests.support.rewrites import APPEND, VOTE
@@ -109,7 +110,9 @@ def test_a_run_has_one_leader_in_a_term_and_names_the_lines_of_the_types(tmp_pat
     sent = [each.message for each in result.breach.events if isinstance(each, Receive)]
     leaders = {(each.term, each.source) for each in sent if isinstance(each, AppendEntries)}
     assert len(leaders) == len(dict(leaders))
-    lines = core_lines(CoreProof(subject, frozenset(), ("z3",), (result,)))
+    lines = verbose_text(
+        core_answer(CoreProof(subject, frozenset(), ("z3",), (result,)))
+    ).splitlines()
     assert any(each.split()[:2] == ["raft_ref/types.py", "also"] for each in lines)
 
 

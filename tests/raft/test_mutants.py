@@ -214,7 +214,7 @@ def test_an_unexpected_verdict_is_a_failure(
     assert run(["mutants", "--id", name]) == 1
     out = capsys.readouterr().out
     assert out.startswith(f"failed: an unexpected result for {name}\n")
-    assert f"1 mutants: 1 {verdict}" in out
+    assert f"1 mutant: 1 {verdict}" in out
 
 
 def valid(text: str) -> list[dict[str, object]]:

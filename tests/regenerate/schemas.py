@@ -32,6 +32,7 @@ from model_check.bench.report import (
     WireBenchReport,
 )
 from model_check.cluster.report import SimulationReport, TortureReport
+from model_check.conform.adapter_test.report import SelfTestReport
 from model_check.conform.report.failure import FailureReport
 from model_check.conform.report.plan import AdapterPlanReport
 from model_check.conform.report.replay import PlayedScheduleReport, ScheduleReport
@@ -46,21 +47,19 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
+from model_check.mutants.report import MutantListReport, MutantsReport
 from model_check.output.report import ReportPart
 from model_check.plan.report import CorePlanReport
-from model_check.present.json.linearizable import (
+from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
+from model_check.proof.progress.report import ProveProgressReport
+from model_check.proof.report import ProveReport, SatisfiableReport
+from model_check.recorded.histories.report import (
     LinearizableReport,
     MalformedHistoryReport,
     NotLinearizableReport,
     SeveralHistoriesReport,
     UndecidedReport,
 )
-from model_check.present.json.mutants import MutantListReport, MutantsReport
-from model_check.present.json.self_test import SelfTestReport
-from model_check.present.json.vectors import VectorsReport
-from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
-from model_check.proof.progress.report import ProveProgressReport
-from model_check.proof.report import ProveReport, SatisfiableReport
 from model_check.recorded.lab.report import LabReport
 from model_check.recorded.maelstrom.report import MaelstromReport
 from model_check.recorded.threaded.examples.saved import SavedRun
@@ -87,6 +86,7 @@ from model_check.stepped.protocol.requests import AnyRequest, SimulatedMove
 from model_check.stepped.protocol.schedule import SchedulePart
 from model_check.stepped.vectors.format import VectorFile
 from model_check.stepped.vectors.paths import PathCaseFile
+from model_check.stepped.vectors.report import VectorsReport
 from spec import formats
 from tests.regenerate import Files
 

@@ -475,7 +475,7 @@ def test_the_milestones_before_a_rule_can_be_broken_are_described(
     }
     words = "a follower rejected entries: its log did not match"
     assert rows["FOLLOWER-PREV-MATCH"]["exercised_by"] == {"rejection": words}
-    monkeypatch.setenv("COLUMNS", "60")  # each row is some lines then
+    monkeypatch.setenv("COLUMNS", "200")  # so that no line is wrapped
     assert run(["rules", "--id", "FOLLOWER-PREV-MATCH", "--id", "TERM-MONOTONIC"]) == 0
     shown = " ".join(capsys.readouterr().out.split())
     assert f"can be broken once: {words}" in shown

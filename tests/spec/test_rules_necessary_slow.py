@@ -115,7 +115,7 @@ def test_necessary_shows_the_run(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["rules", "necessary", "--id", "ELECT-CANDIDATE"]
     assert run(arguments) == 0
     out = capsys.readouterr().out
-    assert "Without ELECT-CANDIDATE" in out
+    assert "without ELECT-CANDIDATE" in out
     assert re.search(r"ElectionSafety: term \d has had more than one leader: S\d, S\d", out)
     assert run([*arguments, "--json", "-"]) == 0
     (row,) = validated(capsys.readouterr().out)["rules"]

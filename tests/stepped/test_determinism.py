@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
 import sys
 from concurrent.futures import Executor, Future
 from contextlib import closing
@@ -42,6 +41,7 @@ from model_check.stepped.servers.adapter import AdapterServers, MemoizedServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.simulation.replay import replayed_moves
 from raft_ref import ElectionTimeout, Restart
+from tests.support.answers import replay_in
 from tests.support.conversations import setup_of
 from tests.support.paths import SUPPORT
 from tests.support.plans import search_named
@@ -87,7 +87,7 @@ def test_five_servers_show_it_and_the_saved_run_does_until_it_is_fixed(capsys):
     out = capsys.readouterr().out
     assert "When S1 times out, in a cluster of 5: messages[3].payload" in out
     assert "inside the library" in out
-    _, _, *replay = shlex.split(out.splitlines()[-1])
+    replay = replay_in(out)
     assert run([*replay[:3], "--json", "-", *replay[3:]]) == 3
     report = json.loads(capsys.readouterr().out)
     assert "cluster of 5, step 1 (S1 times out) differs" in report["reason"]

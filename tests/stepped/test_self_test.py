@@ -10,7 +10,7 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.present.text.self_test import describe_self_test
+from model_check.conform.adapter_test.answer import adapter_test_answer
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.protocol import core
 from model_check.stepped.protocol.cluster import Adapter
@@ -20,6 +20,7 @@ from model_check.stepped.self_test.divergence import with_diverged_logs
 from model_check.stepped.self_test.visibility import visibility, visibility_after
 from spec import formats
 from tests.support import in_process
+from tests.support.answers import verbose_text
 from tests.support.paths import PEERS, SUPPORT
 
 CARELESS = SUPPORT / "careless_adapter.py"
@@ -53,7 +54,7 @@ def test_a_mistake_fails_its_own_check(mistake: str, check: str, words: str) -> 
     assert (result.verdict, [*CHECKS][len(result.passed)]) == ("adapter-failed", check)
     assert words in str(result.failure)
     if check in ("determinism", "isolation"):
-        assert "msg_id" not in describe_self_test(result, None)
+        assert "msg_id" not in verbose_text(adapter_test_answer(result, None))
     assert result.can_be_played == (check in ("isolation", "fingerprint"))
 
 
@@ -66,7 +67,9 @@ def test_runs_that_test_too_little_are_inconclusive(mistake: str, words: str) ->
     result = result_of(CARELESS, mistake=mistake)
     assert (result.verdict, result.can_be_played) == ("inconclusive", True)
     assert words in result.shortfalls[0]
-    assert ("may be a bug of the Raft" in describe_self_test(result, None)) == (mistake == "raises")
+    assert ("may be a bug of the Raft" in verbose_text(adapter_test_answer(result, None))) == (
+        mistake == "raises"
+    )
 
 
 @pytest.mark.expensive

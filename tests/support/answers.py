@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.output.text import answer_text
 
 
 @pytest.fixture
@@ -29,6 +30,11 @@ def answer(monkeypatch, tmp_path, capsys):
         return text
 
     return answered
+
+
+def verbose_text(answer):
+    """What ``--verbose`` prints of an `Answer`."""
+    return "\n".join(answer_text(answer, is_capped=False).lines)
 
 
 def flat(text):

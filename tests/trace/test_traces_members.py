@@ -84,20 +84,20 @@ def test_a_learner_in_the_first_line_is_not_counted(
     path = tmp_path / "trace.ndjson"
     path.write_bytes(b"".join(listed(case("c11"))))
     assert run(["trace", UNTESTED, str(path)]) == 0
-    assert capsys.readouterr().out.splitlines()[:7] == [
+    assert capsys.readouterr().out.splitlines()[:6] == [
         "conforms: Raft allows every step, and nothing is violated",
-        "  servers      S1 is a, S2 is b, S3 is c",
-        "  learners     S4 is d (no vote)",
-        f"  read         20 lines of {path}",
-        "  steps        S1 6, S2 3, S3 1, S4 2",
-        "  allowed      12 of 12 steps, up to line 20",
-        "  profile      paper",
+        "  checked     Raft allows 12 of 12 steps; servers S1 is a, S2 is b, S3 is c; "
+        "learners S4 is d (no vote)",
+        f"  read        20 lines of {path}",
+        "  steps       S1 6, S2 3, S3 1, S4 2",
+        "  up to       line 20",
+        "  profile     paper",
     ]
 
 
 def test_an_unlisted_address_is_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["trace", UNTESTED, str(CASES / "c10_message_to_unlisted_learner.ndjson")]) == 0
-    assert "  unlisted     S4 is d (no vote: not among the servers)" in capsys.readouterr().out
+    assert "; unlisted S4 is d (no vote: not among the servers)" in capsys.readouterr().out
 
 
 # --- traces that conform -------------------------------------------------------------------------

@@ -80,7 +80,7 @@ def test_within_a_run_a_harmless_finding_comes_last(lab):
     script = votes_for_the_winner()
     report = lab({2: GivenRun(script, [], PANIC)})
     assert report.verdict == "failed"
-    assert lab_answer(report, [], None).causes[0].severity == "CRASH"
+    assert lab_answer(report, [], None).causes[0].worst.severity == "CRASH"
     script.offer(1, 2, 1)
     assert lab({2: GivenRun(script)}).reason.startswith("ElectionSafety")
 

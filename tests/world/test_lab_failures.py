@@ -4,10 +4,11 @@ import json
 
 import pytest
 
+from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.failures import failure_of, standstill_cause
 from model_check.recorded.lab.report import LabReport, LabRun
 from model_check.recorded.runner.process import EndedRun, RunSpec
-from model_check.web.pages.lab import write_lab
+from model_check.web.pages.answer import write_answer
 from tests.support.wire_scripts import led
 
 SOLUTION = {"/raft.go"}
@@ -63,8 +64,10 @@ def test_a_busy_loop_is_named_as_the_cause_of_a_standstill(ended):
 def test_there_is_a_page_for_a_failure_and_for_a_build_that_fails(ended, tmp_path):
     failure, page = failure_of(ended(led(), panic_in("tick")), SOLUTION), tmp_path / "page.html"
     run = LabRun(seed=1, test=None, recording="", output="", failure=failure, places={}, repeats=1)
-    write_lab(LabReport(verdict="failed", reason=failure.summary, run=run), page)
+    failed = LabReport(verdict="failed", reason=failure.summary, run=run)
+    write_answer(lab_answer(failed, [], None), "lab", page)
     assert "at /raft.go:7 in tick" in page.read_text()
     assert "<boom>" not in page.read_text()
-    write_lab(LabReport(verdict="malformed", reason="no build", details=["undefined: x"]), page)
+    unbuilt = LabReport(verdict="malformed", reason="no build", details=["undefined: x"])
+    write_answer(lab_answer(unbuilt, [], None), "lab", page)
     assert "undefined: x" in page.read_text()

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from model_check.recorded.maelstrom import controls
-from model_check.recorded.maelstrom.text import run_rows
+from model_check.recorded.maelstrom.answer import maelstrom_answer
+from model_check.recorded.maelstrom.runs import MaelstromResult
 from tests.support.maelstrom_node import StoreNode
 from tests.support.maelstrom_runs import judged_nodes, shown_by
 
@@ -120,7 +121,7 @@ class LacksCas(StoreNode):
 
 def test_a_pass_names_what_it_has_not_reached(tmp_path):
     report = judged_nodes(tmp_path, settings=SHORT | {"has_faults": False}, node=LacksCas)
-    rows = dict(run_rows(report))
+    rows = dict(maelstrom_answer(MaelstromResult(report, None, None), None).caveats)
     assert shown_by(report) == {"conforms"}
     for name in ("late votes", "a silent minority", "a cas with a result", "duplicated messages"):
         assert name in rows["not reached"]

@@ -7,32 +7,31 @@ from collections.abc import Sequence
 from statistics import median
 from typing import get_args
 
-from rich.table import Table
-
 from model_check.bench.real_bugs.corpus import RealBug
 from model_check.bench.real_bugs.measure import BugOutcome, BugResult
 from model_check.bench.real_bugs.project import SimulationSpeed
+from model_check.output.answer import Table
 
 
 def corpus_table(bugs: Sequence[tuple[str, RealBug]]) -> Table:
     """Return a table with a row for each bug."""
-    table = Table("library", "fix", "bug", "consequence")
+    header = ["library", "fix", "bug", "consequence"]
+    rows: list[Sequence[str]] = []
     for library, bug in bugs:
-        table.add_row(library, bug.commit, bug.mechanism, bug.harm)
-    return table
+        rows.append([library, bug.commit, bug.mechanism, bug.harm])
+    return Table(header, rows)
 
 
 def results_table(results: Sequence[BugResult]) -> Table:
     """Return a table of the findings beside each bug, so that a reader can compare the causes."""
-    table = Table(
-        "library", "fix", "bug", "consequence", "result", "findings or reason", show_lines=True
-    )
+    header = ["library", "fix", "bug", "consequence", "result", "findings or reason"]
+    rows: list[Sequence[str]] = []
     for result in results:
         bug, details = result.bug, "\n".join(result.details)
-        table.add_row(
-            result.library, bug.commit, bug.mechanism, bug.harm, _outcome(result), details
+        rows.append(
+            [result.library, bug.commit, bug.mechanism, bug.harm, _outcome(result), details]
         )
-    return table
+    return Table(header, rows)
 
 
 def _outcome(result: BugResult) -> str:
@@ -44,20 +43,22 @@ def _outcome(result: BugResult) -> str:
 def totals_table(results: Sequence[BugResult]) -> Table:
     """Return a table that counts each outcome, among the grave bugs and among all."""
     outcomes = get_args(BugOutcome)
-    table = Table("bugs", "tried", *outcomes, "located")
+    header = ["bugs", "tried", *outcomes, "located"]
+    rows: list[Sequence[str]] = []
     grave = [result for result in results if result.bug.is_grave]
     for name, group in (("grave", grave), ("all", results)):
         counts = Counter(result.outcome for result in group)
         located = [result.is_located for result in group if result.is_located is not None]
         cells = (str(counts[outcome]) for outcome in outcomes)
-        table.add_row(name, str(len(group)), *cells, f"{sum(located)} of {len(located)}")
-    return table
+        rows.append([name, str(len(group)), *cells, f"{sum(located)} of {len(located)}"])
+    return Table(header, rows)
 
 
 def comparison_table(results: Sequence[BugResult], others: Sequence[BugResult]) -> Table:
     """Return a table that compares two installations. The times are the median processor seconds
     for the bugs that both have found."""
-    table = Table("bugs", "found", "by the other", "median seconds", "the other's", "ratio")
+    header = ["bugs", "found", "by the other", "median seconds", "the other's", "ratio"]
+    rows: list[Sequence[str]] = []
     pairs = [*zip(results, others, strict=True)]
     grave = [pair for pair in pairs if pair[0].bug.is_grave]
     for name, group in (("grave", grave), ("all", pairs)):
@@ -65,15 +66,17 @@ def comparison_table(results: Sequence[BugResult], others: Sequence[BugResult]) 
         if both := [pair for pair in group if pair[0].outcome == pair[1].outcome == "found"]:
             own, other = (median(pair[side].processor_seconds for pair in both) for side in (0, 1))
             cells += f"{own:.1f}", f"{other:.1f}", f"{own / other:.2f}" if other else ""
-        table.add_row(name, *cells)
-    return table
+        rows.append([name, *cells])
+    return Table(header, rows)
 
 
 def speeds_table(speeds: Sequence[SimulationSpeed]) -> Table:
     """Return a table of the adapters' simulations, with the ratio to the first adapter."""
-    table, first = Table("adapter", "simulated steps a second", "ratio", "memory"), speeds[0]
+    first = speeds[0]
+    header = ["adapter", "simulated steps a second", "ratio", "memory"]
+    rows: list[Sequence[str]] = []
     for each in speeds:
         rate = each.steps_per_second
         ratio = f"{rate / first.steps_per_second:.2f}" if first.steps_per_second else ""
-        table.add_row(each.adapter, f"{rate:,}", ratio, f"{each.memory_bytes >> 20} MiB")
-    return table
+        rows.append([each.adapter, f"{rate:,}", ratio, f"{each.memory_bytes >> 20} MiB"])
+    return Table(header, rows)

@@ -4,38 +4,40 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from rich.table import Column, Table
-
 from model_check.bench.searches.comparison import SLOW_SECONDS, SearchComparison
 from model_check.bench.searches.trial import TrialResult
+from model_check.output.answer import Table
 from model_check.output.rows import count
 
 
 def times_table(comparison: SearchComparison) -> Table:
     """Return a table with both medians of each bug, and their ratios."""
-    table = Table(
-        Column("bug", no_wrap=True),
-        *("without", "with", "ratio", "if slow"),
-        title="Median processor seconds, without and with simulation",
-        caption="In parentheses: the seeds that found the bug.",
-    )
+    header = ["bug", "without", "with", "ratio", "if slow"]
+    rows: list[Sequence[str]] = []
     for release in dict.fromkeys(bug.release for bug in comparison.bugs):
-        table.add_row(release)
-        for bug in (bug for bug in comparison.bugs if bug.release == release):
-            table.add_row(
+        rows.append([release])
+        rows += [
+            [
                 f"  {bug.bug}",
                 f"{bug.seconds_without:.1f} ({bug.found_without})",
                 f"{bug.seconds_with:.1f} ({bug.found_with})",
                 f"{bug.ratio:.1f}",
                 "" if bug.slow_ratio is None else f"{bug.slow_ratio:.1f}",
-            )
-    return table
+            ]
+            for bug in comparison.bugs
+            if bug.release == release
+        ]
+    return Table(
+        header,
+        rows,
+        title="Median processor seconds, without and with simulation (seeds that found the bug)",
+    )
 
 
 def rates_table(trials: Sequence[TrialResult]) -> Table:
     """Return a table of the steps in a processor second, for each release and plan."""
     headings = "release", "simulation", "checked", "simulated", "in the adapter"
-    table = Table(*headings, title="Steps a processor second")
+    rows: list[Sequence[str]] = []
     for release, simulates in sorted({(trial.release, trial.simulates) for trial in trials}):
         own = [
             trial for trial in trials if (trial.release, trial.simulates) == (release, simulates)
@@ -44,14 +46,16 @@ def rates_table(trials: Sequence[TrialResult]) -> Table:
             sum(trial.seconds for trial in own),
             sum(trial.simulated_steps for trial in own),
         )
-        table.add_row(
-            release,
-            "with" if simulates else "without",
-            _rate(sum(trial.checked_steps for trial in own), seconds),
-            _rate(simulated, seconds),
-            _rate(simulated, sum(trial.simulating_seconds for trial in own)),
+        rows.append(
+            [
+                release,
+                "with" if simulates else "without",
+                _rate(sum(trial.checked_steps for trial in own), seconds),
+                _rate(simulated, seconds),
+                _rate(simulated, sum(trial.simulating_seconds for trial in own)),
+            ]
         )
-    return table
+    return Table(headings, rows, title="Steps a processor second")
 
 
 def _rate(steps: int, seconds: float) -> str:

@@ -13,6 +13,7 @@ from model_check.cli.cluster.errors import complaining
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.values import DurationOption
+from model_check.cli.output import show_table
 
 if TYPE_CHECKING:
     from raft_ref.cluster.io.admin import Admin
@@ -158,7 +159,6 @@ def status_command(cluster: _Cluster, /) -> int:
     """
     with complaining():
         from model_check.cluster.status import members_table, remarks_on
-        from model_check.present.text.tables import show_table
         from raft_ref.cluster.io.admin import leader_in
 
         found = cluster.admin().status()

@@ -18,7 +18,7 @@ import click
 from model_check.adequacy import OF_SERVICE
 from model_check.cli.cluster import admin
 from model_check.cli.cluster.errors import complaining
-from model_check.cli.exit_codes import EXIT_CODES, EXIT_USAGE, exit_code
+from model_check.cli.exit_codes import EXIT_USAGE, exit_code
 from model_check.cli.options import usage
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.groups import composite_field, pass_options
@@ -248,7 +248,7 @@ def torture_command(
         scale = TortureScale(
             servers=servers, clients=clients, seconds=seconds, seed=seed, traces=traces
         )
-        return EXIT_CODES[run_torture(scale, directory, json_path, allow_untested)]
+        return run_torture(scale, directory, json_path, allow_untested)
 
 
 @cluster_command.command("simulate")
@@ -318,7 +318,7 @@ def simulate_command(
             traces=traces,
         )
         series = Series(scale=of_each, seed=seed, runs=runs)
-        return EXIT_CODES[run_simulations(series, jobs, directory, json_path, allow_untested)]
+        return run_simulations(series, jobs, directory, json_path, allow_untested)
 
 
 for _command in admin.COMMANDS:

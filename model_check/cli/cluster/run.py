@@ -11,7 +11,6 @@ from rich.console import Console
 from rich.live import Live
 
 from model_check.cluster.status import Infos, table_of
-from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import POLL_TIMEOUT, LocalCluster
 from raft_ref.cluster.server.timers import Seconds
 
@@ -52,7 +51,7 @@ def _show(cluster: LocalCluster, end: float | None) -> None:
         return
     with Live(console=terminal, auto_refresh=False) as live:
         for infos in _infos(cluster, end):
-            live.update(fitted(table_of(cluster, infos), terminal.width), refresh=True)
+            live.update(table_of(cluster, infos), refresh=True)
 
 
 def _infos(cluster: LocalCluster, end: float | None) -> Iterator[Infos]:

@@ -8,12 +8,13 @@ from time import monotonic
 
 import click
 
-from model_check.cli.output import live_status, write_json
-from model_check.cluster.checks import ClusterAnswer, cluster_adequacy
+from model_check.cli.answers import give_answer
+from model_check.cli.output import live_status
+from model_check.cluster.answer import simulation_answer
+from model_check.cluster.checks import cluster_adequacy
 from model_check.cluster.history import HISTORY
 from model_check.cluster.report import simulation_report
 from model_check.cluster.simulated import Series, Total, keep, run_and_judge_all
-from model_check.cluster.text import simulation_lines
 from model_check.output.files.failures import saving
 from raft_ref.cluster.simulation import simulate
 
@@ -24,8 +25,8 @@ def run_simulations(
     chosen: Path | None,
     json_path: Path | None,
     allow_untested: frozenset[str],
-) -> ClusterAnswer:
-    """Simulate the runs, and judge them."""
+) -> int:
+    """Simulate the runs, judge them, and return the exit code."""
     start = monotonic()
     total = _simulated(series, jobs)
     seconds = monotonic() - start
@@ -35,9 +36,8 @@ def run_simulations(
             total.milestones, remedy, allow_untested, servers=scale.servers, traces=scale.traces
         )
     kept = _keep_last_run(series, total, chosen)
-    if write_json(simulation_report(series, total, seconds, kept), json_path):
-        click.echo("\n".join(simulation_lines(series, total, seconds)))
-    return total.answer
+    report = simulation_report(series, total, seconds, kept)
+    return give_answer(simulation_answer(series, total, seconds), report, json_path=json_path)
 
 
 def _simulated(series: Series, jobs: int) -> Total:

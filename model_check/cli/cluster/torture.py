@@ -14,15 +14,15 @@ from rich.console import Console, Group
 from rich.live import Live
 from rich.text import Text
 
-from model_check.cli.output import live_status, write_json
-from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, cluster_adequacy, overall
+from model_check.cli.answers import give_answer
+from model_check.cli.output import live_status
+from model_check.cluster.answer import fault_rows, torture_answer
+from model_check.cluster.checks import ClusterJudgement, cluster_adequacy, overall
 from model_check.cluster.history import HISTORY, write_history
 from model_check.cluster.report import torture_report
 from model_check.cluster.status import table_of
-from model_check.cluster.text import fault_rows, torture_lines
 from model_check.cluster.tortured import judgements
 from model_check.output.rows import as_rows
-from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.cluster.torture.run import (
     OnStatus,
@@ -35,8 +35,8 @@ from raft_ref.cluster.torture.run import (
 
 def run_torture(
     scale: TortureScale, chosen: Path | None, json_path: Path | None, allow_untested: frozenset[str]
-) -> ClusterAnswer:
-    """Run a cluster under faults, and judge the run.
+) -> int:
+    """Run a cluster under faults, judge the run, and return the exit code.
 
     Raises:
         SettingsError: if the directory cannot be used.
@@ -50,14 +50,13 @@ def run_torture(
         judged += _untested(judged, scale, allow_untested)
         is_worth_keeping = chosen is not None or overall(judged) != "holds"
         kept = str(directory) if is_worth_keeping else None
-        if write_json(torture_report(scale, outcome, judged, kept), json_path):
-            click.echo("\n".join(torture_lines(scale, outcome, judged)))
+        report = torture_report(scale, outcome, judged, kept)
+        return give_answer(torture_answer(scale, outcome, judged), report, json_path=json_path)
     finally:
         if is_worth_keeping:
             click.echo(f"settings, logs, traces and {HISTORY} are in {directory}", err=True)
         else:
             shutil.rmtree(directory)
-    return overall(judged)
 
 
 def _run_cluster(directory: Path, scale: TortureScale) -> TortureOutcome:
@@ -101,7 +100,7 @@ def _display(scale: TortureScale) -> Iterator[OnStatus]:
         def show(cluster: LocalCluster, look: TortureStatus) -> None:
             faults = "\n".join(as_rows(fault_rows(look.fault_counts)))
             head = f"{look.seconds:.0f} of {scale.seconds:g} s, {look.operations:,} operations"
-            table = fitted(table_of(cluster, look.infos), terminal.width)
+            table = table_of(cluster, look.infos)
             live.update(Group(Text(head), table, Text(faults)), refresh=True)
 
         yield show

@@ -24,8 +24,8 @@ def failure_answer(adapter: Adapter, failed: AdapterFailed) -> Answer:
         verdict="adapter-failed",
         status="adapter-failed",
         headline=failed.reason,
-        explanation=[*_evidence(failed), *adapter_rows(adapter), _remedy(failed)],
-        replay=_replay(failed),
+        explanation=[*_evidence(failed), *adapter_rows(adapter), remedy_row(failed)],
+        replay=failure_replay(failed),
     )
 
 
@@ -33,8 +33,8 @@ def late_failure_section(failed: AdapterFailed) -> Section:
     """Return the section on a failure after confirmed findings, which keep the verdict."""
     return Section(
         title=f"the check ended early: {failed.reason}",
-        rows=[*_evidence(failed), _remedy(failed)],
-        replay=_replay(failed),
+        rows=[*_evidence(failed), remedy_row(failed)],
+        replay=failure_replay(failed),
         is_shown=True,
     )
 
@@ -51,12 +51,13 @@ def _evidence(failed: AdapterFailed) -> Iterator[Row]:
     yield from (("stderr", line) for line in failed.stderr)
 
 
-def _remedy(failed: AdapterFailed) -> Row:
+def remedy_row(failed: AdapterFailed) -> Row:
+    """Return the remedy for nondeterminism; its text is empty for any other failure."""
     has_run = isinstance(failed, NotDeterministic) and failed.inputs is not None
     return "remedy", REMEDY if has_run else ""
 
 
-def _replay(failed: AdapterFailed) -> Replay | None:
+def failure_replay(failed: AdapterFailed) -> Replay | None:
     """Return the run that shows nondeterminism. No other failure has one."""
     if not isinstance(failed, NotDeterministic) or failed.inputs is None:
         return None

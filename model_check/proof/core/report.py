@@ -180,7 +180,10 @@ def core_part(proof: CoreProof) -> CorePart:
         verdict=proof.verdict,
         subject=proof.subject.title,
         features=[name for name in PROVED_FEATURES if name in proof.features],
-        assumptions=assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous),
+        assumptions=[
+            each.statement
+            for each in assumptions_for(proof.features, is_asynchronous=proof.is_asynchronous)
+        ],
         clusters=proof.clusters,
         quorums=proof.quorums,
         obstacle=proof.obstacle,

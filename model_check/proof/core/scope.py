@@ -86,8 +86,16 @@ def without_changes(features: frozenset[str]) -> frozenset[str]:
     return features.difference(CHANGE_FEATURES)
 
 
+class Assumption(NamedTuple):
+    """Something that the proof assumes of a run."""
+
+    title: str
+    """The few words by which an answer lists it."""
+    statement: str
+
+
 def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator[tuple[str, str]]:
-    """Each in a few words, and in full."""
+    """The title and the statement of each `Assumption`."""
     yield (
         "all servers run this code and start empty and alike",
         "all servers run this code, and begin with an empty log and the same members",
@@ -144,14 +152,9 @@ def _assumptions(features: frozenset[str], *, is_asynchronous: bool) -> Iterator
         )
 
 
-def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[str]:
-    """All that is assumed of a run, in words."""
-    return [each for _, each in _assumptions(features, is_asynchronous=is_asynchronous)]
-
-
-def brief_assumptions_for(features: frozenset[str], *, is_asynchronous: bool) -> list[str]:
-    """Each of the `assumptions_for` in a few words."""
-    return [each for each, _ in _assumptions(features, is_asynchronous=is_asynchronous)]
+def assumptions_for(features: frozenset[str], *, is_asynchronous: bool = False) -> list[Assumption]:
+    """All that is assumed of a run."""
+    return [Assumption(*each) for each in _assumptions(features, is_asynchronous=is_asynchronous)]
 
 
 def default_of(owner: type, name: str) -> Any:

@@ -1,15 +1,19 @@
-"""The proof of progress as text: its default answer, its details, and its row in ``prove``."""
+"""The `Answer` of ``raft-ref prove progress``, and its row in the answer of ``raft-ref prove``.
+
+The proof consists of *lemmas* on single steps, and rests on the proof of safety. If a lemma stays
+open, concrete runs look for a state in which the cluster is *stuck*.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from itertools import groupby
 
 from model_check.explain.advice import advice_after_stop
-from model_check.output.rows import as_rows, count
-from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
-from model_check.proof.core.text import core_lines
+from model_check.output.answer import Answer, Cause, Finding, Row, RunStep, Section
+from model_check.output.rows import count
+from model_check.output.verdicts import STATUSES
+from model_check.proof.core.answer import core_answer
 from model_check.proof.progress.prove import LEMMAS, OpenLemma, ProgressProof
 from model_check.proof.progress.runs import MOST_ELECTIONS, StuckRun
 from model_check.stepped.describe import describe_event, describe_log, listed
@@ -33,14 +37,55 @@ IN_PROSE = (
 _THEOREM = "a leader is elected, its followers catch up, and a new command is applied"
 
 
-def progress_headline(proof: ProgressProof) -> str:
-    """The verdict, with the theorem or the reason against it."""
+def progress_answer(proof: ProgressProof, stopped_by: str | None = None) -> Answer:
+    """Return the verdict with its assumptions, or with a stuck state and the lemmas that fail."""
+    is_proved = proof.verdict == "proved"
+    checked = f"progress in {count(proof.runs, 'concrete run')}"
+    if proof.goals:
+        solvers = " and ".join(proof.solvers)
+        checked = f"{len(LEMMAS)} lemmas on the Python source, with {solvers}; {checked}"
+    advice = "raft-ref liveness explores other features, and failed links"
+    if proof.open_lemmas:
+        advice = "the details state each lemma that fails"
+    elif proof.safety and not is_proved and not proof.obstacle:
+        advice = "the same options for raft-ref prove core --figure-2 say why safety is not proved"
+    sections = [
+        Section(title=f"the lemma {lemma.name}", rows=[*_lemma_rows(proof, lemma)])
+        for lemma in proof.open_lemmas[1:]
+    ]
+    if proof.safety is not None:
+        title = "the proof of safety, on which it rests"
+        sections.append(core_answer(proof.safety).as_section(title))
+    return Answer(
+        verdict=proof.verdict,
+        status=STATUSES[proof.verdict],
+        headline=_headline(proof),
+        causes=[_cause(proof.stuck)] if proof.stuck else [],
+        checked=checked,
+        caveats=[*_assumptions(proof)] if is_proved else [*_gaps(proof)],
+        advice=advice_after_stop(stopped_by, advice),
+        sections=sections,
+    )
+
+
+def progress_summary(proof: ProgressProof) -> str:
+    """Return the result as the text of one row, for the answer of ``raft-ref prove``."""
+    text = f"{proof.verdict}: {proof.stuck.lack if proof.stuck else _reason(proof)}"
+    if proof.verdict == "proved":
+        text = (
+            "proved for Figure 2, by lemmas that prose joins, once timers stop competing and the "
+            "minority is silent"
+        )
+    return f"{text}; see prove progress"
+
+
+def _headline(proof: ProgressProof) -> str:
     title = proof.subject.title
     if proof.stuck is not None:
-        return f"violated: {title} gets stuck: {proof.stuck.lack}"
+        return f"{title} gets stuck: {proof.stuck.lack}"
     if proof.verdict == "proved":
-        return f"proved: {title} makes progress from any reachable state, without bounds"
-    return f"unknown: the progress of {title} is neither proved nor refuted: {_reason(proof)}"
+        return f"{title} makes progress from any reachable state, without bounds"
+    return f"the progress of {title} is neither proved nor refuted: {_reason(proof)}"
 
 
 def _reason(proof: ProgressProof) -> str:
@@ -49,70 +94,29 @@ def _reason(proof: ProgressProof) -> str:
     return proof.obstacle or "it rests on the proof of safety, which fails"
 
 
-def with_progress(safety: ShortAnswer, proof: ProgressProof) -> ShortAnswer:
-    """The answer of ``raft-ref prove``, with a row on progress."""
-    text = f"{proof.verdict}: {proof.stuck.lack if proof.stuck else _reason(proof)}"
-    if proof.verdict == "proved":
-        text = (
-            "proved for Figure 2, by lemmas that prose joins, once timers stop competing and the "
-            "minority is silent"
-        )
-    others = [each for each in safety.caveats if each != ("not proved", "liveness")]
-    return replace(safety, caveats=[("progress", f"{text}; see prove progress"), *others])
+def _assumptions(proof: ProgressProof) -> Iterator[Row]:
+    features = ", ".join(sorted(proof.features))
+    yield "theorem", f"{_THEOREM}; for Figure 2, also with {features}" if features else _THEOREM
+    yield "assumed", "from some time on: " + "; ".join(ASSUMPTIONS)
+    yield "minority", f"assumed: {OF_MINORITY}"
+    yield "in prose", IN_PROSE
 
 
-def progress_answer(proof: ProgressProof, stopped_by: str | None = None) -> ShortAnswer:
-    """The verdict, with its assumptions, or with a stuck state and the lemmas that fail."""
-    solvers, is_proved = " and ".join(proof.solvers), proof.verdict == "proved"
-    checked = f"{len(LEMMAS)} lemmas on the Python source, with {solvers}; " * bool(proof.goals)
-    advice = "raft-ref liveness explores other features, and failed links"
+def _gaps(proof: ProgressProof) -> Iterator[Row]:
+    """Yield what is not proved: the first open lemma, the names of the others, and safety."""
     if proof.open_lemmas:
-        advice = "the details state each lemma that fails"
-    elif proof.safety and not is_proved and not proof.obstacle:
-        advice = "the same options for raft-ref prove core --figure-2 say why safety is not proved"
-    return ShortAnswer(
-        headline=progress_headline(proof),
-        is_pass=is_proved,
-        causes=[_cause(proof.stuck)] if proof.stuck else [],
-        checked=f"{checked}progress in {count(proof.runs, 'concrete run')}",
-        caveats=[*_rows(proof, lemmas=1)],
-        is_abridged=True,
-        advice=advice_after_stop(stopped_by, advice),
-    )
-
-
-def progress_lines(proof: ProgressProof) -> Iterator[str]:
-    """The verdict with all lemmas that fail, and all steps of a cycle."""
-    yield progress_headline(proof)
-    if proof.stuck is not None:
-        cause = _cause(proof.stuck)
-        yield from as_rows([*cause.rows, *((it.place, it.text) for it in cause.steps)])
-    yield from as_rows([*_rows(proof, lemmas=len(LEMMAS))])
-    if proof.safety is not None:
-        yield "\nthe proof of safety, on which it rests:"
-        yield from core_lines(proof.safety)
-
-
-def _rows(proof: ProgressProof, lemmas: int) -> Iterator[AnswerRow]:
-    if proof.verdict == "proved":
-        features = ", ".join(sorted(proof.features))
-        yield "theorem", _THEOREM + f"; for Figure 2, also with {features}" * bool(features)
-        yield "assumed", "from some time on: " + "; ".join(ASSUMPTIONS)
-        yield "minority", f"assumed: {OF_MINORITY}"
-        yield "in prose", IN_PROSE
-        return
-    for lemma in proof.open_lemmas[:lemmas]:
-        yield "not proved", f"{lemma.name} ({lemma.case}): {lemma.statement}"
-        yield from _example_rows(proof, lemma)
-    if others := proof.open_lemmas[lemmas:]:
-        yield "nor", ", ".join(each.name for each in others)
+        first, *others = proof.open_lemmas
+        yield from _lemma_rows(proof, first)
+        yield "nor", ", ".join(lemma.name for lemma in others)
     if proof.goals and not (proof.open_lemmas or proof.safety):
         yield "safety", "not tried; the lemmas hold, but assume it"
     if proof.safety and proof.safety.verdict != "proved" and not proof.obstacle:
-        yield "safety", next(core_lines(proof.safety))
+        yield "safety", core_answer(proof.safety).first_line
 
 
-def _example_rows(proof: ProgressProof, lemma: OpenLemma) -> Iterator[AnswerRow]:
+def _lemma_rows(proof: ProgressProof, lemma: OpenLemma) -> Iterator[Row]:
+    """Yield an open lemma, and the solver's counterexample unless a real run has got stuck."""
+    yield "not proved", f"{lemma.name} ({lemma.case}): {lemma.statement}"
     if lemma.example is not None and proof.stuck is None:
         config, state, event = lemma.example
         peers = ", ".join(f"S{each}" for each in config.peers) or "none"
@@ -136,7 +140,7 @@ def describe_server(state: NodeState) -> str:
     return text
 
 
-def _cause(stuck: StuckRun) -> AnswerCause:
+def _cause(stuck: StuckRun) -> Cause:
     rows = [("config", ", ".join(f"{name}={value}" for name, value in stuck.settings.items()))]
     for server, state in stuck.states.items():
         is_timed = server in stuck.timed or isinstance(state.role, Leader)
@@ -145,12 +149,14 @@ def _cause(stuck: StuckRun) -> AnswerCause:
     then = "these steps repeat for ever" if stuck.following else "no timer runs, so nothing happens"
     if not stuck.is_cycle:
         then = f"{MOST_ELECTIONS} terms have passed since the faults ended; these steps are next"
-    return AnswerCause(
+    finding = Finding(
+        violates="",
         severity="PROGRESS BUG",
         title=f"a real run reaches this state in {stuck.steps:,} steps",
         rows=[*rows, ("then", then)],
         steps=[
-            KeyStep(str(number), describe_event(*each), weight=-number)
+            RunStep(str(number), describe_event(*each), weight=-number)
             for number, each in enumerate(stuck.following, start=1)
         ],
     )
+    return Cause(findings=[finding])

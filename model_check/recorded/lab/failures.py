@@ -19,8 +19,8 @@ from model_check.recorded.lab.report import LabFailure
 from model_check.recorded.runner.process import PANIC, TEST_LIMIT, EndedRun
 from model_check.recorded.wire.checks import Citation
 from model_check.recorded.wire.files import read_and_check_wire
+from model_check.recorded.wire.quotes import quoted_lines
 from model_check.recorded.wire.recording import WireRecording
-from model_check.recorded.wire.text import quoted_lines
 from model_check.recorded.wire.verdict import quoted
 
 _GOROUTINE = re.compile(r"^goroutine \d+ [^[\n]*\[([^],]+).*\n((?:.+\n?)+)", re.MULTILINE)

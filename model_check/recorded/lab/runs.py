@@ -49,8 +49,7 @@ from model_check.recorded.wire.controls import noticed_in, noticed_in_record
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.elections import VOTE_FOR_WINNER
 from model_check.recorded.wire.files import check_wire_file
-from model_check.recorded.wire.report import WireFinding, WireVerdict
-from model_check.recorded.wire.text import wire_headline
+from model_check.recorded.wire.report import WireFinding, WireVerdict, wire_headline
 
 STEERED_RUNS = {"virtual": 100, "real": 16}
 """The default number of steered runs, by clock."""

@@ -29,7 +29,7 @@ from model_check.linearizability.judging import JudgedHistory, details, judge_hi
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.linearizability.vacuity import history_milestones
 from model_check.output.files.writer import new_directory
-from model_check.present.text.linearizable import history_reason
+from model_check.recorded.histories.answer import history_reason
 from model_check.recorded.maelstrom.cluster import MaelstromCluster
 from model_check.recorded.maelstrom.controls import REMEDIES, noticed_in_history
 from model_check.recorded.maelstrom.pairing import write_wire
@@ -46,8 +46,7 @@ from model_check.recorded.wire.controls import noticed_in_record
 from model_check.recorded.wire.corrections import FieldCorrections, corrections_text
 from model_check.recorded.wire.files import check_wire_file
 from model_check.recorded.wire.hints import MIN_REPEATS, STALL_HINTS
-from model_check.recorded.wire.report import WireVerdictName
-from model_check.recorded.wire.text import wire_headline
+from model_check.recorded.wire.report import WireVerdictName, wire_headline
 from model_check.recorded.wire.verdict import SELF_CONTAINED
 from raft_ref.files.text import listed
 

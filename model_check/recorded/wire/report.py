@@ -123,6 +123,14 @@ class WireReport(Report, frozen=True, kw_only=True):
     """If no run breaks a rule, but together they have tested too little: what to do."""
 
 
+def wire_headline(wire: WireVerdict) -> str:
+    """Return the reason for a verdict: the violated rules, or else the first obstacle to
+    checking."""
+    if wire.findings:
+        return ", ".join(f"{finding.rule} at line {finding.line}" for finding in wire.findings)
+    return wire.reasons[0] if wire.reasons else "the messages break no rule"
+
+
 def wire_report(wires: Sequence[WireVerdict], allow_untested: Collection[str] = ()) -> WireReport:
     """Return the report on one or more runs. They pass only if together they have tested the main
     properties."""

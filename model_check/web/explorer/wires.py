@@ -22,9 +22,9 @@ from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.recorded.wire.calls import LEADER_REQUESTS, RESPONSES, TappedReply, TappedRequest
 from model_check.recorded.wire.format import ServerLabel
+from model_check.recorded.wire.quotes import quoted_fields, quoted_what
 from model_check.recorded.wire.recording import WireRecording
-from model_check.recorded.wire.report import QuotedRecord, WireVerdict
-from model_check.recorded.wire.text import quoted_fields, quoted_what, wire_headline
+from model_check.recorded.wire.report import QuotedRecord, WireVerdict, wire_headline
 from model_check.recorded.wire.verdict import quoted
 from model_check.stepped.protocol.observed import AdapterSend
 from model_check.web.explorer.run import RunAlarm, RunPosition, SubjectAction

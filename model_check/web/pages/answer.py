@@ -6,9 +6,14 @@ import shlex
 from pathlib import Path
 
 from model_check.explain.causes import ExplainedRun
+from model_check.linearizability.judging import JudgedHistory
 from model_check.output.answer import Answer, Finding
 from model_check.output.rows import by_label, joined
+from model_check.recorded.wire.answer import QuotedMessages
+from model_check.recorded.wire.quotes import quoted_fields, quoted_what
+from model_check.recorded.wire.report import WireFinding
 from model_check.web.pages.environment import write_page
+from model_check.web.pages.history import history_timeline
 
 
 def write_answer(answer: Answer, command: str, path: Path) -> None:
@@ -23,6 +28,12 @@ def write_answer(answer: Answer, command: str, path: Path) -> None:
         command=command,
         rules=rules.values(),
         drawn=_drawn,
+        has_messages=lambda finding: isinstance(finding.drawing, QuotedMessages),
+        servers_in=_servers_in,
+        quoted_what=quoted_what,
+        quoted_fields=quoted_fields,
+        has_history=lambda finding: isinstance(finding.drawing, JudgedHistory),
+        history_timeline=history_timeline,
         by_label=by_label,
         joined=joined,
         shell=shlex.join,
@@ -31,3 +42,8 @@ def write_answer(answer: Answer, command: str, path: Path) -> None:
 
 def _drawn(finding: Finding) -> ExplainedRun | None:
     return finding.drawing if isinstance(finding.drawing, ExplainedRun) else None
+
+
+def _servers_in(finding: WireFinding) -> list[str]:
+    ends = {name for each in finding.messages for name in (each.source, each.destination)}
+    return sorted((name for name in ends if name is not None), key=lambda name: (len(name), name))

@@ -1,31 +1,21 @@
-"""The page of ``raft-ref linearizable``: the timeline around an operation that cannot be placed.
+"""The timeline of a history around an operation that cannot be placed.
 
 The linearizability search orders operations until it reaches an *impasse*: none can come next with
 the answer that its client got. `history_timeline` draws the operations around that point as bars,
-in lanes by client. `write_histories` writes the page.
+in lanes by client. ``history_timeline.html.j2`` shows them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from pathlib import Path
+from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
 from model_check.linearizability.format import AnyOperationLine
 from model_check.linearizability.history import Time
-from model_check.linearizability.judging import (
-    NOT_FURTHEST,
-    HistoryOutcome,
-    JudgedHistory,
-    names_of,
-    verdict_of,
-    worst_verdict,
-)
+from model_check.linearizability.judging import JudgedHistory
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.linearizability.stores.replay import states_along
-from model_check.present.text.linearizable import history_reason, history_rows, tally
-from model_check.web.pages.environment import write_page
-from raft_ref.files.text import abridged, listed
+from raft_ref.files.text import abridged
 
 PLACED, REFUSED, UNKNOWN, LATER = 10, 12, 6, 2
 """The most operations drawn of each kind."""
@@ -67,28 +57,6 @@ class HistoryTimeline(NamedTuple):
     columns: int
     stuck: int
     """The column of the answer that cannot be explained."""
-
-
-def write_histories(outcomes: Sequence[HistoryOutcome], path: Path) -> None:
-    """Write the verdicts to ``path``; see `write_page`."""
-    sections = [history_section(each) for each in outcomes]
-    write_page(
-        path, "history", sections=sections, verdict=worst_verdict(outcomes), tally=tally(outcomes)
-    )
-
-
-def history_section(outcome: HistoryOutcome) -> dict[str, object]:
-    """One history, as the template shows it."""
-    judged = outcome if isinstance(outcome, JudgedHistory) else None
-    is_early = judged and isinstance(judged.found, RefutedLines) and not judged.found.is_furthest
-    return {
-        "name": listed(names_of(outcome), 3, 200),
-        "verdict": verdict_of(outcome),
-        "reason": history_reason(outcome),
-        "note": NOT_FURTHEST if is_early else "",
-        "rows": [row for row in history_rows(judged) if row[1]] if judged else [],
-        "timeline": judged and history_timeline(judged),
-    }
 
 
 def history_timeline(judged: JudgedHistory) -> HistoryTimeline | None:

@@ -15,11 +15,12 @@ from pathlib import Path
 
 from jinja2 import Environment
 
-from model_check.liveness import text
+from model_check.liveness import answer, wording
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.lasso import Lasso
 from model_check.liveness.marks import FAILURES
 from model_check.liveness.table import LivenessCell, LivenessTable
+from model_check.output.answer import Row
 from model_check.output.files.kinds import PAGE
 from model_check.output.files.writer import write
 from model_check.raft.mutants.mutant import Mutant
@@ -45,7 +46,9 @@ def liveness_templates(directory: Path, site: str | None) -> Environment:
     directory.mkdir(parents=True, exist_ok=True)
     pages = environment(site=site)
     pages.globals |= {
-        "text": text,
+        "wording": wording,
+        "headline": answer.headline,
+        "summary_rows": _summary_rows,
         "kinds": FAILURES,
         "places": _places,
         "links": _links,
@@ -53,6 +56,11 @@ def liveness_templates(directory: Path, site: str | None) -> Environment:
         "cell_page": _cell_page,
     }
     return pages
+
+
+def _summary_rows(table: LivenessTable) -> list[Row]:
+    rows = ("checked", table.subject), *answer.limit_rows(table), *answer.figure_rows(table)
+    return [(label, text) for label, text in rows if text]
 
 
 def _cell_page(cell: LivenessCell, row: int, column: int) -> str:
@@ -74,7 +82,7 @@ def write_tables(
                     write_cell(pages, directory / _cell_page(cell, row, column), cell, title)
         for column, cell in enumerate(table.variations, start=1):
             if cell.result.failures:
-                title = text.describe_environment(cell.result.assumptions)
+                title = wording.describe_environment(cell.result.assumptions)
                 write_cell(pages, directory / _cell_page(cell, 0, column), cell, title)
 
 

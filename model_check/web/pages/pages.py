@@ -23,7 +23,7 @@ from model_check.raft.mutants.catalogue import breaking
 from model_check.raft.mutants.mutant import Mutant
 from model_check.raft.runs.replays import FIXED_RUNS
 from model_check.rules.necessity import NECESSITY
-from model_check.rules.text import describe_need
+from model_check.rules.tables import describe_need
 from model_check.web.pages.diagram import diagram
 from model_check.web.pages.environment import environment
 from model_check.web.pages.proof import proof_drawing

@@ -14,7 +14,6 @@ from rich.console import Console
 from model_check.cli.cluster import run as cluster_run
 from model_check.cli.main import run
 from model_check.cluster.status import table_of
-from model_check.present.text.tables import fitted
 from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
 from raft_ref.cluster.io.server_process import ServiceError
 
@@ -154,7 +153,7 @@ def test_the_table_has_a_row_for_each_server(tmp_path: Path) -> None:
     info = {"id": "1", "role": "leader", "term": "7", "leader": "1", "commit_index": "40"}
     info |= {"last_index": "41", "keys": "12", "open_requests": "3"}
     console = Console(file=StringIO(), width=80)
-    console.print(fitted(table_of(cluster, {1: info, 2: None}), 80))
+    console.print(table_of(cluster, {1: info, 2: None}))
     assert isinstance(console.file, StringIO)
     one, other = console.file.getvalue().splitlines()[2:4]
     ports = [str(member.settings.client.port) for member in cluster.members.values()]

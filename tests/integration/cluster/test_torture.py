@@ -226,7 +226,6 @@ import sys, time
 from pathlib import Path
 import click
 from model_check.cluster.checks import ClusterJudgement
-from model_check.cluster.text import judgement_lines
 from model_check.cli.cluster import torture as cluster_torture
 from raft_ref.cluster.torture.run import TortureScale
 
@@ -237,7 +236,7 @@ def slowly(_outcome, _traces):
 
 cluster_torture.judgements = slowly
 for each in cluster_torture._judged(None, Path(sys.argv[1]), TortureScale()):
-    click.echo("\\n".join(judgement_lines(each)))
+    click.echo(f"{each.answer}: {each.question}: {each.reason}")
 """
 
 

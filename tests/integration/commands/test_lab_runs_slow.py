@@ -8,14 +8,15 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
+from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.checkout import LabCheckout
 from model_check.recorded.lab.edits import BuildKind
 from model_check.recorded.lab.program import build
 from model_check.recorded.lab.runs import LabOptions, LabRuns
-from model_check.recorded.lab.text import lab_lines
 from model_check.recorded.runner import process
 from model_check.recorded.wire.checks import WireFindings
 from model_check.targets.go import find_go
+from tests.support.answers import verbose_text
 from tests.support.labs import CHECKOUT, PLANTED, contents, laid_out, line_of, replace_in
 
 pytestmark = pytest.mark.slow("lab")
@@ -142,8 +143,8 @@ def test_restarts_and_snapshots_can_be_left_out(judged):
     report = judged("forgets-vote", runs=5, has_restarts=False, has_snapshots=False)
     assert report.verdict == "conforms"
     assert (
-        "  not reached  restarts, snapshots, a minority that is down, a crash of all servers, dup"
-        in "\n".join(lab_lines(report))
+        "  not reached restarts, snapshots, a minority that is down, a crash of all servers, dup"
+        in verbose_text(lab_answer(report, [], None))
     )
 
 
@@ -162,7 +163,7 @@ def test_restarts_and_snapshots_can_be_left_out(judged):
 def test_a_failure_is_explained(bug, test, kind, shown, judged):
     report = judged(bug, **({"test": test} if test else {}))
     assert (report.verdict, report.run.failure.kind) == ("failed", kind)
-    assert re.search(shown, "\n".join(lab_lines(report)))
+    assert re.search(shown, verbose_text(lab_answer(report, [], None)))
 
 
 def test_a_test_of_the_lab_is_judged_by_its_messages(judged):

@@ -28,7 +28,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.linearizability.stores.check import RefutedLines
 from model_check.output.answer import Finding, Row, RunStep
 from model_check.output.rows import count
-from model_check.present.text.linearizable_answer import wrong_answer_cause
+from model_check.recorded.histories.answer import wrong_answer_finding
 from model_check.recorded.threaded.examples.shorten import FEW_FAULTS
 from model_check.recorded.threaded.sources import (
     MOST_FRAMES,
@@ -41,7 +41,7 @@ from model_check.recorded.threaded.steps import BrokenStep
 from model_check.recorded.threaded.tally import SimilarViolations, runs_of
 from model_check.recorded.threaded.world.effects import LOST_WRITE, REPEATED_WRITE
 from model_check.recorded.threaded.world.story import EventKind, StoryEvent, story_of, time_text
-from model_check.recorded.wire.answer import wire_causes
+from model_check.recorded.wire.answer import wire_findings
 from model_check.recorded.wire.report import WireFinding
 
 _GOAL = (
@@ -148,9 +148,9 @@ def steps_of(group: SimilarViolations) -> list[RunStep]:
         return _with_printed_lines(group, story)
     match evidence := finding.evidence:
         case WireFinding():
-            return [*wire_causes([evidence], {})[0].steps]
+            return [*wire_findings([evidence], {})[0].steps]
         case RefutedLines():
-            return [*wrong_answer_cause(evidence, {}).steps]
+            return [*wrong_answer_finding(evidence, {}).steps]
         case Crash():
             frames = enumerate(evidence.stack)
             return [RunStep(it.place, f"in {it.function}", weight=-depth) for depth, it in frames]

@@ -1,8 +1,8 @@
-"""The output of ``raft-ref adapter test``: the faults of the adapter, and how many mutants could be
-seen through the fields and events that it provides.
+"""The `Answer` of ``raft-ref adapter test``: the faults of the adapter, and how many mutants could
+be seen through the fields and events that it provides.
 
-`describe_self_test` prints the verdict, a row for each check of the adapter up to the first that
-failed, and what the adapter *lacks*. The mutants, typical bugs of Raft, serve as a measure for
+After the verdict, the answer has a row for each check of the adapter up to the first that
+failed, and says what the adapter *lacks*. The mutants, typical bugs of Raft, serve as a measure for
 that: each missing field or event is listed with the number of them that it would hide.
 """
 
@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
+from model_check.conform.answer.failure import failure_replay, remedy_row
 from model_check.explain.commands import describe_command
-from model_check.output.rows import as_line, as_rows
+from model_check.output.answer import Answer, Row, Section
+from model_check.output.verdicts import STATUSES
 from model_check.stepped.confirming.determinism import NotDeterministic
 from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
 from model_check.stepped.protocol.settings import SettingPart
@@ -31,22 +33,27 @@ _LACKING = {
 """The meanings of the optional fields, whose names alone could be taken for the Raft's features."""
 
 
-def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
+def adapter_test_answer(result: SelfTest, visible: Visibility | None) -> Answer:
     """Return the verdict, the checks that ran, and the bugs that the adapter could not reveal."""
-    reason = (
-        result.failure
-        or "; ".join(result.shortfalls)
-        or (f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked")
-    )
-    rows = [*_rows(result), *(_visibility_rows(visible) if visible else ())]
+    no_fault = f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked"
+    advice = ""
     if result.failed_step and not result.failure:
         advice = "this may be a bug of the Raft: raft-ref conform --stop-at-first shows a short run"
-        rows.append(("next", advice))
-    warnings = (as_line(f"warning: {warning}") for warning in result.warnings)
-    return "\n".join([as_line(f"{result.verdict}: {reason}"), *as_rows(rows), *warnings])
+    return Answer(
+        verdict=result.verdict,
+        status=STATUSES[result.verdict],
+        headline=str(result.failure or "; ".join(result.shortfalls) or no_fault),
+        replay=failure_replay(result.failure) if result.failure else None,
+        caveats=[
+            *(_visibility_rows(visible) if visible else ()),
+            *(("warning", warning) for warning in result.warnings),
+        ],
+        advice=advice,
+        sections=[Section(rows=[*_rows(result)], is_shown=True)],
+    )
 
 
-def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
+def _rows(result: SelfTest) -> Iterator[Row]:
     """Yield rows on the adapter, on what the test exercised, and on each check's result."""
     command = describe_command(result.adapter)
     yield "adapter", command if result.init is None else f"{result.init.name} ({command})"
@@ -73,9 +80,10 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
             yield "request", result.failure.request
             yield "reply", result.failure.reply
         yield from (("stderr", line) for line in result.failure.stderr)
+        yield remedy_row(result.failure)
 
 
-def _simulation_rows(result: SelfTest, declared: int) -> Iterator[tuple[str, str]]:
+def _simulation_rows(result: SelfTest, declared: int) -> Iterator[Row]:
     """Yield whether the adapter simulates, and advice if it is far below its ``declared`` speed. To
     *simulate* is to take random runs by itself, which the checker can replay."""
     if not declared:
@@ -100,7 +108,7 @@ def _describe_setting(setting: SettingPart) -> str:
     return f"{setting.option}{meaning and f' ({meaning})'}: {'; '.join(values)}"
 
 
-def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
+def _visibility_rows(visible: Visibility) -> Iterator[Row]:
     """Yield how many mutants the adapter can show, and which each missing capability hides."""
     shown = visible.known - len(visible.invisible)
     count = f"{shown} of the {visible.known} mutants"
