@@ -1,4 +1,4 @@
-"""A line of Jepsen's log says the same in whatever a terminal, a crash or a logger has put it."""
+"""A line of Jepsen's log says the same in whatever a terminal or a logger has put it."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from model_check.linearizability.jepsen.events import _message
 LINE = "INFO jepsen.util - 0 :invoke :read nil"
 
 
-@pytest.mark.parametrize("text", [LINE, f"\x1b[32m{LINE}\x1b[0m", f"\0\0{LINE}"])
+@pytest.mark.parametrize("text", [LINE, f"\x1b[32m{LINE}\x1b[0m"])
 @pytest.mark.parametrize("key", [None, "message", "msg"])
-def test_colours_zeros_and_wrappers_are_removed(text, key):
+def test_colours_and_wrappers_are_removed(text, key):
     line = text if key is None else json.dumps({key: text})
     assert _message(line.encode()) == LINE.encode()

@@ -185,10 +185,10 @@ def test_locks_with_names_have_a_verdict_if_both_readings_agree(read):
     ]
 
 
-@pytest.mark.parametrize("text", ["\x1b[31ma", "a\0b"])
-def test_colours_and_zeros_in_a_string_are_data(read, text):
+@pytest.mark.parametrize(("text", "value"), [("\x1b[31ma", "\x1b[31ma"), (r"a\u0000b", "a\0b")])
+def test_colours_and_escaped_zeros_in_a_string_are_data(read, text, value):
     log = columns(*["write 1"] * 9, f'write "{text}"')
-    assert read(log).lines()[-1].value == text
+    assert read(log).lines()[-1].value == value
 
 
 def test_the_colours_of_a_highlighter_are_no_data(read):
