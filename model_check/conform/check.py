@@ -16,7 +16,7 @@ from typing import Any
 
 from model_check.conform.first_sight import FirstSightings
 from model_check.conform.known_bugs import bugs_to_pass_over, with_names
-from model_check.conform.locations import CauseLocator
+from model_check.conform.locations import LocatingSchedule
 from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
@@ -84,7 +84,7 @@ def _check_stepped(
         measurement = Measurement(target, options, base, session)
         setup = base.compared_in(setup, session) if base else setup
         measured = replace(setup, adapter=replace(adapter, command=measurement.command))
-        locator, deadline = CauseLocator(setup, session, observer, base), options.deadline()
+        locator, deadline = LocatingSchedule(setup, session, observer, base), options.deadline()
         result, subject = _run_plan(measured, options, session, observer, deadline, locator)
     except AdapterFailed as failed:
         if not options.keeps_servers and (size := declared_size(failed)):
@@ -114,7 +114,7 @@ def _run_plan(
     session: BuildSession,
     observer: CheckObserver,
     deadline: Deadline,
-    locator: CauseLocator,
+    locator: LocatingSchedule,
 ) -> PlanRun:
     """Test the adapter, run the plan, and name the causes."""
     # A stored run has its own cluster and settings, and more conditions than a baseline should.

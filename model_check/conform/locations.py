@@ -1,9 +1,10 @@
 """Gives the causes of an outcome the places in the target's source at which to look for them.
 
-`CauseLocator` hands the worst run of each cause to a `SourceLocator`, on a build that reports which
-code runs. In a slow check, it locates the first finding before the search for consequences, which
-may use up the budget or the user's patience. `with_locations` collects the locations one by one, so
-that those found before a timeout or an error are kept.
+The `Locator` finds them for either driver, and `with_locations` collects them one by one, so that
+those found before a timeout or an error are kept.
+
+`LocatingSchedule` decides when the findings of a stepped Raft are located. In a slow check, it
+takes the first before the search for consequences, which may use up the budget or the patience.
 """
 
 from __future__ import annotations
@@ -28,7 +29,8 @@ from model_check.stepped.protocol.speed import SPEED
 from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
-from model_check.targets.locating.locator import SourceLocator
+from model_check.targets.locating.locator import Locator
+from model_check.targets.locating.stepped_evidence import SteppedRecorder
 from model_check.targets.session import BuildSession
 from model_check.targets.target import target_of
 
@@ -76,11 +78,13 @@ def located(
 ) -> SteppedOutcome:
     """Return ``outcome`` with the locations that the worst run of each cause suggests, if the
     target has sources. With a ``base``, changed functions come first."""
-    return CauseLocator(outcome.work.setup, session, observer, base).located(outcome, Deadline())
+    return LocatingSchedule(outcome.work.setup, session, observer, base).located(
+        outcome, Deadline()
+    )
 
 
-class CauseLocator:
-    """Locates the findings of one check of the adapter of ``setup``."""
+class LocatingSchedule:
+    """Spends the time for locating the findings of one check of the adapter of ``setup``."""
 
     def __init__(
         self,
@@ -91,7 +95,7 @@ class CauseLocator:
     ) -> None:
         self.adapter, self._target = setup.adapter, target_of(setup.adapter)
         self._session, self._observer, self._base = session, observer, base
-        self._locator: SourceLocator | None = None
+        self._recorder: SteppedRecorder | None = None
         self._first: tuple[ReplayedViolation, CauseLocation] | None = None
         """The finding that was located early, and its location."""
 
@@ -109,7 +113,8 @@ class CauseLocator:
         runs = {1: (finding.run, finding.breach)} if finding.run.moments else {}
         try:
             with enforced(deadline), suppress(*_ERRORS):  # `located` reports an error
-                for location in self._locator_for(setup, deadline).locate(runs):
+                recorder = self._recorder_for(setup, deadline)
+                for location in map(recorder.locator.location, recorder.evidence(runs)):
                     self._first = finding, location
                     places = *location.stack, *location.functions
                     return next((f"{Path(it.file).name}:{it.line}" for it in places), "")
@@ -141,21 +146,23 @@ class CauseLocator:
             return
         if limit_of(deadline.ended) == "interrupt":
             raise KeyboardInterrupt("interrupted; a replay locates its cause")
-        needed = SPEED.mean_start * (1 if self._locator else STARTS)
+        needed = SPEED.mean_start * (1 if self._recorder else STARTS)
         deadline.with_overtime().check(needed)
         if self._target.builds_to_probe or SPEED.is_very_slow:
             self._observer.before_slow_locating(outcome)
-        locator = self._locator_for(outcome.work.setup, deadline)
+        recorder = self._recorder_for(outcome.work.setup, deadline)
         with self._observer.status("locating the findings in the source"):
-            yield from locator.locate(runs)
+            yield from map(recorder.locator.location, recorder.evidence(runs))
 
-    def _locator_for(self, setup: AdapterSetup, deadline: Deadline) -> SourceLocator:
-        """Return the locator. A second call reuses the passing runs, which cost the most."""
-        if self._locator is None or not (deadline.seconds or self._locator.fits(setup)):
+    def _recorder_for(self, setup: AdapterSetup, deadline: Deadline) -> SteppedRecorder:
+        """Return the recorder. A second call reuses the passing runs, which cost the most."""
+        if self._recorder is None or not (deadline.seconds or self._recorder.fits(setup)):
             build = self._target.probed_for_locating(self.adapter, self._session)
             left = deadline.left
             seconds = None if left is None else max(left * COMPARISON_SHARE, LEAST_SECONDS)
             if seconds is None and SPEED.is_very_slow:
                 seconds = SLOW_SECONDS
-            self._locator = SourceLocator(build, setup, self._base, comparison_seconds=seconds)
-        return self._locator
+            self._recorder = SteppedRecorder(
+                Locator(build, self._base), setup, comparison_seconds=seconds
+            )
+        return self._recorder

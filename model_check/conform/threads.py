@@ -32,7 +32,6 @@ from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
 from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome, CheckVerdict
-from model_check.conform.thread_locations import can_locate, thread_locations
 from model_check.findings.advice import Advice
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
@@ -49,6 +48,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.calm import CALM_RUNS, Calibration, calibrated
 from model_check.recorded.threaded.controls import control_results
+from model_check.recorded.threaded.evidence import can_locate, threaded_evidence
 from model_check.recorded.threaded.examples.saved import Replay, SavedRun, saved_text
 from model_check.recorded.threaded.functions import has_snapshots, unshared_functions
 from model_check.recorded.threaded.harness import Harness
@@ -69,6 +69,7 @@ from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import KnownBug, signatures_of
+from model_check.targets.locating.locator import Locator
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
 
@@ -386,7 +387,8 @@ class ThreadedCheck:
                 build = self.target.probed_for_locating(self.options.settings, self.session)
                 with self.observer.status("locating the findings in the source") as update:
                     harness, scratch = outcome.work.result.search.harness, self.session.scratch()
-                    yield from thread_locations(causes, harness, build, base, scratch, update)
+                    evidence = threaded_evidence(causes, harness, build, scratch, update)
+                    yield from map(Locator(build, base).location, evidence)
 
         if not self.target.has_sources:
             return outcome

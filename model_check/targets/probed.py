@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeAlias
 
-from model_check.findings.location import CauseLocation, CodePlace
+from model_check.findings.location import CodePlace
 from model_check.targets.assertions import failing_functions
 from model_check.targets.base import BuiltBase
 from model_check.targets.probes.table import ProbeTable, SourceProbe
@@ -84,11 +84,6 @@ class ProbedBuild(ABC):
         """Return the `protocol_code` that `may_be_at_fault`."""
         code = self.protocol_code(hit)
         return lambda *function: code(*function) and self.may_be_at_fault(*function)
-
-    def crash_location(self, cause: int, printed: str) -> CauseLocation:
-        """Return the location of a crash of which only the ``printed`` output is known."""
-        code = self.suspect_code(range(len(self.table.probes)))
-        return CauseLocation(cause=cause, stack=self.stack(printed, code)).below(self.folder)
 
 
 def hit_probes(hits: bytes) -> list[int]:

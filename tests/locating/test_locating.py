@@ -18,7 +18,7 @@ from model_check.targets.coverage.jacoco import JacocoMeter
 from model_check.targets.coverage.llvm import LlvmMeter
 from model_check.targets.loaders.library_build import library_build
 from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.places import with_crash_first
+from model_check.targets.locating.locator import Evidence, Locator, with_crash_first
 from model_check.targets.locating.ranking import FunctionRanking, WeightedRun
 from model_check.targets.locating.stacks import library_stack
 from model_check.targets.probes.braces import with_probes
@@ -172,7 +172,9 @@ def test_a_jar_without_sources_has_a_stack():
         "com.example.Host.start(Host.java:9)",
     )
     build = library_build(choose("microraft"), ("java", "@/nowhere/options"))
-    stack = build.crash_location(1, "\n\tat ".join(("Failure", *frames))).stack
+    stack = (
+        Locator(build).location(Evidence(cause=1, crash="\n\tat ".join(("Failure", *frames)))).stack
+    )
     assert [frame.brief for frame in stack] == ["read (Node.java:5)", "Node (Node.java:3)"]
 
 

@@ -27,5 +27,6 @@ rare, and identify races; see `model_check.findings.races`.
 - `upgrades`: plans runs that start on the base, and tells whether a finding needs both versions.
 - `reduce`: finds a run with fewer non-default settings for each group.
 - `examples`: shortens and saves runs of the world. `replay` repeats one, and says if it still fits.
+- `evidence`: repeats a finding with probes, to locate it. `suspects` weights its steps.
 - `calm`: makes runs of the world without faults, to test the adapter and the reading of messages.
 """

@@ -1,8 +1,13 @@
 """Names the functions of a target in which to look for the cause of a finding.
 
-`recording` takes the finding's run and some passing runs and notes the code that they execute.
-`slicing` finds the statements that the broken rule is about, which `topics` describes. `ranking`
-orders the functions by what sets the finding's run apart: spectrum-based fault localisation.
-`stacks` reads the stack of a crash, and `changes` compares the sources with the base's. `places`
-chooses what to name, and `locator` combines all this for a stepped Raft. No verdict depends on it.
+`locator` turns the `Evidence` of a run into places in the source, whichever driver has made the
+run. `stepped_evidence` gathers it for a stepped Raft, by the runs of `recording`, and
+`model_check.recorded.threaded.evidence` for a Raft with threads. No verdict depends on any of this.
+
+The locator combines four sources:
+
+- `slicing` finds the statements that the broken rule is about, which `topics` describes.
+- `ranking` orders functions by what sets the run apart: spectrum-based fault localisation.
+- `stacks` reads the stack of a crash.
+- `changes` compares the sources with those of the base.
 """

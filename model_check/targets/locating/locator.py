@@ -1,191 +1,180 @@
-"""Names the functions of a target that most likely have the bug behind a finding.
+"""Names the few places in a target's source at which to look for a bug.
 
-A step's *spectrum* is the blocks of code that it executes. Functions rank high if the finding's run
-executes them, and passing runs seldom do. Given a base, changed functions come first, led by those
-that run in the first step on which the two builds differ.
+A driver repeats the run of a finding on a build with *probes*, which note the *blocks* of code that
+each step executes. It gives that `Evidence` to `Locator.location`, which lists in this order:
+
+1. the functions that differ from the base, if there is one;
+2. the lines with a known part in the run: a `Clue`, the site of a crash, or a statement that does
+   what the broken rule is about;
+3. the functions that this run executes, and passing runs seldom do.
 """
 
 from __future__ import annotations
 
-import weakref
-from collections.abc import Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
-from dataclasses import replace
-from functools import cached_property
-from itertools import count
-from tempfile import NamedTemporaryFile
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cache, cached_property
+from typing import TypeAlias
 
 from msgspec import structs
 
-from model_check.findings.location import CauseLocation
-from model_check.kernel.actions import Deliver
-from model_check.kernel.machine import cores
-from model_check.kernel.monitor import TOTALITY
-from model_check.raft.age import age_of
-from model_check.runs.configurations import voters_at_start
-from model_check.stepped.confirming.confirm import outcome_change
-from model_check.stepped.confirming.live_servers import LiveServers
-from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.protocol.observed import AdapterReplay
-from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.protocol.schedule import local_event
-from model_check.stepped.setup import AdapterSetup
+from model_check.findings.location import CauseLocation, Clue, CodePlace
 from model_check.targets.base import BuiltBase
-from model_check.targets.errors import TargetError
-from model_check.targets.locating.places import MOST_FUNCTIONS, SuspectPlaces
-from model_check.targets.locating.ranking import FunctionRanking, WeightedRun, step_weights
-from model_check.targets.locating.recording import (
-    PassingSpectra,
-    RunSpectra,
-    passing_spectra,
-    run_spectra,
-)
-from model_check.targets.locating.slicing import ProbedStep, Slice, Span, windows
-from model_check.targets.locating.topics import INSTALLS, TAKES, topic_of
-from model_check.targets.probed import ProbedBuild
-from spec.monitor.run import RuleViolation
+from model_check.targets.locating.changes import changed_lines
+from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, WeightedRun
+from model_check.targets.probed import CodeFilter, ProbedBuild
+from model_check.targets.source_code import SourceFunction
 
-MOST_PROCESSES = 2
-"""The number of runs that are recorded at the same time."""
+MOST_FUNCTIONS = 5
+"""The most places that are named for one cause."""
+MOST_FACTS = 3
+"""The most among them that have a known part in the run."""
+_PASSES_ERROR_ON = re.compile(r"\A\s*return\b|\breturn\b.*(?:\berr\b|Errorf)")
 
 
-class SourceLocator:
-    """Locates the findings of a check with ``setup``, by the probes of the target's ``build``."""
+PassingSteps: TypeAlias = tuple[frozenset[int], ...]
+"""The blocks that each step of some runs without a violation executes."""
 
-    def __init__(
-        self,
-        build: ProbedBuild,
-        setup: AdapterSetup,
-        base: BuiltBase | None = None,
-        *,
-        comparison_seconds: float | None = None,
-    ) -> None:
-        """``comparison_seconds`` limits the time for the passing runs."""
-        self._comparison_seconds = comparison_seconds
-        # With one file for the hits of probes, a Python process that starts slowly serves all runs.
-        self._hits = None
-        if build.language == "python":
-            self._hits = NamedTemporaryFile()  # noqa: SIM115 - it lives as long as this object
-            weakref.finalize(self, self._hits.close)
-        self._build, self._table, self._base = build, build.table, base
-        self._places = SuspectPlaces(build, base)
-        adapter = replace(setup.adapter, command=build.command)
-        self._setup = replace(setup, adapter=adapter, base=None, baseline=())
 
-    def fits(self, setup: AdapterSetup) -> bool:
-        """Whether the same steps pass under ``setup``, a later setup of the same check."""
-        return setup.profile == self._setup.profile
+@dataclass(frozen=True, kw_only=True)
+class Evidence:
+    """All that a driver knows of the run of one cause."""
 
-    def locate(
-        self, causes: Mapping[int, tuple[AdapterReplay, RuleViolation | None]]
-    ) -> Iterator[CauseLocation]:
-        """Yield the location of each numbered cause, given its run and the breach to blame, if any.
+    cause: int
+    """The number of the cause in the answer."""
+    crash: str = ""
+    """The output with the stack, if a server has crashed."""
+    run: WeightedRun | None = None
+    """The blocks of each step; None if the build has no probes."""
+    passing: PassingSteps = ()
+    """The steps with which those of `run` are compared."""
+    clues: Sequence[Clue] = ()
+    diverges_at: int | None = None
+    """The number of the first step of `run` in which the base does something else."""
 
-        Raises:
-            AdapterFailed: if the adapter fails.
-            TargetError: if the build has no probes. The stacks of crashes are yielded before that.
-        """
-        if not self._table.probes:
-            for cause, (run, _) in causes.items():
-                if run.violation and run.violation.property == TOTALITY:
-                    printed = self._spectra(run).printed
-                    if (location := self._build.crash_location(cause, printed)).stack:
-                        yield location
-            raise TargetError("the Raft has no sources that compile with raft-ref's probes")
-        if self._hits:
-            _ = self._passing  # first, so that no finding's run has the imports of a new process
-        # Each run needs a new process, whose start takes most of the time in a JVM. Other languages
-        # use no thread, since a thread cannot be interrupted.
-        pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
-        try:
-            runs = (run for run, _ in causes.values())
-            recorded = (pool.map if self._build.language == "java" else map)(self._spectra, runs)
-            for (cause, (run, breach)), spectra in zip(causes.items(), recorded, strict=True):
-                yield self._location(cause, run, breach, spectra)
-        finally:
-            pool.shutdown(cancel_futures=True)
 
-    def _spectra(self, run: AdapterReplay) -> RunSpectra:
-        return run_spectra(self._setup_of(run), self._table, run, self._hits)
+class Locator:
+    """Finds places in the sources of ``build``, which may differ from those of a ``base``."""
 
-    def _location(
-        self, cause: int, run: AdapterReplay, breach: RuleViolation | None, spectra: RunSpectra
-    ) -> CauseLocation:
-        """Return the suspicious functions of one cause, and its stack if it is a crash."""
-        table, setup = self._table, self._setup_of(run)
-        steps, printed = spectra
-        assert run.violation is not None
-        violated, explanation = run.violation.property, run.violation.explanation
-        crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
-        decisive = breach.action if breach else len(run.moments)
-        # A traceback quotes the callers' code, which would then seem to fit the finding's words.
-        explanation = explanation.partition("\nTraceback ")[0]
-        if breach is not None:
-            explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
-        is_unsafe = breach is not None and not breach.rule.serves_liveness
-        ranking = self._safety_ranking if is_unsafe else self._ranking
-        diverges_at = self._divergence(setup, run)
-        probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
-        diverging = {table.function_at(probe.file, probe.line) for probe in probes}
-        topic = topic_of(breach.rule.id if breach else violated)
-        servers = None, *(moment.node for moment in run.moments)
-        last = Span(servers[decisive], decisive)  # the number of an action is its time
-        spans = windows(last, last, since=decisive - 1, restart=decisive)
-        likeliest = topic.effects  # unless the server has got or made a wrong snapshot
-        for it in run.moments[:decisive]:
-            if it.node == last.server and it.before and it.outcome:
-                old, new = it.before.log, it.outcome.state.log
-                if isinstance(it.action, Deliver) and "Snapshot" in it.action.message.kind:
-                    likeliest = [*[INSTALLS] * (violated == "StateMachineOrder"), *likeliest]
-                elif (end := old.entry_at(new.snapshot_index)) and end.term != new.snapshot_term:
-                    likeliest = [*TAKES, *likeliest]
-        effects = Slice(likeliest, [*map(ProbedStep, count(), servers, steps)], spans)
-        weights = step_weights(run, decisive)
-        weighted = WeightedRun(steps, weights, explanation, [topic.words], slice=effects)
-        location = self._places.location(cause, ranking, weighted, crash, diverging=diverging)
-        return structs.replace(location, diverges_at=diverges_at)
+    def __init__(self, build: ProbedBuild, base: BuiltBase | None = None) -> None:
+        self.build = build
+        self.base = base
+        self._rankings: dict[PassingSteps, FunctionRanking] = {}
 
     @cached_property
-    def _passing(self) -> PassingSpectra:
-        all_are_named = 0 < len(self._places.changed) <= MOST_FUNCTIONS
-        return passing_spectra(
-            self._setup,
-            self._table,
-            self._hits,
-            is_brief=all_are_named,
-            seconds=self._comparison_seconds,
+    def changed(self) -> dict[SourceFunction, list[int]]:
+        """The functions that differ from the base, with the first line of each change."""
+        base = self.build.sources_of(self.base) if self.base else None
+        return changed_lines(self.build.table.sources, base) if base else {}
+
+    def location(self, evidence: Evidence) -> CauseLocation:
+        """Return the places for one cause. Without probes, there is at most a crash's stack."""
+        run = evidence.run
+        if run is None:
+            code = self.build.suspect_code(range(len(self.build.table.probes)))
+            functions = []
+            stack = self.build.stack(evidence.crash, code)
+        else:
+            ranking = self._ranking(evidence.passing)
+            code = self.build.suspect_code(frozenset().union(ranking.counts, *run.steps))
+            stack = self.build.stack(evidence.crash, code) if evidence.crash else []
+            suspects = ranking.suspects(run, [frame.name for frame in stack])
+            suspects = [it for it in suspects if self._may_be_named(it.function, code)]
+            facts = self._facts(evidence, run, ranking, suspects)
+            ranked = self._ranked_places(run, suspects, evidence.diverges_at)
+            functions = _combined(facts, stack, ranked)[:MOST_FUNCTIONS]
+        location = CauseLocation(
+            cause=evidence.cause, functions=functions, stack=stack, diverges_at=evidence.diverges_at
         )
+        return location.below(self.build.folder)
 
-    @cached_property
-    def _ranking(self) -> FunctionRanking:
-        return FunctionRanking(self._table, self._passing.steps)
+    def _ranking(self, passing: PassingSteps) -> FunctionRanking:
+        if passing not in self._rankings:
+            self._rankings[passing] = FunctionRanking(self.build.table, passing)
+        return self._rankings[passing]
 
-    @cached_property
-    def _safety_ranking(self) -> FunctionRanking:
-        """The ranking for a safety bug. Steps that break only a harmless rule count as passing."""
-        steps, harmless = self._passing
-        return FunctionRanking(self._table, [*steps, *harmless]) if harmless else self._ranking
+    def _may_be_named(self, function: SourceFunction, code: CodeFilter) -> bool:
+        is_changed_raft = function in self.changed and self.build.has_only_the_raft
+        return code(function.file, function.name) or is_changed_raft
 
-    def _setup_of(self, run: AdapterReplay) -> AdapterSetup:
-        """Return the setup in which the servers start as in ``run``."""
-        setup, servers = self._setup.configured_like(run.initial), len(run.initial)
-        bounds = replace(setup.space.bounds, servers=servers, voters=voters_at_start(run.initial))
-        space = replace(setup.space, bounds=bounds, age=setup.space.age or age_of(run.initial))
-        return replace(setup, adapter=replace(setup.adapter, servers=servers), space=space)
+    def _facts(
+        self,
+        evidence: Evidence,
+        run: WeightedRun,
+        ranking: FunctionRanking,
+        suspects: Sequence[SuspectFunction],
+    ) -> list[CodePlace]:
+        """Return the lines with a known part in the run: those of the clues, and then, unless a
+        server has crashed, one line in each function that does what the broken rule is about."""
+        facts: list[CodePlace] = []
+        for place in filter(None, map(self._place_of, evidence.clues)):
+            if all((it.file, it.line) != (place.file, place.line) for it in facts):
+                facts.append(place)
+        if not evidence.crash:
+            functions = [suspect.function for suspect in suspects]
+            for place in run.slice.places(cache(ranking.code_of), functions):
+                if all((it.file, it.name) != (place.file, place.name) for it in facts):
+                    facts.append(place)
+        return facts[:MOST_FACTS]
 
-    def _divergence(self, setup: AdapterSetup, run: AdapterReplay) -> int | None:
-        """Return the number of the first action that has another outcome on the base, if any."""
-        if self._base is None:
-            return None
-        adapter = replace(setup.adapter, command=self._base.command)
-        # The base may lack a setting or an event of the run.
-        with suppress(AdapterFailed), closing(adapter.start()) as cluster:
-            servers = LiveServers(cluster, StepReader.of(adapter, cluster))
-            for number, moment in enumerate(run.moments, start=1):
-                if (happened := local_event(moment.action)) and moment.before and moment.outcome:
-                    node, event = happened
-                    outcome = servers.step(node, moment.before, event)
-                    if outcome_change(moment.outcome, outcome, is_exact=False):
-                        return number
-        return None
+    def _ranked_places(
+        self, run: WeightedRun, suspects: Sequence[SuspectFunction], diverges_at: int | None
+    ) -> list[CodePlace]:
+        """Return a line of each of the ``suspects`` that has changed or has a high enough score.
+        Changed functions lead, first those that run in the step ``diverges_at``."""
+        table = self.build.table
+        probes = (table.probes[block] for block in run.steps[diverges_at]) if diverges_at else ()
+        diverging = {table.function_at(probe.file, probe.line) for probe in probes}
+        first = self.changed.keys() & diverging
+        least_score = suspects[0].score * run.least_share if suspects else 0
+        kept = [it for it in suspects if it.score >= least_score or it.function in self.changed]
+        kept.sort(key=lambda it: (it.function not in first, it.function not in self.changed))
+        return [*map(self._suspicious_line, kept)]
+
+    def _place_of(self, clue: Clue) -> CodePlace | None:
+        """Return the innermost frame of ``clue`` that does not merely return its error. The frame
+        may be in the adapter, which often has the store."""
+        frames = self.build.stack(clue.stack, self.build.may_be_at_fault)
+        while clue.is_of_error and len(frames) > 1:
+            lines = self.build.table.sources[frames[0].file].split("\n")[frames[0].line - 1 :]
+            if not _PASSES_ERROR_ON.search("\n".join(lines[:3])):
+                break
+            del frames[0]
+        return structs.replace(frames[0], reason=clue.reason) if frames else None
+
+    def _suspicious_line(self, suspect: SuspectFunction) -> CodePlace:
+        """Return the suspicious line, or in a changed function the nearest change."""
+        function, changes = suspect.function, self.changed.get(suspect.function, [])
+        line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)
+        return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
+
+
+def _combined(
+    facts: list[CodePlace], stack: Sequence[CodePlace], ranked: list[CodePlace]
+) -> list[CodePlace]:
+    """Return the ``facts``, the site of the crash and the ``ranked`` places, without repetitions.
+    Changed functions precede any facts. Without facts, the site of the crash precedes all else."""
+    named = {(fact.file, fact.name) for fact in facts}
+    others = [it for it in ranked if it.changed or (it.file, it.name) not in named]
+    lines = {(fact.file, fact.line) for fact in facts}
+    site = [frame for frame in stack[:1] if (frame.file, frame.line) not in lines]
+    places = [*facts, *with_crash_first(others, site)]
+    return sorted(places, key=lambda place: not place.changed) if facts else places
+
+
+def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
+    """Return ``places`` with the crash site, the innermost frame of ``stack``, first. The site
+    replaces the entry of its function, unless that entry is a changed line."""
+    if not stack:
+        return places
+    site = stack[0]
+    same = [place for place in places if (place.name, place.file) == (site.name, site.file)]
+    # Several functions may have the same name.
+    nearest = min(same, key=lambda place: abs(place.line - site.line), default=None)
+    if nearest and nearest.line == site.line:
+        site = nearest
+    return [
+        site,
+        *(place for place in places if place != site and (place != nearest or place.changed)),
+    ]

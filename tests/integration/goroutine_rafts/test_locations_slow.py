@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.conform import thread_locations
-from model_check.recorded.threaded import search
+from model_check.recorded.threaded import evidence, search
 from tests.integration.goroutines.test_workloads import STORE
 from tests.support.planted import plant
 from tests.support.projects import git
@@ -132,14 +131,14 @@ func jitter() time.Duration {
 
 
 def test_probes_do_not_change_a_run(monkeypatch):
-    repeated, are_same = thread_locations._repeated, []
+    repeated, are_same = evidence._repeated, []
 
     def noting(*arguments):
         ended, is_same = repeated(*arguments)
         are_same.append(is_same)
         return ended, is_same
 
-    monkeypatch.setattr(thread_locations, "_repeated", noting)
+    monkeypatch.setattr(evidence, "_repeated", noting)
     plant(EXAMPLE, "\n// Transport.\n", MAPS)
     plant(EXAMPLE, '\t"sync"\n', '\t"sync"\n\t"syscall"\n')
     plant(

@@ -4,11 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from model_check.conform.thread_suspects import SHORTENED, weighted_run
 from model_check.recorded.threaded.sources import Moment, observed_finding
+from model_check.recorded.threaded.suspects import SHORTENED, weighted_run
 from model_check.recorded.threaded.world.story import StoryEvent
-from model_check.targets.locating.places import SuspectPlaces
-from model_check.targets.locating.ranking import FunctionRanking
+from model_check.targets.locating.locator import Evidence, Locator
 from model_check.targets.locating.slicing import ProbedStep
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 from model_check.targets.projects.probed_build import ProbedProject
@@ -48,9 +47,9 @@ def names(rule, key="", events=(), needs=frozenset(), earlier=""):
         Moment(time=30, line=0, server=1, text="b"),
     )
     build = ProbedProject(language="go", command=(), table=TABLE, root=Path())
-    ranking = FunctionRanking(TABLE, [step.blocks for step in STEPS])
     run = weighted_run(finding, needs, STEPS, events)
-    return [it.name for it in SuspectPlaces(build, None).location(1, ranking, run).functions]
+    evidence = Evidence(cause=1, run=run, passing=tuple(step.blocks for step in STEPS))
+    return [it.name for it in Locator(build).location(evidence).functions]
 
 
 def test_without_an_effect_the_names_and_the_steps_of_the_finding_count():
