@@ -31,7 +31,8 @@ class RegisterLookahead:
         """Whether a required operation needs a value that none puts."""
         for number, need in enumerate(self._problem.steps.needs[: self._problem.required]):
             if need not in self._writers and need is not ANY and type(need) is not Unequal:
-                return self._rely_on(number)
+                self._rely_on(number)
+                return True
         return False
 
     def must_stay(self, state: Code, now: Time) -> bool:
@@ -39,18 +40,23 @@ class RegisterLookahead:
         reader = self._last_reader.get(state)
         if reader is None or self._problem.invoked[reader] <= now or self._writers[state] > 1:
             return False
-        return self._rely_on(reader)
+        self._rely_on(reader)
+        return True
 
     def must_be_seen(self, state: Code) -> bool:
         """Whether a value is read, and written only once."""
         reader = self._last_reader.get(state)
-        return reader is not None and self._writers[state] == 1 and self._rely_on(reader)
+        if reader is None or self._writers[state] != 1:
+            return False
+        self._rely_on(reader)
+        return True
 
     def successor(self, state: Code, changers: Iterable[int]) -> int | None:
         """The one among ``changers`` that must come next, since ``state`` cannot come back."""
         if state in self._replaced and self._writers[state] == 1:
             for each in changers:
-                if self._problem.steps.needs[each] == state and self._rely_on(each):
+                if self._problem.steps.needs[each] == state:
+                    self._rely_on(each)
                     return each
         return None
 
@@ -72,6 +78,6 @@ class RegisterLookahead:
             and invoked[last_reader.get(puts[each], each)] <= now
         ]
 
-    def _rely_on(self, number: int) -> bool:
+    def _rely_on(self, number: int) -> None:
+        """Note that a conclusion rests on this operation; see `relied_on`."""
         self.relied_on = max(self.relied_on, self._problem.responded[number])
-        return True

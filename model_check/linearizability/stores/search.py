@@ -98,9 +98,12 @@ class StoreSearch:
             if at.first not in self._failed or not self._has_failed(at):
                 stack.append((at, chooser.moves(at), chooser.lacked))
                 chooser.lacked = 0
-            while (move := self._next_move()) is None:
-                if not self._retreat():
+            move = self._next_move()
+            while move is None:
+                has_retreated = self._retreat()
+                if not has_retreated:
                     return self._dead_end()
+                move = self._next_move()
             at = self._place(stack[-1][0], *move)
         return self._unrolled(self._order)
 

@@ -177,7 +177,8 @@ class LastingFaultSearch(Generic[MessageT]):
             if {*alone.fault.cut} != {*scenario.fault.cut}:
                 yield from self._examined(servers, alone, without_fault)
                 return
-        if verdict == "violation" and self._recovers_late(servers, scenario):
+        recovers_late = verdict == "violation" and self._recovers_late(servers, scenario)
+        if recovers_late:
             return
         self._seen.add((whole.stall.symptom, verdict))
         if self._base and is_old:
@@ -190,13 +191,16 @@ class LastingFaultSearch(Generic[MessageT]):
         """Return the stall of the scenario in which the healthy servers are ``alone``, if any. Once
         such a stall has been seen, the wait is shorter."""
         timeouts = TIMEOUTS if MAJORITY_STALLS in self._seen else LONG_TIMEOUTS
-        if stall := self._try(servers, alone, timeouts).stall:
+        stall = self._try(servers, alone, timeouts).stall
+        if stall:
             self._seen.add(MAJORITY_STALLS)
         return stall
 
     def _recovers_late(self, servers: Servers[MessageT], scenario: Scenario) -> bool:
         """Return whether a stall ends within `LONG_TIMEOUTS`, and count it as survived if so."""
-        if recovers := _survives(longer := self._try(servers, scenario, LONG_TIMEOUTS)):
+        longer = self._try(servers, scenario, LONG_TIMEOUTS)
+        recovers = _survives(longer)
+        if recovers:
             self.steps += longer.steps
             self.survived[scenario.fault.kind] += 1
         return recovers

@@ -178,7 +178,10 @@ class PhaseHealer(Generic[MessageT]):
                     self._retries_often = True
                     self._restart_time_limit()
                     run = self._until_stall(ends_at_cycle, is_reported)
-                if lucky_elections == MOST_LUCKY_ELECTIONS or not self._time_out_repeatedly():
+                if lucky_elections == MOST_LUCKY_ELECTIONS:
+                    break
+                has_elected = self._time_out_repeatedly()
+                if not has_elected:
                     break
                 self._restart_time_limit()
             run = self._with_uncertain_timers(ends_at_cycle, is_reported) or run
@@ -205,13 +208,17 @@ class PhaseHealer(Generic[MessageT]):
             ends.append(self._period_end())
             is_cycle = any(earlier.state == ends[-1].state for earlier in ends[:-1])
             # After a cycle or about three periods without progress, ask if Raft may be stuck here.
-            if (is_cycle or len(ends) > 3) and self._applies_exemption():
+            is_unblocked = False
+            if is_cycle or len(ends) > 3:
+                is_unblocked = self._applies_exemption()
+            if is_unblocked:
                 self._restart_time_limit()
             elif is_cycle and ends_at_cycle:
                 break
             # A stall is likely after a cycle, or once each server could have timed out twice.
             elif is_reported and (is_cycle or len(ends) == 4 + 2 * len(self._timers.turns)):
-                if is_reported(likely := self._with_stall()):
+                likely = self._with_stall()
+                if is_reported(likely):
                     return likely
                 is_reported = None
         if why := exemptions.exemption(self._goals, self._unmet, self._begins):
@@ -330,7 +337,8 @@ class PhaseHealer(Generic[MessageT]):
         self._periods_left = self._periods_left - 1
         self._periods = self._periods + 1
         self._outlasting = None
-        if self._repair_disks():  # a fault of the adapter's own has struck within the phase
+        has_repaired = self._repair_disks()
+        if has_repaired:  # a fault of the adapter's own has struck within the phase
             self._stabilize()
         self._timers.begin_period()
         goals = self._goals
