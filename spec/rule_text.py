@@ -54,7 +54,7 @@ def voters_text(members: Members, servers: frozenset[NodeId]) -> str:
     """Those of ``servers`` that have a vote, then those that have none and are not counted."""
     counted = frozenset(filter(members.is_voter, servers))
     others = servers - counted
-    aside = f" ({servers_text(others)} not counted: no vote)" if others else ""
+    aside = f" ({servers_text(others)} must not count: not among the voters)" if others else ""
     return servers_text(counted) + aside
 
 

@@ -95,7 +95,7 @@ def _findings_outside_the_clone(tmp_path_factory: pytest.TempPathFactory) -> Non
 def _long_time_limits() -> Iterator[None]:
     """On a slow machine, these limits would add lines of progress, or end a search early."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("model_check.cli.output.STATUS_SECONDS", 600)
+        patch.setattr("model_check.cli.status_line.STATUS_SECONDS", 600)
         patch.setattr("model_check.conform.replay.SIMPLIFYING_SECONDS", 600)
         patch.setattr("model_check.stateful.failure.SHORTENING_SECONDS", 600)
         yield

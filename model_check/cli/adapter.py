@@ -14,7 +14,7 @@ from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import group_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import WithSpeed, long_phase
+from model_check.cli.status_line import WithSpeed, long_phase
 from model_check.cli.verbose import verbose_option
 from model_check.conform.adapter_test.answer import adapter_test_answer
 from model_check.conform.adapter_test.report import self_test_report

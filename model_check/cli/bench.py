@@ -36,7 +36,8 @@ from model_check.cli.cluster.errors import complaining
 from model_check.cli.options.bench import against_option, installations, measuring
 from model_check.cli.options.common import json_option
 from model_check.cli.options.values import POSITIVE
-from model_check.cli.output import STARTING, live_progress, prepare_explorer, show_table, write_json
+from model_check.cli.output import show_table, write_json
+from model_check.cli.status_line import STARTING, live_progress, prepare_explorer
 from model_check.cli.subcommands import subcommand_follows
 from raft_ref.entry.systems import require
 

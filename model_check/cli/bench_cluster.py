@@ -17,7 +17,8 @@ from model_check.bench.cluster_text import (
     etcd_table,
     recording_table,
 )
-from model_check.cli.output import live_status, show_table, write_json
+from model_check.cli.output import show_table, write_json
+from model_check.cli.status_line import live_status
 
 
 def bench_cluster(

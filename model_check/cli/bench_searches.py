@@ -26,11 +26,12 @@ from model_check.bench.searches.text import conclusions, rates_table, times_tabl
 from model_check.bench.searches.trial import SearchTrial, TrialResult, UntimedComparison
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.building import build_session
-from model_check.cli.output import STARTING, live_status, show_table, write_json
+from model_check.cli.output import show_table, write_json
+from model_check.cli.status_line import STARTING, live_status
 from model_check.kernel.deadline import Deadline
+from model_check.output.text import WIDTH
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.plan.search import GuidedRuns, LargeRuns, RivalRuns, SimulatedRuns
-from model_check.present.text.paragraph import WIDTH
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter

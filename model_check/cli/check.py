@@ -38,9 +38,9 @@ from model_check.cli.options.search import BeamOptions, completed_means
 from model_check.cli.options.settings import completed_setup, require_explorable, settings_field
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given, refuse
-from model_check.cli.output import STARTING, live_progress
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.plan import PLAN_OPTIONS, PlanOptions, plan_progress
+from model_check.cli.status_line import STARTING, live_progress
 from model_check.cli.verbose import verbose_option
 from model_check.core_check.answer import check_answer, core_name
 from model_check.core_check.graph import FORMATS, graph_file

@@ -28,10 +28,10 @@ from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import group_field, option_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import completed_setup
-from model_check.cli.output import explain_slowness
 from model_check.cli.output_files import OutputFile
 from model_check.cli.plan import PlanOptions
 from model_check.cli.progress import ShownProgress
+from model_check.cli.status_line import explain_slowness
 from model_check.cli.verbose import verbose_option
 from model_check.conform.check import check
 from model_check.conform.first_sight import FirstSightings

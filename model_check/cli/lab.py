@@ -13,8 +13,8 @@ from model_check.cli.options.common import html_option, jobs_option, json_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status
 from model_check.cli.output_files import OutputDirectory
+from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.kernel.deadline import enforced

@@ -31,9 +31,9 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import settings_field
 from model_check.cli.options.usage import as_usage_error, given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status
 from model_check.cli.output_files import OutputDirectory
 from model_check.cli.spreading import Spreading
+from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.conform.answer.failure import failure_answer
 from model_check.conform.report.failure import failure_report

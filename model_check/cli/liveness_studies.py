@@ -20,8 +20,8 @@ from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import option_field, parameter_field, pass_options
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status
 from model_check.cli.spreading import Spreading
+from model_check.cli.status_line import live_status
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES

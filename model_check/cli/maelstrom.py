@@ -13,8 +13,8 @@ from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import html_option, json_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.values import CountOption, DurationOption
-from model_check.cli.output import live_status, usable
-from model_check.cli.output_files import OutputDirectory
+from model_check.cli.output_files import OutputDirectory, usable
+from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.recorded.maelstrom.answer import maelstrom_answer

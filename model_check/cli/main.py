@@ -22,7 +22,7 @@ import click
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
 from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
-from model_check.cli.output import WithSpeed
+from model_check.cli.status_line import WithSpeed
 from model_check.kernel.deadline import OutOfTime
 from model_check.targets.errors import AdapterError, TargetError
 from raft_ref.entry.github import annotate_failure

@@ -9,7 +9,7 @@ import click
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
-from model_check.cli.output import in_turn
+from model_check.cli.series import in_turn
 from model_check.rules.answer import membership_answer
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
 from model_check.rules.report import membership_report

@@ -1,76 +1,22 @@
-"""Writing results, showing progress, and running a series of searches, for all commands.
-
-`write_json` writes the report after the work, and `readable` turns an input's errors into messages.
-
-Progress goes to standard error, through `described_bar`: a bar on a terminal, and elsewhere a line
-every `STATUS_SECONDS`, or none with ``--verbose``. The ``live_`` functions wrap it for a text, a
-count, or an exploration. `in_turn` runs searches one after the other under one deadline.
-"""
+"""Writes a report or a table, and turns the errors of an input into messages, for all commands."""
 
 from __future__ import annotations
 
-import sys
-import threading
-import time
-from collections import deque
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING
 
 import click
 
 from model_check.cli.output_files import save
-from model_check.cli.output_files import usable as usable
-from model_check.cli.verbose import is_verbose
-from model_check.kernel.deadline import COMPILING, RESUMING, Deadline, enforced
 from model_check.output.answer import Table
 from model_check.output.files.kinds import REPORT
 from model_check.output.tables import table_lines
-from model_check.stepped.protocol.speed import SPEED
-from raft_ref.files.text import shortened
 
 # Every command imports this module, so what takes long to import is imported where it is used.
 if TYPE_CHECKING:
-    from model_check.kernel.explore import Budget, Figures
     from model_check.output.report import Report
-
-Q = TypeVar("Q")
-A = TypeVar("A")
-
-STARTING = "loading the engine"
-"""Shown until there is progress to report."""
-STATUS_SECONDS = 10.0
-"""Between two lines of progress in a pipe."""
-
-_displays: list[Callable[[str], None]] = []
-"""For each open progress display, the function that changes its status."""
-_printing: list[threading.Event] = []
-"""For each open `periodic_lines`, the event that ends it. Only the innermost prints."""
-
-
-class WithSpeed(NamedTuple):
-    """A status whose text also says if an adapter is slow, as measured when it is displayed."""
-
-    status: object
-
-    def __str__(self) -> str:
-        return "; ".join(filter(None, (str(self.status), SPEED.remark())))
-
-
-def explain_slowness() -> None:
-    """Print, once, what an adapter has said about its slow events."""
-    if explanation := SPEED.new_explanation():
-        click.echo(f"note: {explanation}", err=True)
-
-
-def announce(phase: str) -> None:
-    """Announce a phase that takes long without showing progress, even if stderr is no terminal."""
-    if phase in (COMPILING, RESUMING):
-        # An open bar replaces `sys.stderr` to print above itself, which `err=True` would bypass.
-        click.echo(phase, file=sys.stderr)
-        for update in _displays:
-            update(phase)
 
 
 def write_json(report: Report, path: Path | None) -> bool:
@@ -101,144 +47,3 @@ def readable(path: Path | None = None) -> Iterator[None]:
     except OSError as error:
         name = path or error.filename
         raise click.ClickException(f"cannot read {name}: {error.strerror}") from None
-
-
-def prepare_explorer() -> None:
-    """Compile the engine unless it is compiled, and announce it."""
-    # Imported here, since it takes a second that most commands need not spend.
-    from model_check.kernel.engine.prepared import prepare
-
-    prepare(Deadline(on_phase=announce))
-
-
-@contextmanager
-def _status_lines(status: object) -> Iterator[Callable[[object], None]]:
-    """Print the latest status at intervals, while a default answer is being worked out."""
-    with nullcontext(lambda _: None) if is_verbose() else periodic_lines(status) as update:
-        yield update
-
-
-@contextmanager
-def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
-    """Print the latest status at intervals, which count from the start of the command."""
-    latest, ended = deque([status], maxlen=1), threading.Event()
-    context = click.get_current_context(silent=True)
-    started = (context.find_object(float) if context else None) or time.monotonic()
-
-    def report() -> None:
-        with suppress(OSError):  # a closed pipe, which the command itself reports
-            while not ended.wait(STATUS_SECONDS - (time.monotonic() - started) % STATUS_SECONDS):
-                if _printing[-1:] != [ended]:
-                    continue
-                line = f"[{time.monotonic() - started:.0f} s] {latest[0]}"
-                click.echo(shortened(line, 97), err=True)
-                if SPEED.remark():
-                    explain_slowness()
-
-    thread = threading.Thread(target=report, daemon=True)
-    _printing.append(ended)
-    thread.start()
-    try:
-        yield latest.append
-    finally:
-        ended.set()
-        thread.join()
-        _printing.remove(ended)
-
-
-@contextmanager
-def live_status(starting: object) -> Iterator[Callable[[str], None]]:
-    """Show a status that can be changed: in place on a terminal, and else in lines."""
-    with described_bar(starting) as show:
-        yield lambda status: show(status, None, None)
-
-
-def long_phase(status: object) -> AbstractContextManager[Callable[[str], None]]:
-    """Return a `live_status` that a pipe gets even from a command with a verbose output."""
-    is_silent = is_verbose() and not sys.stderr.isatty()
-    return periodic_lines(status) if is_silent else live_status(status)
-
-
-@contextmanager
-def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
-    """Show a progress bar. Yields a function that takes the work done and the total, if known."""
-    with described_bar(description) as show:
-        yield lambda done, total: show(
-            f"{description}: {done / total:.0%}" if total else description, done, total
-        )
-
-
-@contextmanager
-def described_bar(starting: object) -> Iterator[Callable[[object, int | None, int | None], None]]:
-    """Show a status, with a bar on a terminal. Yields ``show(status, done, total)``, in which None
-    leaves a number as it was. The status is turned into text each time that it is displayed."""
-    with _display(starting) as show:
-        _displays.append(update := lambda status: show(status, None, None))
-        try:
-            yield show
-        finally:
-            _displays.remove(update)
-
-
-@contextmanager
-def _display(starting: object) -> Iterator[Callable[[object, int | None, int | None], None]]:
-    if not sys.stderr.isatty():
-        with _status_lines(starting) as update:
-            yield lambda status, _done, _total: update(status)
-        return
-    from rich.console import Console
-    from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
-    from rich.table import Column
-
-    status = TextColumn("{task.fields[status]}", markup=False, table_column=Column(no_wrap=False))
-    columns = BarColumn(20), TimeElapsedColumn(), status
-    console = Console(stderr=True)
-    with Progress(*columns, console=console, transient=True, refresh_per_second=4) as bar:
-        task = bar.add_task("", total=None, status=starting)
-        yield lambda text, done, of: bar.update(task, status=text, completed=done, total=of)
-
-
-@contextmanager
-def live_progress(starting: str) -> Iterator[Callable[[Figures], None]]:
-    """Show the progress of an exploration."""
-    is_brief = not is_verbose()
-    with live_status(starting) as update:
-
-        def show(found: Figures) -> None:
-            if is_brief:
-                update(
-                    f"depth {found.depth}: {found.states:,} states, {found.frontier:,} to expand"
-                )
-                return
-            seconds = max(found.seconds, 1e-9)
-            memory = "" if found.memory_bytes is None else f", {found.memory_bytes / 2**30:.2f} GiB"
-            update(
-                f"depth {found.depth}: {found.states:,} states ({found.states / seconds:,.0f}/s), "
-                f"{found.transitions:,} transitions ({found.transitions / seconds:,.0f}/s), "
-                f"{found.frontier:,} states to expand{memory}, "
-                f"{found.core_calls:,} calls of the core"
-            )
-
-        yield show
-
-
-def in_turn(
-    questions: Sequence[Q],
-    described: str,
-    find: Callable[[Q, Budget, Callable[[Figures], None]], A],
-    deadline: Deadline,
-) -> Iterator[A]:
-    """Yield the result of ``find`` for each question, until the deadline or an interrupt.
-
-    ``described`` is a format string that names a question in the status line, such as ``"{.id}"``.
-    """
-    from model_check.kernel.explore import Budget
-
-    with deadline.interruptible():
-        for number, each in enumerate(questions, start=1):
-            if number > 1:
-                deadline.check()
-            starting = f"{number} of {len(questions)}: {described.format(each)}"
-            with live_progress(starting) as on_progress, enforced(deadline):
-                found = find(each, Budget(deadline=deadline), on_progress)
-            yield found

@@ -21,9 +21,10 @@ import msgspec
 
 from model_check.cli.options.groups import names_in, option_field, pass_options
 from model_check.cli.options.project import chosen
-from model_check.cli.output import WithSpeed, described_bar, prepare_explorer
+from model_check.cli.output import show_table
 from model_check.cli.output_files import OutputFile, save
 from model_check.cli.spreading import Spreading
+from model_check.cli.status_line import WithSpeed, described_bar, prepare_explorer
 from model_check.cli.verbose import is_verbose
 from model_check.findings.consequence import FailOn
 from model_check.kernel.means import Means
@@ -37,7 +38,6 @@ from model_check.plan.plan_table import searches_table
 from model_check.plan.progress import describe_last_search, describe_progress
 from model_check.plan.search import DEPTHS, Depth, PlannedSearch, SubjectKind
 from model_check.plan.verdict import PlanResult
-from model_check.present.text.tables import show_table
 from model_check.stepped.play.selection import RunSelection
 
 

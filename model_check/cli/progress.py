@@ -7,8 +7,8 @@ from contextlib import AbstractContextManager, contextmanager
 
 import click
 
-from model_check.cli.output import STARTING, WithSpeed, live_progress, live_status, long_phase
 from model_check.cli.plan import plan_progress
+from model_check.cli.status_line import STARTING, WithSpeed, live_progress, live_status, long_phase
 from model_check.conform.answer import answer_of
 from model_check.conform.observer import CheckObserver
 from model_check.conform.stepped import SteppedOutcome

@@ -18,7 +18,6 @@ from msgspec.structs import replace
 from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option, only_known
-from model_check.cli.output import live_status
 from model_check.cli.prove_core import (
     SolverChoice,
     core_command,
@@ -33,6 +32,7 @@ from model_check.cli.prove_core import (
     subject_of,
 )
 from model_check.cli.prove_progress import progress_command
+from model_check.cli.status_line import live_status
 from model_check.cli.subcommands import subcommand_follows
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced

@@ -19,8 +19,8 @@ from model_check.cli.github import github_option
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import jobs_option, json_option
 from model_check.cli.options.usage import as_usage_error
-from model_check.cli.output import live_status
 from model_check.cli.output_files import OutputFile, save
+from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline
 from model_check.output.files.kinds import VECTORS

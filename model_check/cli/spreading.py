@@ -12,7 +12,8 @@ import click
 from model_check.cli.options.groups import option_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import in_turn, live_status
+from model_check.cli.series import in_turn
+from model_check.cli.status_line import live_status
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import ActorExecutor, actor_pool
 from model_check.kernel.explore import Budget, Figures, ignore

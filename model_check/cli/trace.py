@@ -18,7 +18,8 @@ from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.options.profile import profile_option
 from model_check.cli.options.untested import untested_option
 from model_check.cli.options.usage import given
-from model_check.cli.output import live_bar, readable
+from model_check.cli.output import readable
+from model_check.cli.status_line import live_bar
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.output.answer import Answer

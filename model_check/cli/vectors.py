@@ -13,8 +13,8 @@ from model_check.cli.answers import give_answer
 from model_check.cli.options.common import json_option
 from model_check.cli.options.groups import option_field, pass_options
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import STARTING, live_progress, prepare_explorer
 from model_check.cli.output_files import OutputDirectory
+from model_check.cli.status_line import STARTING, live_progress, prepare_explorer
 from model_check.cli.subcommands import subcommand_follows
 from model_check.output.files.failures import saving
 from model_check.output.files.kinds import VECTORS, VECTORS_README, VECTORS_SCHEMA

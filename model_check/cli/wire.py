@@ -12,7 +12,8 @@ from model_check.cli.answers import give_answer
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import files_argument, html_option, json_option
 from model_check.cli.options.untested import untested_option
-from model_check.cli.output import live_status, readable
+from model_check.cli.output import readable
+from model_check.cli.status_line import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.recorded.wire.answer import wire_answer

@@ -21,7 +21,7 @@ from model_check.explain.severity import risk_of, rule_row
 from model_check.explain.stalls import narrower_statement, stall_rows
 from model_check.explain.statements import statement_of
 from model_check.explain.story import joined, story, with_names_of_reads
-from model_check.explain.wording import plain, plain_mismatch
+from model_check.explain.wording import plain_mismatch
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.consequence import (
     CLIENT_ANSWERS,
@@ -252,10 +252,9 @@ class ExplainedRun:
             fault = violation.fault
             when = f"while {fault}" if fault else "even after the faults have ended"
             return f"{when}, {self._describe_missed_goal(violation)}"
-        if self._lesser_consequence == NOT_YET_APPLIED:  # the property counts a commit as applying
-            return plain(violation.explanation).replace("were applied", "were committed", 1)
-        is_adapters_text = isinstance(violation, PromiseViolation)
-        return violation.explanation if is_adapters_text else plain(violation.explanation)
+        if self._lesser_consequence == NOT_YET_APPLIED:
+            return f"{violation.explanation} (a commit counts as applying)"
+        return violation.explanation
 
     def _describe_missed_goal(self, stall: Stall) -> str:
         """Return the goal that a stalled run misses, with a read named as in the run's steps."""
@@ -381,7 +380,7 @@ class ExplainedRun:
         elif isinstance(violation, PromiseViolation):
             marks = {last: f"breaks the promise {violation.promise.name}"}
         elif violation.property in RULES_BY_ID:
-            marks = {last: f"breaks {violation.property}: {plain(violation.explanation)}"}
+            marks = {last: f"breaks {violation.property}: {violation.explanation}"}
         else:
             marks = {last: f"violates {violation.property}"}
         for marked in filter(None, (*reversed(self.blamed.candidates), breach)):

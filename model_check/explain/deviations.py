@@ -1,7 +1,7 @@
-"""The lines of the ``--verbose`` output that list the allowed deviations from Raft's rules.
+"""The notes that list the allowed deviations from Raft's rules, each with its statement.
 
 Real libraries deviate from the paper in ways that are known to be safe. A `Profile` is the set of
-such deviations that a check does not report. A pass must name them.
+such deviations that a check does not report. A pass must name them; `allowed` has its caveat.
 """
 
 from __future__ import annotations

@@ -17,15 +17,15 @@ from model_check.output.rows import as_line
 
 @dataclass(frozen=True)
 class Note:
-    """A remark on a verdict. As a string, it is the line that ``--verbose`` prints."""
+    """A remark on a verdict. As a string, it is a line of `notes_section` and of JSON reports."""
 
     text: str
     level: Literal["note", "warning"] = "note"
     _: KW_ONLY
-    caveat: tuple[str, ...] | None = None
-    """The row that stands for the note in the default output; None for its level and text."""
+    caveat: Row | None = None
+    """The row that stands for the note among the caveats; None for its level and text."""
     is_verbose_only: bool = False
-    """Whether the default output omits the note, because another row already covers it."""
+    """Whether the note needs no caveat, because another row already covers it."""
 
     def __str__(self) -> str:
         return f"{self.level}: {self.text}"
@@ -69,7 +69,7 @@ def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -
             behaviour = (allowed or {}).get(note.rule, f"breaking {note.rule}")
             causes_by_behaviour.setdefault(behaviour, []).append(note.cause)
         elif not note.is_verbose_only:
-            yield (note.caveat[0], note.caveat[1]) if note.caveat else (note.level, note.text)
+            yield note.caveat or (note.level, note.text)
     if causes_by_behaviour:
         yield _harmful_deviations_caveat(causes_by_behaviour)
     if untested:

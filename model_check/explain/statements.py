@@ -1,16 +1,15 @@
-"""The statements of rules and properties, and the words on a violation of one."""
+"""The statements of rules and properties, when a rule can be broken, and how a replay has ended."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
 from model_check.findings import stall
-from model_check.findings.promises import PROMISE_STATEMENTS, promise_of, violation_details
-from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.output.rows import as_line, count
+from model_check.findings.promises import PROMISE_STATEMENTS
+from model_check.kernel.monitor import TOTALITY
+from model_check.output.rows import count
 from model_check.raft.check import RaftReplay
 from model_check.stepped.describe import describe_action
-from model_check.stepped.describe_violation import violation_title
 from model_check.stepped.protocol.observed import AdapterReplay
 from spec.milestones import DESCRIPTIONS
 from spec.proof.guards import WITHOUT_GUARD
@@ -31,19 +30,6 @@ def statement_of(name: str) -> str:
     if name in PROMISE_STATEMENTS:
         return PROMISE_STATEMENTS[name]
     return STATEMENTS[name] if rule is None else f"{rule.statement} ({rule.citation})"
-
-
-def describe_violation(violation: Violation, depth: int) -> str:
-    """Return a line on what was violated after ``depth`` actions and how. Except for a crash, a
-    second line has its statement."""
-    first = f"{violation_title(violation, depth)}: {as_line(violation_details(violation))}"
-    if violation.property == TOTALITY:
-        return first
-    label = "rule" if violation.property in RULES_BY_ID else "property"
-    statement = statement_of(violation.property).split("\n\n")[0]
-    if promise := promise_of(violation):
-        label, statement = "promise", str(promise)
-    return f"{first}\n  {label:<12} {' '.join(statement.split())}"
 
 
 def why_unreproduced(run: RaftReplay | AdapterReplay) -> str:

@@ -1,8 +1,7 @@
 """Wordings for a reader who knows Raft but not this tool.
 
-`plain` and `plain_mismatch` say how a step breaks a rule, for example with a phrase in place of a
-formula. `name_list` keeps a long list of rules short by counting them per topic, as in "9 rules on
-votes (6), acks (3)".
+`plain_mismatch` says how a step breaks a rule, with a phrase in place of a formula. `name_list`
+keeps a long list of rules short by counting them per topic, as in "9 rules on votes (6), acks (3)".
 """
 
 from __future__ import annotations
@@ -47,16 +46,11 @@ _TOPICS = {
 """The name of a group of rules in a list, for groups whose plural would not be clear."""
 
 
-def plain(text: str) -> str:
-    """Return the explanation of a violation, with clearer words than stored reports have."""
-    return text.replace("not counted: no vote)", "must not count: not among the voters)")
-
-
 def plain_mismatch(mismatch: Mismatch) -> str:
     """Return how a step breaks a rule, with words in place of the formula of a side condition."""
     kind, _, deviation = mismatch.key.partition("/")
     if kind != "side-condition":
-        return plain(str(mismatch))
+        return str(mismatch)
     condition, observed = mismatch.expected, mismatch.observed
     if behaviour := BROKEN_CONDITIONS.get(condition):
         return f"it {behaviour}, which an allowed deviation relies on never happening"

@@ -25,7 +25,7 @@ from raft_ref.files.text import printable, printable_lines
 WIDTH = 100
 MOST_CAUSES = 5
 """The causes that get a title or a summary. The others are counted."""
-MOST_STEPS = 10
+MOST_STEPS = 12
 MOST_PRINTED = 4
 """The lines of the servers' output before a step. Only the uncapped form has them."""
 MOST_ROW_LINES = 4

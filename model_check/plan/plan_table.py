@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from rich.table import Table
-
 from model_check.explain.bounds import describe_bounds
+from model_check.output.answer import Table
 from model_check.output.rows import count
 from model_check.plan.detection import HARMFUL_MUTANTS, detection
 from model_check.plan.features import ALL_FEATURES
@@ -27,7 +26,8 @@ def searches_table(kind: SubjectKind, depth: Depth) -> Table:
     """Return the table of ``raft-ref check rungs``: each search with its bounds, and the number of
     mutants that the plan has found by the end of that search. For adapters, it merges the plans
     with and without simulations."""
-    table = Table("search", "from depth", "looks for", "within", f"of {len(HARMFUL_MUTANTS)} bugs")
+    header = "search", "from depth", "looks for", "within", f"of {len(HARMFUL_MUTANTS)} bugs"
+    rows = []
     # The searches up to the current row, each with its omitted checks: none, in this table.
     so_far: dict[str, tuple[str, ...]] = {}
     usual = plan_of(kind, depth, ALL_FEATURES)
@@ -38,14 +38,11 @@ def searches_table(kind: SubjectKind, depth: Depth) -> Table:
         condition = "" if search in usual else ", if it simulates"
         condition += "" if search in simulating else ", unless it simulates"
         found = detection(kind, so_far, features=ALL_FEATURES).found
-        table.add_row(
-            search.name,
-            search.depth + condition,
-            search.looks_for,
-            _describe_search_bounds(kind, search),
-            str(len(found)),
+        bounds = _describe_search_bounds(kind, search)
+        rows.append(
+            (search.name, search.depth + condition, search.looks_for, bounds, str(len(found)))
         )
-    return table
+    return Table(header, rows)
 
 
 def _describe_search_bounds(kind: SubjectKind, search: PlannedSearch) -> str:

@@ -13,7 +13,7 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from model_check.cli import maelstrom, output
+from model_check.cli import maelstrom, status_line
 from model_check.cli.main import run
 from model_check.cli.progress import ShownProgress
 from model_check.kernel.deadline import COMPILING
@@ -301,16 +301,16 @@ def test_old_answers_are_removed(answer, monkeypatch, tmp_path, limit, kept):
 
 def test_the_status_names_a_long_phase(monkeypatch):
     shown = []
-    monkeypatch.setattr(output, "_status_lines", lambda _: nullcontext(shown.append))
-    with output.live_status("searching"):
-        output.announce(COMPILING)
-    output.announce(COMPILING)
+    monkeypatch.setattr(status_line, "_status_lines", lambda _: nullcontext(shown.append))
+    with status_line.live_status("searching"):
+        status_line.announce(COMPILING)
+    status_line.announce(COMPILING)
     assert shown == [COMPILING]
 
 
 def test_a_pipe_gets_the_phases_of_a_check_even_without_a_short_answer(monkeypatch):
     shown = threading.Event()
-    monkeypatch.setattr(output, "STATUS_SECONDS", 0.001)
+    monkeypatch.setattr(status_line, "STATUS_SECONDS", 0.001)
     monkeypatch.setattr("click.echo", lambda line, err: "2 of 4 runs" in line and shown.set())
     with ShownProgress().status("making runs") as update:
         update("2 of 4 runs")
@@ -319,9 +319,9 @@ def test_a_pipe_gets_the_phases_of_a_check_even_without_a_short_answer(monkeypat
 
 def test_a_pipe_gets_the_latest_status_at_intervals(monkeypatch):
     shown = threading.Event()
-    monkeypatch.setattr(output, "is_verbose", lambda: False)
-    monkeypatch.setattr(output, "STATUS_SECONDS", 0.001)
+    monkeypatch.setattr(status_line, "is_verbose", lambda: False)
+    monkeypatch.setattr(status_line, "STATUS_SECONDS", 0.001)
     monkeypatch.setattr("click.echo", lambda line, err: "reading: 25%" in line and shown.set())
-    with output.live_bar("reading") as update:
+    with status_line.live_bar("reading") as update:
         update(1, 4)
         assert shown.wait(60)

@@ -111,7 +111,7 @@ def test_a_broken_core_is_an_annotation_with_the_run(command, own_core, capsys):
     assert run([*command.split(), "--core", f"{own_core}:step", "--github", "--json", "-"]) == 1
     out, err = capsys.readouterr()
     (line,) = annotations(err)
-    assert line.startswith("::error title=raft-ref violated::violated: ")
+    assert line.startswith("::error title=raft-ref violated::")
     assert " restarts" in line.split("%0A")[-2]
     assert annotations(out) == []
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.cli import output
+from model_check.cli import status_line
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan import worse
 from model_check.plan.consequences import _ConsequenceAnalysis
@@ -69,13 +69,13 @@ def test_an_inner_reserve_does_not_use_up_an_outer_one():
 
 
 def test_only_a_slow_adapter_is_mentioned_and_its_explanation_comes_once(monkeypatch, capsys):
-    monkeypatch.setattr(output, "SPEED", speed := AdapterSpeed(explanation="state() is slow"))
-    status = output.WithSpeed("searching")
+    monkeypatch.setattr(status_line, "SPEED", speed := AdapterSpeed(explanation="state() is slow"))
+    status = status_line.WithSpeed("searching")
     for seconds, expected in ((0.001, ""), (0.079, "; the adapter takes 40 ms a step")):
         for _ in range(50):
             speed.record(seconds, is_start=False)
         assert str(status) == f"searching{expected}"
-        output.explain_slowness()
+        status_line.explain_slowness()
     assert capsys.readouterr().err == "note: state() is slow\n"
 
 

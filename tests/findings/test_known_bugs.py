@@ -4,7 +4,6 @@ import pytest
 
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import RunSignatures, Signature
-from model_check.present.text.paragraph import Paragraph
 from model_check.targets.catalogue import libraries
 from model_check.targets.known_bugs import (
     KnownBug,
@@ -73,11 +72,3 @@ def test_a_bug_that_corrupts_state_explains_only_what_follows(corrupts, breaches
     numbered = tuple((RuleViolation(action, 1, None, None), it) for action, it in breaches)
     left = without_consequences([bug], RunSignatures((found,), numbered), ())
     assert bool(matching_bugs([bug], [(it, ()) for it in left])) == is_named
-
-
-def test_a_summary_that_is_too_long_keeps_the_name_of_its_bug():
-    mark = "(known bug campaigns-during-a-snapshot; fixed upstream)"
-    text = f"with {'a=true, ' * 8}b=true: {mark} crashes; {'it does so ' * 30}at last"
-    lines = Paragraph("[2] CRASH: ", [[text]], indent=4).shrunk(2).lines
-    assert len(lines) == 2
-    assert f"{mark} crashes (--verbose has 1 more)" in " ".join(map(str.strip, lines))

@@ -138,7 +138,7 @@ def test_a_long_build_shows_progress_and_the_verdict_comes_before_probes(
     echo, shown = click.echo, tmp_path_factory.mktemp("progress") / "shown"
     wait = f"for _ in $(seq 1200); do [ -e {shown} ] && break; sleep 0.05; done"
     monkeypatch.setattr(click, "echo", echo_and_note)
-    monkeypatch.setattr("model_check.cli.output.STATUS_SECONDS", 0.01)
+    monkeypatch.setattr("model_check.cli.status_line.STATUS_SECONDS", 0.01)
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
     write({".gitignore": "vendor", "vendor/json": ""})
     write(project_file(adapter=COMMAND, build=f"cat vendor/json; {wait}", language="java"))

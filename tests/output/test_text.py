@@ -89,6 +89,12 @@ def test_a_crowded_failure_fits_a_screen_and_counts_the_rest():
     assert f"and {50 - MOST_CAUSES} more in the details: CRASH" in text
 
 
+def test_a_summary_that_is_cut_keeps_the_name_of_its_bug():
+    known = Cause(findings=[replace(CRASH, summary="word " * 700)], known="known bug 7")
+    answer = replace(failure(), causes=[Cause(findings=[CRASH]), known])
+    assert "[2] CRASH: (known bug 7) word" in shown(answer)
+
+
 def test_the_reason_for_a_verdict_is_never_cut():
     reason, explanation = "a reason " * 150, "its grounds " * 150
     text = shown(replace(PASS, headline=reason, explanation=[("why", explanation)]))

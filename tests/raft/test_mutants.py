@@ -12,7 +12,7 @@ import pytest
 from jsonschema import Draft202012Validator, ValidationError
 
 from docs.site.gallery import kept_page
-from model_check.cli import output
+from model_check.cli import series
 from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
@@ -255,7 +255,7 @@ def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
 def test_an_interrupt_reports_what_was_done_so_far(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(output, "live_progress", interrupting)
+    monkeypatch.setattr(series, "live_progress", interrupting)
     ids = ["--id", "vote-not-recorded", "--id", "follower-commit-falls"]
     assert run(["mutants", *ids, "--json", "-"]) == 4
     assert [row["verdict"] for row in valid(capsys.readouterr().out)] == ["inconclusive"]

@@ -8,8 +8,6 @@ import pytest
 from model_check.findings.signature import Signature
 from model_check.plan.grouping import BlamedViolations
 from model_check.plan.results import SearchFinding
-from model_check.present.text.answer import AnswerCause, KeyStep, ShortAnswer
-from model_check.present.text.layout import FAILURE_LINES, fitted_answer
 from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.causes import all_causes, rules_to_blame
 from raft_ref import AppendEntries, HeartbeatTimeout, RequestVoteReply
@@ -162,12 +160,3 @@ def test_a_breach_is_no_suspect_once_all_have_committed_a_later_entry(since, is_
     assert Place("COMMIT-QUORUM", step=4) in map(place, breaches_in(run, servers))
     assert (run.breach is not None) == is_suspected
     assert run.run.violation.symptom != "no-heartbeats"
-
-
-def test_a_full_screen_cuts_the_rows_before_the_title():
-    title = "even after the faults have ended, " + "S2 does not catch up; " * 4
-    rows = [(f"row {number}", "word " * 30) for number in range(FAILURE_LINES - 12)]
-    cause = AnswerCause(severity="PROGRESS BUG", title=title, rows=rows, steps=[KeyStep("1", "x")])
-    lines = fitted_answer(ShortAnswer(headline="violates", is_pass=False, causes=[cause])).lines
-    assert len(lines) <= FAILURE_LINES
-    assert title.strip() in " ".join(" ".join(lines).split())

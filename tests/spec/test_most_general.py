@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from jsonschema import Draft202012Validator
 
-from model_check.cli import output
+from model_check.cli import series
 from model_check.cli.main import run
 from model_check.kernel.explore import Budget
 from model_check.raft.check import Means, explore_system
@@ -339,7 +339,7 @@ def small_searches(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_an_interrupt_ends_it_all(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(output, "live_progress", interrupting)
+    monkeypatch.setattr(series, "live_progress", interrupting)
     ids = ["--id", "COMMIT-QUORUM", "--id", "ELECT-QUORUM"]
     assert run(["rules", "necessary", *ids, "--json", "-"]) == 4
     assert len(validated(capsys.readouterr().out)["rules"]) == 1

@@ -12,12 +12,10 @@ from random import Random
 import pytest
 
 from model_check.cli.main import run as raft_ref
-from model_check.findings.settings import SettingValue, settings_phrase
+from model_check.findings.settings import settings_phrase
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.results import search_finding
 from model_check.plan.adapter.subject import adapter_subject
-from model_check.present.text.answer import AnswerCause, ShortAnswer
-from model_check.present.text.layout import FAILURE_LINES, fitted_answer
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened_within
@@ -213,14 +211,6 @@ def test_a_replay_with_fixed_settings_names_only_those_that_remain(tmp_path, mon
     assert raft_ref(["conform", "replay", "run", "--", *setup_of(BUGGY).adapter.command]) == 1
     assert "with FastPath=true (reduced from" in (out := capsys.readouterr().out)
     assert "Batch" not in out
-
-
-def test_many_causes_with_many_settings_fit_one_screen():
-    settings = [SettingValue("", f"LongSetting{number}", "0", ("1", "2")) for number in range(30)]
-    cause = AnswerCause(severity="minor", title="some words; " * 20, settings=settings)
-    lines = fitted_answer(ShortAnswer(headline="", is_pass=False, causes=[cause] * 7)).lines
-    assert len(lines) <= FAILURE_LINES
-    assert sum("with LongSetting0=1 at S1 and 2 at S2" in line for line in lines) == 7
 
 
 # --- declarations and options ------------------------------------------------------------------

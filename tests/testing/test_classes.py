@@ -10,7 +10,7 @@ import pytest
 
 from model_check import adapter_machine
 from model_check.cli.main import run as command_line
-from model_check.cli.short_answers import SCRIPT
+from model_check.output.details import SCRIPT
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.self_test.fixed_size import undeclared_size
 from raft_ref.adapter import AdapterServer

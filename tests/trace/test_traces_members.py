@@ -190,7 +190,7 @@ def test_the_vote_of_a_learner_does_not_elect() -> None:
     assert violation(unlisted)[0] == "ELECT-QUORUM"
     explanation = verdict_on(unlisted).violation
     assert explanation is not None
-    assert "expected a majority of S1, S2, S3, observed S1 (S4 not counted" in str(explanation)
+    assert "expected a majority of S1, S2, S3, observed S1 (S4 must not count" in str(explanation)
 
 
 def test_the_acknowledgement_of_a_learner_does_not_commit() -> None:
@@ -357,7 +357,7 @@ def test_acknowledgements_of_a_learner_of_etcd_are_not_counted() -> None:
     found = etcd_verdict([*etcd_lines(), *encoded([committed])]).violation
     assert found is not None
     assert found.name == "COMMIT-QUORUM"
-    assert "observed S1 (S3 not counted: no vote)" in found.explanation
+    assert "observed S1 (S3 must not count: not among the voters)" in found.explanation
 
 
 @pytest.mark.parametrize("conf", [[["1", "2", "3"], []], [["1", "2"], ["1"]]])

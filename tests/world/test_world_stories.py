@@ -6,7 +6,7 @@ import pytest
 
 from model_check.conform.answer.threads.story import steps_of
 from model_check.findings.signature import Signature
-from model_check.present.text.layout import ENOUGH_STEPS, key_steps
+from model_check.output.text import key_steps
 from model_check.recorded.threaded.examples.shorten import with_needed_losses, with_shorter_example
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
@@ -55,7 +55,7 @@ def story(tmp_path):
         group = SimilarViolations(run=run, finding=judged.found[0], run_bits=1, needs=frozenset())
         lost = tuple(it for it in judged.world.losses if it.file in needed)
         group = replace(group, lost_files=lost, usual_output=f"[1.0 ms server 3] {usual}\n")
-        return "\n".join(it.text for it in key_steps(steps_of(group), ENOUGH_STEPS))
+        return "\n".join(it.text for it in key_steps(steps_of(group), 8))
 
     return told
 

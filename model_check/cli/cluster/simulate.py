@@ -9,7 +9,7 @@ from time import monotonic
 import click
 
 from model_check.cli.answers import give_answer
-from model_check.cli.output import live_status
+from model_check.cli.status_line import live_status
 from model_check.cluster.answer import simulation_answer
 from model_check.cluster.checks import cluster_adequacy
 from model_check.cluster.history import HISTORY

@@ -15,7 +15,7 @@ from rich.live import Live
 from rich.text import Text
 
 from model_check.cli.answers import give_answer
-from model_check.cli.output import live_status
+from model_check.cli.status_line import live_status
 from model_check.cluster.answer import fault_rows, torture_answer
 from model_check.cluster.checks import ClusterJudgement, cluster_adequacy, overall
 from model_check.cluster.history import HISTORY, write_history

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import click
 
 from model_check.bench.installations import THIS, BenchFailed
-from model_check.cli.output import STARTING, live_status
+from model_check.cli.status_line import STARTING, live_status
 
 against_option = click.option(
     "--against",

@@ -11,7 +11,7 @@ import click
 from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE, CountOption, DurationOption
-from model_check.cli.output import announce
+from model_check.cli.status_line import announce
 from model_check.kernel.deadline import Deadline
 from raft_ref.entry.systems import require
 

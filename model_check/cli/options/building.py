@@ -10,7 +10,7 @@ from typing import cast
 
 import click
 
-from model_check.cli.output import long_phase
+from model_check.cli.status_line import long_phase
 from model_check.targets.session import BuildSession
 from raft_ref.entry.systems import require
 

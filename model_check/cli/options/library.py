@@ -21,7 +21,7 @@ from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.project import project_use, use_project_file
 from model_check.cli.verbose import is_verbose
 from model_check.output.rows import as_rows, count
-from model_check.present.text.paragraph import WIDTH
+from model_check.output.text import WIDTH
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import Library, LibraryChoice, choose, libraries
 from model_check.targets.errors import TargetError

@@ -14,7 +14,7 @@ from model_check.explain.allowed import allowed_caveat
 from model_check.explain.deviations import describe_deviations, notes_on_deviations
 from model_check.explain.notes import Note, note_rows, notes_section
 from model_check.explain.severity import risk_of, rule_row
-from model_check.explain.wording import plain, plain_mismatch, unjudged_rows
+from model_check.explain.wording import plain_mismatch, unjudged_rows
 from model_check.findings.consequence import SAFETY_VIOLATIONS
 from model_check.findings.severity import severity_of
 from model_check.output.answer import (
@@ -90,7 +90,7 @@ def _headline(verdict: TraceVerdict) -> str:
 def _explanation(violation: TraceViolation) -> str:
     """Return how a step breaks its rule, with words in place of any formula."""
     mismatch = violation.mismatch
-    return plain_mismatch(mismatch) if mismatch else plain(violation.explanation)
+    return plain_mismatch(mismatch) if mismatch else violation.explanation
 
 
 def _advice(verdict: TraceVerdict) -> str:

@@ -95,8 +95,7 @@ def exchanges(monkeypatch):
 # --- a correct Raft ------------------------------------------------------------------------------
 
 
-def test_each_report_counts_checked_and_simulated_steps_apart(conform, monkeypatch):
-    monkeypatch.setattr("model_check.present.text.layout.PASS_LINES", 24)  # room for the counts
+def test_each_report_counts_checked_and_simulated_steps_apart(conform):
     code, out, report = conform("--html=page.html", plan=(SEARCH, guided("adapter", 400)))
     checked, simulated = report["coverage"]["steps"], report["coverage"]["simulated_steps"]
     assert (code, simulated > 3 * checked) == (0, True)

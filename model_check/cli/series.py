@@ -1,0 +1,33 @@
+"""Runs several searches one after the other, under one deadline."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+from model_check.cli.status_line import live_progress
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.explore import Budget, Figures
+
+Q = TypeVar("Q")
+A = TypeVar("A")
+
+
+def in_turn(
+    questions: Sequence[Q],
+    described: str,
+    find: Callable[[Q, Budget, Callable[[Figures], None]], A],
+    deadline: Deadline,
+) -> Iterator[A]:
+    """Yield the result of ``find`` for each question, until the deadline or an interrupt.
+
+    ``described`` is a format string that names a question in the status line, such as ``"{.id}"``.
+    """
+    with deadline.interruptible():
+        for number, each in enumerate(questions, start=1):
+            if number > 1:
+                deadline.check()
+            starting = f"{number} of {len(questions)}: {described.format(each)}"
+            with live_progress(starting) as on_progress, enforced(deadline):
+                found = find(each, Budget(deadline=deadline), on_progress)
+            yield found
