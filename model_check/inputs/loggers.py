@@ -51,3 +51,14 @@ def is_logger_field(name: str) -> bool:
 def without_colours(text: bytes) -> bytes:
     """A text without the codes that colour it on a terminal."""
     return _COLOURS.sub(b"", text) if 27 in text else text
+
+
+def binary_journal_message(entry: Mapping[str, Any]) -> str:
+    """The message of an entry of ``journalctl -o json`` if it is an array of bytes, as it is for a
+    line with colours; otherwise an empty string."""
+    message = entry.get("MESSAGE")
+    if not isinstance(message, list) or not all(
+        type(it) is int and 0 <= it < 256 for it in message
+    ):
+        return ""
+    return without_colours(bytes(message)).decode(errors="replace")

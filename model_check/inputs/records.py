@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from model_check.inputs.loggers import is_logger_field, without_colours
+from model_check.inputs.loggers import binary_journal_message, is_logger_field, without_colours
 from model_check.inputs.sources import InputFile
 from model_check.inputs.syntax import PARSER, NotJson, parse_at
 from raft_ref.files.errors import TOO_DEEP
@@ -191,6 +191,8 @@ def _records_in_value(
     """A JSON value if it is a record, and otherwise the records that it holds."""
     if isinstance(value, dict) and form.is_record(value):
         yield value
+    elif isinstance(value, dict) and (text := binary_journal_message(value)):
+        yield from _records_in_value(text, form, quotings)
     elif isinstance(value, dict | list):
         for each in value.values() if isinstance(value, dict) else value:
             yield from _records_in_value(each, form, quotings)

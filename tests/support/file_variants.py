@@ -114,6 +114,7 @@ LOGGERS = {
     "fluentd": _each(lambda line: _docker("stdout", line, False)),
     "cri": _each(lambda line: _cri("stdout", line, True)),
     "journal-json": _each(lambda line: _journal("stdout", line, True)),
+    "journal-bytes": _each(lambda line: _journal("stdout", [*_coloured(line).encode()], True)),
     "kubectl": _each(lambda line: f"[pod/raft-0/raft] {TIME} {line}"),
     "compose": _each(lambda line: f"\x1b[36mraft-1  |\x1b[0m {line}"),
     "journal-short": _each(lambda line: f"Jan 05 10:00:00 host raft[12]: {line}", "-- Boot 1 --"),
