@@ -186,7 +186,7 @@ class ExplainedRun:
                 ("seen with", conditions),
                 ("consequence", self._describe_search()),
             ],
-            details=[*self._details()],
+            details=[*self._details(), ("run", settings_phrase(settings) if simplest else "")],
             steps=story(self.run, self.breach, self._marks()),
             drawing=self,
         )

@@ -12,12 +12,12 @@ from raft_ref.entry.github import annotation
 
 
 def annotations_of(answer: Answer, directory: Path | None = None) -> Iterator[str]:
-    """Yield an annotation for each cause, and for a failure that no cause explains. A pass has
-    none. ``directory`` holds the files of the replays, if they are saved.
+    """Yield an annotation for each cause, and for a failure that no cause explains. A pass has a
+    warning if it has excused violations. ``directory`` holds the saved files of the replays.
 
     The worst cause comes first, since GitHub shows only ten errors and ten warnings of a step.
     """
-    if answer.is_pass:
+    if answer.is_pass and not answer.has_excused:
         return
     is_explained = any(cause.fails for cause in answer.causes)
     if not is_explained:

@@ -213,6 +213,8 @@ class Answer:
     """Rows that follow the headline, each by itself. No cap applies to them."""
     causes: Sequence[Cause] = ()
     """The bugs that were found, the worst first."""
+    has_excused: bool = False
+    """Whether it passes only because each violation is accepted or older than the user's change."""
     replay: Replay | None = None
     """How to repeat a check that has no cause, such as one whose program has failed."""
     checked: str = ""

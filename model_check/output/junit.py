@@ -38,7 +38,7 @@ def as_junit(answer: Answer, directory: Path | None = None) -> str:
 def _search_case(search: SearchCase, answer: Answer, directory: Path | None) -> TestCase:
     case = TestCase(as_line(search.name), SUITE, round(search.seconds, 3))
     causes = {number: answer.causes[number - 1] for number in search.causes}
-    texts = ["\n".join(cause_text(number, it, directory)) for number, it in causes.items()]
+    texts = [_cause_text(answer, number, directory) for number in causes]
     if any(cause.fails for cause in causes.values()):
         _set_result(case, Failure, "\n\n".join(texts))
     elif causes:
@@ -46,6 +46,13 @@ def _search_case(search: SearchCase, answer: Answer, directory: Path | None) -> 
     elif search.skipped:
         _set_result(case, Skipped, as_line(search.skipped))
     return case
+
+
+def _cause_text(answer: Answer, number: int, directory: Path | None) -> str:
+    """Return a cause after the line that names its harm, since CI systems list only that line."""
+    cause = answer.causes[number - 1]
+    first_line = answer.first_line if number == 1 and cause.fails else cause.summary
+    return "\n".join([as_line(first_line), *cause_text(number, cause, directory)])
 
 
 def _verdict_case(answer: Answer) -> TestCase:

@@ -123,7 +123,8 @@ def test_ci_output_is_inconclusive_beside_tolerated_findings(monkeypatch, capsys
     assert run([*TWO_VOTES.split(), "--fail-on=safety", "--github", *files, *map(str, TOY)]) == 4
     titles = re.findall(r"(?m)^::(\w+) title=raft-ref (\w+)::", capsys.readouterr().out)
     assert titles[:2] == [("error", "inconclusive"), ("warning", "tolerated")]
-    assert '<error message="inconclusive: x"' in (tmp_path / "junit").read_text("utf-8")
+    junit = (tmp_path / "junit").read_text("utf-8")
+    assert re.search('<error message="inconclusive: [^"]* may have been missed: x"', junit)
     assert ">inconclusive</span></h1>" in (tmp_path / "html").read_text("utf-8")
 
 

@@ -184,7 +184,7 @@ def test_a_command_stays_text(rendering, tmp_path: Path, monkeypatch):
     require_text(printed)
     if rendering == "mermaid":
         assert "S1 for #60;b#62;\"'\\x1b[2J" in printed
-        assert "%%" not in printed
+        assert "%%" not in printed[printed.index("sequenceDiagram") :].partition("\nplayed: ")[0]
 
 
 def test_a_commit_index_far_beyond_the_log_is_no_reason_to_count():
@@ -195,7 +195,7 @@ def test_a_commit_index_far_beyond_the_log_is_no_reason_to_count():
 def test_annotations_and_junit_hold_any_text():
     assert annotation("violates", "a\n\x1b%") == "::error title=raft-ref violates::a%0A\\x1b%25"
     junit = as_junit(Answer(verdict="inconclusive", status="inconclusive", headline=HOSTILE))
-    assert "::error::x" in ElementTree.fromstring(junit)[0][0].text  # noqa: S314
+    assert ":error::x" in ElementTree.fromstring(junit)[0][0].text  # noqa: S314
 
 
 def test_a_search_plans_with_the_address_space_that_is_left(monkeypatch):

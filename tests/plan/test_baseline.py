@@ -74,7 +74,7 @@ def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tm
     assert (code, out.split(";")[0]) == (0, "passed: nothing new")
     assert "::warning title=raft-ref passed::nothing new" in out
     assert "::error" not in out
-    assert 'failures="0" errors="0"' in junit.read_text()
+    assert 'errors="0" failures="0"' in junit.read_text()
     assert "1 of 1 accepted finding seen again" in junit.read_text()
     data = json.loads(report.read_text())
     assert (data["verdict"], data["findings"], data["baseline"][0]["seen"]) == (
@@ -126,7 +126,7 @@ def test_a_replay_goes_on_after_known_findings(*, needs, more, code, start, know
 def test_a_fixed_bug_is_named(conform):
     code, out = conform(None)
     assert (code, out.split(":")[0]) == (0, "conforms")
-    assert "not seen     VOTE-ONCE" in out
+    assert "not seen    VOTE-ONCE" in out
 
 
 @pytest.mark.expensive
@@ -146,7 +146,7 @@ def test_another_cause_of_the_same_rule_is_new(conform, known, other, options):
 def test_an_update_appends_what_is_new(conform, known):
     code, out = conform("forgets-vote", "--update-baseline")
     assert code == 0
-    assert "added        RESTART-VOTE" in out
+    assert "added       RESTART-VOTE" in out
     assert known.read_text().startswith(KNOWN)
     assert {(it.violates, *it.needs) for it in read_baseline(known).entries[1:]} == {
         ("RESTART-VOTE", "restart")

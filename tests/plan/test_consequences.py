@@ -183,8 +183,9 @@ def test_a_harmless_fault_is_not_blamed_for_the_bug_beside_it(only, steps, monke
     causes = [(each["rules"], each["kind"], each["fails"]) for each in report["causes"]]
     assert causes == [(["VOTE-UP-TO-DATE"], "safety", True), (["TERM-ADOPT"], "none", False)]
     assert [each["cause"] for each in report["findings"]][-2:] == [1, 2]
-    assert "cause 1      VOTE-UP-TO-DATE: loses a committed entry\n" in shown
-    assert "cause 2      TERM-ADOPT: no consequence found within " in shown
+    first, second = shown.split("\n[2] ")
+    assert "leads to    loses a committed entry\n" in first
+    assert "leads to    no consequence found within " in second
 
 
 class AtOnce(Executor):

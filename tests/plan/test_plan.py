@@ -306,7 +306,7 @@ def test_the_core_holds_with_what_was_reached(
     assert "vote-not-persisted" in report["detection"]["found"]
     assert "quorum-of-three" in report["detection"]["missed"]
     assert (report["plan"]["left"], report["coverage"]["steps"] >= 400) == ([], True)
-    assert f"reached      {', '.join(report['coverage']['reached'])}\n" in shown.out
+    assert f"reached     {', '.join(report['coverage']['reached'])}\n" in shown.out
     assert shown.err.count(" s left") == 2
     assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("4", "0", "0")
 
@@ -437,7 +437,7 @@ def test_a_harmless_deviation_is_a_note(
     only(restarts=COMMIT, votes=TWO_CANDIDATES, steps=300)
     arguments = ["check", "--mutant", "candidate-clears-its-vote", "--budget", "2m", *FILES]
     assert run(arguments) == 0
-    assert "with deviations from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
+    assert "a defeated candidate clearing its vote" in capsys.readouterr().out
     report = written("check_report")[0]
     assert report["profile"] == "loser-clears-its-vote+promises-of-harmless"
     assert "vote-cleared-by-append" in report["detection"]["missed"]

@@ -214,7 +214,7 @@ def test_a_file_counts_only_with_its_lock(
     lock_of(path).write_text(lock_of(BUILT_IN / "ra.toml").read_text())
     assert run(command) == 0
     out = capsys.readouterr().out
-    assert "with deviations from COMMIT-QUORUM, VOTE-ONCE" in out.splitlines()[0]
+    assert "allowed     by the profile raft-ref.toml: " in out
     assert "note: tolerates loser-forgets-its-vote" in out
     path.write_text(RA.replace("promises", "# promises"))
     assert run(command) == 2

@@ -364,4 +364,4 @@ def test_findings_are_printed_as_annotations_for_github(capsys: pytest.CaptureFi
     assert run([*some, "--option", "bug=forgets-vote", "--", *TOY]) == 1
     (line,) = (each for each in capsys.readouterr().out.splitlines() if each.startswith("::"))
     assert line.startswith("::error title=raft-ref violates::VoteOncePerTerm after 2 actions: ")
-    assert "%0A  broken first RESTART-VOTE by action 2" in line
+    assert "^ breaks RESTART-VOTE" in line

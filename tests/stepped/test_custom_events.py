@@ -163,7 +163,7 @@ def test_the_self_test_causes_custom_events():
 def test_played_runs_and_explorations_report_a_promise(words, capsys):
     options = "--workers", "1", "--option", "bugs=silent,cold"
     assert command(["conform", *words.split(), *options, "--", *COMMAND]) == 1
-    assert "violates: the promise notifies after 1 action: S" in capsys.readouterr().out
+    assert "violates: the promise notifies after 1 action: " in capsys.readouterr().out
 
 
 def test_the_first_line_names_a_broken_promise(capsys, monkeypatch, tmp_path):

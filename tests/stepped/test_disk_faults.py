@@ -165,4 +165,6 @@ def test_a_wrong_declaration_is_refused():
 )
 def test_a_pass_names_the_faults_that_are_left_out(missing, briefs):
     notes = notes_on_left_out({*FAULTS, *DISK_FAULTS} - {*missing}, ())
-    assert [note.caveat[-1] for note in notes] == briefs
+    assert [note.caveat for note in notes] == [
+        ("left out", f"by the adapter: {it}") for it in briefs
+    ]

@@ -277,7 +277,7 @@ def test_unsupported_events_are_not_played(capsys: pytest.CaptureFixture[str]) -
     assert restarts <= result.vacuous.keys()
     assert run([*PLAYED, "--", *UNSUPPORTED]) == 0
     out = capsys.readouterr().out
-    assert re.search(r"  unsupported  \d+ restart\n", out)
+    assert re.search(r"  unsupported \d+ restart\n", out)
     assert "nothing could have broken RESTART-LOG: these runs never reached restart" in out
 
 

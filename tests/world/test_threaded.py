@@ -417,12 +417,11 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
     ]
 
 
-def test_an_accepted_finding_is_no_error_on_github(harness, capsys):
+def test_the_annotation_of_a_pass_says_so(harness, capsys):
     harness(given(finding("Progress")))
     assert run(shlex.split(f"{CONFORM} --baseline known.toml --update-baseline --github")) == 0
-    out = capsys.readouterr().out
-    assert out.startswith("passed: nothing new; the baseline accepts 1 finding\n")
-    assert "::error" not in out
+    passed = "::warning title=raft-ref passed::nothing new; the baseline accepts 1 finding"
+    assert capsys.readouterr().out.splitlines()[-1].startswith(passed)
 
 
 @pytest.mark.expensive

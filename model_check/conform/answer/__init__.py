@@ -65,4 +65,6 @@ def answer_of(outcome: CheckOutcome[Any, Any], saved: Mapping[str, str] | None =
         why = "the adapter has failed" if outcome.failure else outcome.why_incomplete
         headline = tolerance_headline(outcome.causes, why)
         return replace(answer, verdict=outcome.status, headline=headline)
-    return replace(answer, verdict="passed") if outcome.excused_by else answer
+    if outcome.excused_by:
+        return replace(answer, verdict="passed", has_excused=True)
+    return answer

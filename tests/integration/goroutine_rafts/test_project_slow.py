@@ -54,7 +54,7 @@ def test_a_change_that_drops_the_sync_is_new_located_and_covered(capsys):
     edit("cmd/server/raft.go", SYNC, "err := error(nil)")
     outputs = "--json=report.json", "--html=report.html", "--coverage=cover.out"
     assert run(["conform", "--against=HEAD", "--stop-at-first", *outputs]) == 1
-    assert re.search(r"look at +Node.store \(cmd/server/raft.go:\d+", capsys.readouterr().out)
+    assert re.search(r"look at +Node.store \(raft.go:\d+", capsys.readouterr().out)
     assert json.loads(Path("report.json").read_text())["verdict"] == "violates"
     assert "Node.store" in Path("report.html").read_text()
     assert re.search(

@@ -36,6 +36,7 @@ from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
+from spec.monitor.run import RuleViolation
 
 _IF_INTENDED = (
     "fix the step that breaks the rule; if this is intended, describe it as a deviation in "
@@ -137,8 +138,9 @@ def _cause(
     for place, violation in enumerate(group.findings, start=1):
         name = run_name(group.number, place)
         replay = schedule_replay(setup, name, schedule_text(setup, violation.run))
-        finding = _explained(outcome, group, violation).finding(outcome.work.simplest_settings)
-        details = [*finding.details, _first_breach_row(violation)]
+        explained = _explained(outcome, group, violation)
+        finding = explained.finding(outcome.work.simplest_settings)
+        details = [*finding.details, _first_breach_row(violation.breach, explained.breach)]
         if place == 1:
             details.append(consequence_row(group))
         replay = replay._replace(path=saved.get(name, ""))
@@ -154,10 +156,9 @@ def _explained(
     return ExplainedRun(violation.run, blamed, group.consequence, harmful, outcome.work.hidden)
 
 
-def _first_breach_row(violation: ReplayedViolation) -> Row:
-    """Return the row on the first broken rule of a run that goes on to a further violation."""
-    breach = violation.breach
-    if breach is None or violation.is_broken_rule:
+def _first_breach_row(breach: RuleViolation | None, blamed: RuleViolation | None) -> Row:
+    """Return the row on the first ``breach`` of a run, unless that is the ``blamed`` one."""
+    if breach is None or (blamed and (blamed.rule, blamed.action) == (breach.rule, breach.action)):
         return "broken first", ""
     where = f"{breach.rule.id} by action {breach.action}: {server_name(breach.node)}"
     return "broken first", f"{where}: {breach.mismatch}"
