@@ -16,7 +16,7 @@ from dataclasses import replace
 from model_check.explain.advice import advice_after_stop
 from model_check.output.answer import Answer, Cause, Row, RunStep, Section
 from model_check.output.verdicts import STATUSES, AnyVerdict
-from model_check.proof.core.answer import ANY_SIZE, bounds_of, core_answer
+from model_check.proof.core.answer import ANY_SIZE, SCOPE_TITLE, bounds_of, core_answer
 from model_check.proof.core.prove import CoreProof
 from model_check.proof.execution import SERVERS
 from model_check.proof.explanation import failure_headline, failure_rows
@@ -51,7 +51,10 @@ def proof_answer(
         status=STATUSES[proof.verdict],
         headline=_headline(proof, extended, failure),
         explanation=[*failure_rows(failure)] if failure else (),
-        sections=[Section(rows=[*_scope_rows(properties, extended), *_work_rows(proof)])],
+        sections=[
+            Section(rows=[*_work_rows(proof)]),
+            Section(title=SCOPE_TITLE, rows=[*_scope_rows(properties, extended)]),
+        ],
     )
     untried = len({each.name for each in proof.unknown if each.attempts == 0})
     if failure and (failure.example or failure.run):

@@ -42,6 +42,7 @@ MOST_ELEMENTS = 4
 """The most elements of a log or another collection that are shown. The report has all."""
 
 ANY_SIZE = "for any number of servers, terms and log length"
+SCOPE_TITLE = "The exact scope of the proof"
 
 _SCRIPT = "1.py"
 _OF_CLIENTS = (
@@ -76,7 +77,7 @@ def core_answer(proof: CoreProof, progress: str = "") -> Answer:
             answer,
             caveats=[*answer.caveats, *_limits(proof, has_progress=bool(progress))],
             advice="raft-ref check tests what is not proved",
-            sections=[Section(rows=[*_scope_rows(proof)]), *answer.sections],
+            sections=[*answer.sections, Section(title=SCOPE_TITLE, rows=[*_scope_rows(proof)])],
         )
     return _with_open_goals(answer, proof)
 

@@ -28,7 +28,7 @@ def test_a_planted_bug_is_named_with_its_place_and_no_file_changes(monkeypatch, 
     jsonschema.validate(report, formats.schema("lab_report"))
     assert report["run"]["repeats"]
     assert run(["wire", report["run"]["recording"]]) == 1
-    assert capsys.readouterr().out.splitlines()[0] == text.splitlines()[0]
+    assert f"{capsys.readouterr().out.splitlines()[0]} of the recording" == text.splitlines()[0]
 
 
 @pytest.mark.skipif(not shutil.which("go"), reason="needs Go: tests/peers/install-debian")
