@@ -15,6 +15,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
+from model_check.support.caller import for_caller
+
 ELECTION_SAFETY = "ElectionSafety"
 LOG_MATCHING = "LogMatching"
 LEADER_COMPLETENESS = "LeaderCompleteness"
@@ -86,7 +88,7 @@ class Adequacy:
         """The remedy, and then the option that gives a pass without it."""
         if not self.untested:
             return ""
-        option = f"; or accept that with {OPTION} {','.join(self.untested)}"
+        option = f"; or accept that with {for_caller('allow-untested', ','.join(self.untested))}"
         return self.remedy + (option if self.untested.keys() <= OF_SERVICE.keys() else "")
 
     @property

@@ -24,6 +24,7 @@ from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
 from model_check.cli.status_line import WithSpeed
 from model_check.kernel.deadline import OutOfTime
+from model_check.support.caller import for_caller
 from model_check.targets.errors import AdapterError, TargetError
 from raft_ref.entry.github import annotate_failure
 from raft_ref.files.text import abridged
@@ -121,7 +122,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         reason = interrupt.__cause__ if isinstance(interrupt, click.Abort) else interrupt
         is_late = isinstance(reason, OutOfTime)
         stopped = WithSpeed(f"inconclusive: stopped by {reason}")
-        words = f"{stopped}; raise --budget" if is_late else "interrupted"
+        words = f"{stopped}; raise {for_caller('budget')}" if is_late else "interrupted"
         complain(f"raft-ref: {words}", "inconclusive")
         return EXIT_INCONCLUSIVE
     except MemoryError:

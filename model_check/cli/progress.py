@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 
@@ -46,7 +47,8 @@ class ShownProgress(CheckObserver):
     def before_slow_locating(self, outcome: SteppedOutcome) -> None:
         """Print the verdict, so that the user need not wait for it."""
         self.say(as_line(answer_of(outcome).first_line))
-        self.say("locating that in the source; Ctrl-C skips to the answer")
+        shortcut = "; Ctrl-C skips to the answer" if sys.stderr.isatty() else ""
+        self.say(f"locating that in the source{shortcut}")
 
 
 def _describe_progress(progress: CampaignProgress) -> str:

@@ -2,8 +2,7 @@
 
 The *target* is the library or project under check. The `outcome` has the verdict and the *causes*,
 one for each presumed bug. `answer` turns it into the `Answer` that every output shows, and `report`
-into JSON; no other module here has words for the user. `answer.conform` is the whole check as one
-function.
+into JSON; no other module here has words for the user.
 
 `check` directs the default check, with its `options`. It takes a `measurement` of the code that
 runs, updates the `baseline`, names the `known_bugs`, and finds the `locations` of the causes.

@@ -32,7 +32,6 @@ from model_check.conform.measurement import Measurement
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
 from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome, CheckVerdict
-from model_check.findings.advice import Advice
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
@@ -65,6 +64,7 @@ from model_check.recorded.threaded.search import (
 from model_check.recorded.threaded.tally import SimilarViolations
 from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
 from model_check.recorded.threaded.world.notes import Omission
+from model_check.support.advice import Advice
 from model_check.targets.base import BuiltBase
 from model_check.targets.coverage.meter import hits_files
 from model_check.targets.errors import TargetError

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from model_check.kernel.stop_reason import StopLimit, limit_of
+from model_check.support.caller import for_caller
 
 _ADVICE_BY_LIMIT: Mapping[StopLimit | None, str] = {
-    "time": "run it again with a larger --budget",
+    "time": f"run it again with a larger {for_caller('budget')}",
     "interrupt": "run it again, and let it finish",
 }
 

@@ -43,6 +43,7 @@ from model_check.runs.guided.extent import RunExtent, greatest
 from model_check.runs.guided.guarantees import RESTORED_SNAPSHOT
 from model_check.runs.healing.exemptions import REMEDIES
 from model_check.runs.healing.healed import Healed
+from model_check.support.caller import for_caller
 from raft_ref import Compact
 from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES
@@ -53,7 +54,7 @@ EFFECTS: Mapping[str, str] = {
     ASYNC_DISK: "outstanding_write",
 }
 """For each feature that has rules, the milestone which shows that it has had an effect."""
-_MORE = "check that each server can campaign, or give a greater --depth"
+_MORE = f"check that each server can campaign, or give {for_caller('greater-depth')}"
 _HIDDEN_COMMITS = (
     "no commit can be observed: report the commit index (in the Python kit, return it and the log "
     "from state, not None)"
@@ -340,13 +341,13 @@ class PlanResult(Generic[CounterexampleT]):
         why = f"stopped by {self.stopped_by}" if self.stopped_by else next(reasons, "not finished")
         text = (
             f"{why}: {len(self.unfinished_searches)} of the {len(self.planned)} searches "
-            f"of --depth {self.depth} are left, "
+            f"of {for_caller('depth', self.depth)} are left, "
             f"which would take about {duration_text(self.seconds_left)} more"
         )
         if self.budget is None or limit_of(self.stopped_by) != "time":
             return text
         depth = self.fitting_depth
-        return f"{text}; " + (f"--depth {depth} would fit" if depth else "no depth would fit")
+        return f"{text}; {for_caller('depth', depth) if depth else 'no depth'} would fit"
 
     @property
     def custom_events(self) -> dict[str, int]:

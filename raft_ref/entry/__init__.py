@@ -26,6 +26,8 @@ CLASS_ADAPTER = "raft_ref.entry.class_adapter"
 """The module that runs a user's class as an adapter."""
 FINDINGS_DIRECTORY = "RAFT_REF_FINDINGS"
 """The variable by which a test has the run of a finding saved outside the user's cache."""
+WITH_KEYWORDS = "RAFT_REF_KEYWORDS"
+"""The variable by which `assert_conforms` has an answer name its keywords instead of options."""
 
 OURS = ("raft_ref", "spec", "model_check")
 """The packages that must be imported from the same directory as this one."""

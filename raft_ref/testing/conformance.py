@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from collections.abc import Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Literal
 
-from raft_ref.entry import FINDINGS_DIRECTORY
+from raft_ref.entry import FINDINGS_DIRECTORY, WITH_KEYWORDS
 from raft_ref.entry.checker import Session, message_of, run_command
 from raft_ref.entry.cli import EXIT_UNKNOWN, EXIT_USAGE
 from raft_ref.entry.findings import findings_directory
@@ -21,15 +20,6 @@ __tracebackhide__ = True  # for pytest: a failure is about the Raft, not about t
 
 _ERRORS = {1: AssertionError, EXIT_UNKNOWN: AssertionError, EXIT_USAGE: ValueError}
 """By exit code. The others say nothing about the Raft, so a test must not take them for a bug."""
-_OF_COMMAND_LINE = {
-    "--verbose has": "the details have",
-    "; raft-ref adapter test checks your adapter": "",
-    r"--depth (\w+)(?=,| searches| would| are|$)": r'depth="\1"',
-    r"--allow-untested\s+([\w,-]+)": r'allow_untested="\1"',
-    r"(another|larger|raise) --(seed|budget)": r"\1 \2",
-}
-"""The words of the answer that mean nothing in a test, each with its replacement."""
-_ERROR_REPLY = re.compile(r"(?m)^adapter-failed: .*?\berror \d+\b[^:\n]*: ")
 
 
 def assert_conforms(
@@ -86,26 +76,15 @@ def assert_conforms(
     with TemporaryDirectory(prefix="raft-ref-") as folder:
         schedule = Path(folder, "run.json")
         with findings_directory(server.__name__) as findings:
-            variables = {FINDINGS_DIRECTORY: findings}
+            variables = {FINDINGS_DIRECTORY: findings, WITH_KEYWORDS: "1"}
             done = run_command(
                 "conform", f"--save-schedule={schedule}", *words, environment=variables
             )
         failure = _traceback_in(schedule)
-    # pytest puts an "E" before each line, so only a command of one line can be copied.
-    answer = re.sub(r" \\\n +", " ", message_of(done))
-    text = "\n\n".join(filter(None, map(str.strip, (answer, failure))))
-    text = _in_terms_of(server, text)
+    text = f"{message_of(done)}\n\n{failure}".rstrip()
     if done.returncode:
         raise _ERRORS.get(done.returncode, RuntimeError)(text)
     print(text)
-
-
-def _in_terms_of(server: type, text: str) -> str:
-    """Return ``text`` without the command line and the protocol, which the user has never seen."""
-    for words, replacement in _OF_COMMAND_LINE.items():
-        text = re.sub(words.replace(" ", r"\s+"), replacement, text)
-    text, count = _ERROR_REPLY.subn(f"{server.__name__} cannot be checked: ", text)
-    return re.sub(r"(?m)^  (?:request|reply|adapter) .*\n?", "", text).rstrip() if count else text
 
 
 def option_pairs(options: object) -> tuple[tuple[str, str], ...]:

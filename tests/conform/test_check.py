@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.conform.answer import answer_of, conform
+from model_check.conform.answer import answer_of
 from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
@@ -53,8 +53,8 @@ def test_an_adapter_that_does_not_start_is_an_outcome(tmp_path):
     assert "missing" in outcome.failure.reason
 
 
-def test_the_whole_check_is_one_function(tmp_path):
-    answer = conform(CommandTarget.of((str(tmp_path / "missing"),)), CheckOptions())
+def test_an_adapter_that_does_not_start_gets_an_answer(tmp_path):
+    answer = answer_of(checked(str(tmp_path / "missing")))
     assert (answer.verdict, answer.exit_code) == ("adapter-failed", 3)
     assert "missing" in answer.headline
 

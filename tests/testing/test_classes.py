@@ -13,6 +13,7 @@ from model_check.cli.main import run as command_line
 from model_check.output.details import SCRIPT
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.self_test.fixed_size import undeclared_size
+from model_check.support.caller import COMMAND_LINE, KEYWORDS
 from raft_ref.adapter import AdapterServer
 from raft_ref.entry.checker import Session
 from raft_ref.testing import assert_conforms
@@ -74,26 +75,21 @@ def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(
 
 
 @pytest.mark.expensive
-def test_a_failure_has_no_stale_progress_and_no_words_of_the_command_line(project, monkeypatch):
-    progress = [
-        "[10 s] 1 of 9 done",
-        "violates: LogMatching",
-        "locating; Ctrl-C skips to the answer",
-    ]
-    answer = (
-        "inconclusive: no leader\n  limits  a (--verbose\n    has 2 more)\n"
-        "  next  use a larger --budget; raft-ref adapter test checks your adapter"
-    )
-    remarks = "\n".join(progress)
-    script = f"import sys; print({answer!r}); print({remarks!r}, file=sys.stderr); sys.exit(4)"
+def test_progress_is_shown_as_it_comes_and_is_not_in_the_failure(project, monkeypatch):
+    script = "import sys; print('inconclusive'); print('1 of 9', file=sys.stderr); sys.exit(4)"
     monkeypatch.setattr("raft_ref.entry.checker.command", lambda: (sys.executable, "-c", script))
     monkeypatch.setattr(Session, "show_progress", (shown := []).append)
-    with pytest.raises(AssertionError) as caught:
+    with pytest.raises(AssertionError, match=r"^inconclusive$"):
         assert_conforms(project().MyRaft)
-    assert shown == progress
-    assert flat(str(caught.value)) == (
-        "inconclusive: no leader limits a (the details have 2 more) next use a larger budget"
-    )
+    assert shown == ["1 of 9"]
+
+
+@pytest.mark.expensive
+def test_the_advice_names_keywords_instead_of_options(project):
+    assert KEYWORDS.keys() == COMMAND_LINE.keys()
+    with pytest.raises(AssertionError, match=r"(raise|larger)\s+budget") as caught:
+        assert_conforms(project().MyRaft, budget=0.01)
+    assert "--" not in str(caught.value)
 
 
 @pytest.mark.expensive

@@ -8,11 +8,11 @@ import pytest
 
 import model_check
 from model_check.adapters import SOURCES
-from model_check.findings.advice import Advice
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.kits import GO_KIT, PROGRAM_KIT
 from model_check.recorded.threaded.world.notes import read_refusal
 from model_check.recorded.threaded.world.scope import CheckScope
+from model_check.support.advice import Advice
 from raft_ref.program import Program
 from raft_ref.program.settings import FAULTS
 from tests.support.world_runs import WorldNotes, healthy

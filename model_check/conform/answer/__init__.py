@@ -16,23 +16,11 @@ from model_check.conform.answer.availability import availability_caveats, availa
 from model_check.conform.answer.excused import with_base, with_baseline
 from model_check.conform.answer.source import known_caveat, located_cause, source_notes
 from model_check.conform.answer.stepped import stepped_answer
-from model_check.conform.check import check
-from model_check.conform.observer import CheckObserver
-from model_check.conform.options import CheckOptions
 from model_check.conform.outcome import CheckOutcome
 from model_check.conform.stepped import SteppedWork
 from model_check.explain.notes import note_rows, notes_section
 from model_check.output.answer import Answer
 from model_check.plan.answer.words import tolerance_headline
-from model_check.targets.session import BuildSession
-from model_check.targets.target import Target
-
-
-def conform(target: Target, options: CheckOptions) -> Answer:
-    """Check ``target`` as ``raft-ref conform`` does, without printing anything. It raises what
-    `model_check.conform.check.check` raises."""
-    with BuildSession() as session:
-        return answer_of(check(target, options, session, CheckObserver()))
 
 
 def answer_of(outcome: CheckOutcome[Any, Any], saved: Mapping[str, str] | None = None) -> Answer:

@@ -20,11 +20,14 @@ REMEDY = (
 
 def failure_answer(adapter: Adapter, failed: AdapterFailed) -> Answer:
     """Return how ``adapter`` has failed, with the last request and reply."""
+    evidence = [*_evidence(failed), *adapter_rows(adapter)]
+    if adapter.runs_test_class:  # its author has seen neither the protocol nor the command
+        evidence = [("stderr", line) for line in failed.stderr]
     return Answer(
         verdict="adapter-failed",
         status="adapter-failed",
         headline=failed.reason,
-        explanation=[*_evidence(failed), *adapter_rows(adapter), remedy_row(failed)],
+        explanation=[*evidence, remedy_row(failed)],
         replay=failure_replay(failed),
     )
 

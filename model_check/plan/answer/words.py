@@ -15,6 +15,7 @@ from model_check.plan.results import CounterexampleT
 from model_check.plan.search import DEPTHS, ExhaustiveSearch
 from model_check.plan.verdict import PlanResult
 from model_check.runs.healing.exemptions import REMEDIES
+from model_check.support.caller import for_caller
 
 
 def reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
@@ -69,7 +70,9 @@ def describe_effort(result: PlanResult[CounterexampleT]) -> str:
 def advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
     """Return how to search more than this plan has."""
     deeper = DEPTHS[DEPTHS.index(result.depth) + 1 :]
-    return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
+    if deeper:
+        return f"{for_caller('depth', deeper[0])} searches longer"
+    return f"another {for_caller('seed')} tries other runs"
 
 
 def limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Row]:

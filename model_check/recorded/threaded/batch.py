@@ -10,7 +10,6 @@ from copy import copy
 from dataclasses import replace
 from pathlib import Path
 
-from model_check.findings.advice import Advice
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
@@ -29,6 +28,7 @@ from model_check.recorded.threaded.tally import FindingTally, SimilarViolations,
 from model_check.recorded.threaded.world.dependency_bugs import dependency_bug_of
 from model_check.recorded.threaded.world.failures import LIMITS
 from model_check.recorded.threaded.world.scope import CheckScope
+from model_check.support.advice import Advice
 
 _SHARE_TO_EXPLAIN = 0.45
 """The share of the budget that a failed search of the world leaves to shorten and to locate."""

@@ -13,7 +13,6 @@ from tempfile import TemporaryDirectory
 
 from msgspec.structs import replace
 
-from model_check.findings.advice import Advice
 from model_check.findings.controls import Control, ControlResult, results_of
 from model_check.recorded.runner.process import RunSpec
 from model_check.recorded.threaded.harness import Harness
@@ -24,6 +23,7 @@ from model_check.recorded.threaded.world.judges import judge_run
 from model_check.recorded.threaded.world.notes import StateNote, notes_of, read_notes
 from model_check.recorded.threaded.world.scope import CheckScope
 from model_check.recorded.threaded.world.states import StateJudge
+from model_check.support.advice import Advice
 
 MOST_ATTEMPTS = 8
 """The most runs for one control. By chance, the same servers may lead the same terms twice."""

@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Literal
 
-from model_check.findings.advice import Advice
 from model_check.recorded.threaded.kits import GO_KIT, PROGRAM_KIT, Kit
 from model_check.recorded.wire.checks import REASONS, RECOGNISED_DEVIATIONS
+from model_check.support.advice import Advice
 from model_check.targets.base import BuiltBase
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile

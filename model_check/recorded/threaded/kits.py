@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from model_check.findings.advice import Advice, AdviceWords
+from model_check.support.advice import Advice, AdviceWords
 
 ALLOW_POWER_LOSSES = Advice("allow-power-losses")
 FINISH_START = Advice("finish-start")

@@ -32,6 +32,7 @@ from model_check.stepped.confirming.finding import ReplayedViolation
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.protocol.settings import free_settings, preset_names
 from model_check.stepped.setup import judged_vacuously
+from model_check.support.caller import for_caller
 from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
 
 
@@ -42,7 +43,7 @@ def plan_summary(result: PlanResult[ReplayedViolation], subject: AdapterSubject)
     if result.stopped_by and simulates_slowly(result):
         advice += "; or declare a lower simulation speed: see raft-ref adapter test"
     size = f"only {count(subject.fixed_servers, 'server')}, " if subject.fixed_servers else ""
-    scope = f"--depth {result.depth}, {size}{NETWORK_FAULTS[setup.space.network]}"
+    scope = f"{for_caller('depth', result.depth)}, {size}{NETWORK_FAULTS[setup.space.network]}"
     if subject.why_unsearchable:
         scope = "only the self-test"
     return SearchSummary(

@@ -15,8 +15,11 @@ from model_check.stepped.describe_violation import violation_clause
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.protocol.timers import timer_rules
 from model_check.stepped.setup import AdapterSetup, reported_rules
+from model_check.support.caller import for_caller
 
-CHECK_ADAPTER = "remove the cause in the first line; raft-ref adapter test checks your adapter"
+CHECK_ADAPTER = "; ".join(
+    filter(None, ("remove the cause in the first line", for_caller("test-adapter")))
+)
 """The advice for a check that was not stopped, but whose runs reached too little for a verdict."""
 
 

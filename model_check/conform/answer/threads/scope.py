@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from model_check.conform.answer.left_out import disk_phrases
 from model_check.conform.threads import ThreadedOutcome, ThreadedWork
 from model_check.explain.allowed import ALLOWED
-from model_check.findings.advice import Advice
 from model_check.findings.conditions import BARE_POSIX
 from model_check.findings.controls import describe_noticed
 from model_check.output.answer import Row
@@ -16,6 +15,7 @@ from model_check.raft.disk_faults import DISK_FAULTS
 from model_check.recorded.threaded.world.notes import LeftOut
 from model_check.recorded.threaded.world.scope import FIGURE_3, CheckScope
 from model_check.recorded.threaded.world.story import time_text
+from model_check.support.advice import Advice
 
 _SOURCES_OF_DIFFERENCE = (
     "Look for the use of a pointer's address, a process id, a path, or a file that outlasts a run"

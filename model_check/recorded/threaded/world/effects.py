@@ -10,7 +10,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from model_check.findings.advice import Advice
 from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.recorded.threaded.kits import Kit
 from model_check.recorded.threaded.sources import Moment, RunFinding, observed_finding
@@ -24,6 +23,7 @@ from model_check.recorded.threaded.world.notes import (
     notes_of,
     values_in,
 )
+from model_check.support.advice import Advice
 from spec.properties.accounting import lost_values, repeated_values
 
 LOST_WRITE, REPEATED_WRITE = "lost-write", "repeated-write"

@@ -8,8 +8,8 @@ from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
-from model_check.findings.advice import Advice
 from model_check.recorded.threaded.kits import Kit
+from model_check.support.advice import Advice
 from model_check.targets.errors import TargetError
 
 COMMANDS = frozenset({"write", "propose", "read", "delete", "cas", "load"})

@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from model_check.findings.advice import Advice
 from model_check.recorded.threaded.kits import GO_KIT, USE_SNAPSHOT_THRESHOLD, Kit
 from model_check.recorded.threaded.world.judges import WorldRun
 from model_check.recorded.threaded.world.notes import LeftOut, Omission
 from model_check.recorded.threaded.world.records import Difference
+from model_check.support.advice import Advice
 from raft_ref.files.text import listed
 
 _STATE_PARTS = {

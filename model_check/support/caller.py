@@ -1,0 +1,37 @@
+"""Names the options of a check as its caller would set them.
+
+A check is started from a shell, or by `raft_ref.testing.assert_conforms`, whose user has keywords
+instead of options. Each has a table of words for the advice in an answer:
+
+>>> for_caller("depth", "deep")
+'--depth deep'
+"""
+
+from __future__ import annotations
+
+import os
+
+from raft_ref.entry import WITH_KEYWORDS
+
+COMMAND_LINE = {
+    "depth": "--depth {0}",
+    "greater-depth": "a greater --depth",
+    "budget": "--budget",
+    "seed": "--seed",
+    "allow-untested": "--allow-untested {0}",
+    "test-adapter": "raft-ref adapter test checks your adapter",
+}
+KEYWORDS = {
+    "depth": 'depth="{0}"',
+    "greater-depth": "a greater depth",
+    "budget": "budget",
+    "seed": "seed",
+    "allow-untested": 'allow_untested="{0}"',
+    "test-adapter": "",
+}
+
+
+def for_caller(key: str, *arguments: str) -> str:
+    """Return the words for ``key`` that suit the caller of this process."""
+    words = KEYWORDS if os.environ.get(WITH_KEYWORDS) else COMMAND_LINE
+    return words[key].format(*arguments)
