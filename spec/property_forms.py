@@ -138,6 +138,10 @@ class HistoryProperty(Property, ABC, Generic[S, E, O, F, H]):
     def violation(self, memory: H) -> str | None:
         """How the remembered history violates the property, or None."""
 
+    def harm(self, memory: H) -> str:
+        """What a client suffers by the `violation`, if the property has several kinds of harm."""
+        return ""
+
     def rename(self, memory: H, renaming: Renaming) -> H:
         """``memory`` with nodes and values renamed. Override this if a memory contains any."""
         return memory

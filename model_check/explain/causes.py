@@ -24,14 +24,12 @@ from model_check.explain.story import joined, story, with_names_of_reads
 from model_check.explain.wording import plain_mismatch
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.consequence import (
-    CLIENT_ANSWERS,
     CONSEQUENCES,
     DATA_DAMAGE,
     MAY_GO_UNSEEN,
     OF_LEADERS,
     THROWS,
     Consequence,
-    client_harm,
 )
 from model_check.findings.lesser_consequences import (
     NOT_YET_APPLIED,
@@ -143,8 +141,8 @@ class ExplainedRun:
             return risk_of([name])
         if self._lesser_consequence:
             return self._lesser_consequence.words
-        if name == CLIENT_ANSWERS:
-            return client_harm(explanation)
+        if self._violation.harm:
+            return self._violation.harm
         return (
             consequence_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
         )

@@ -15,7 +15,6 @@ A broken promise violates one of three properties, by its consequence: `SAFETY_P
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, get_args
@@ -99,20 +98,6 @@ THROWS = "throws an exception"
 """The consequence of such a failure."""
 
 _RANKS = {name: rank for rank, name in enumerate(CONSEQUENCES)}
-
-_CLIENT_HARMS = {
-    r"refuse.*, but .* committed": "a refused write takes effect",
-    r"is committed at .*, but .* is committed$": "another entry replaces an acknowledged write",
-    r"acknowledged .*, which is not committed": "an acknowledged write is not committed",
-}
-
-
-def client_harm(explanation: str) -> str:
-    """Return what a client suffers by a violation of `CLIENT_ANSWERS` with this ``explanation``."""
-    if named := re.match(r"([^:;]*(?:acknowledged write|effect twice)[^:;]*): ", explanation):
-        return named[1]
-    harms = (harm for words, harm in _CLIENT_HARMS.items() if re.search(words, explanation))
-    return next(harms, CONSEQUENCES[CLIENT_ANSWERS])
 
 
 def risks_no_data(name: str) -> bool:

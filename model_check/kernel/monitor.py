@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Generic, NamedTuple, TypeAlias, cast
 
 from model_check.kernel.node import M, Outcome
@@ -43,6 +43,8 @@ class Violation:
 
     property: str
     explanation: str
+    harm: str = field(default="", kw_only=True, compare=False)
+    """See `HistoryProperty.harm`."""
 
 
 class Observation(NamedTuple):
@@ -207,12 +209,11 @@ class PropertyMonitor(Monitor[S, E, O, M, Memory]):
         return (*remembered, *counts)
 
     def check_history(self, memory: Memory) -> Violation | None:
-        items = zip(self._history_properties, memory, strict=False)
-        return _first(
-            (item, item.violation(remembered))
-            for item, remembered in items
-            if not isinstance(item, Assumption)
-        )
+        for item, remembered in zip(self._history_properties, memory, strict=False):
+            explanation = None if isinstance(item, Assumption) else item.violation(remembered)
+            if explanation is not None:
+                return Violation(item.name, explanation, harm=item.harm(remembered))
+        return None
 
     def is_limited(self, fact: Hashable) -> bool:
         facts = cast(Memory, fact)

@@ -1,6 +1,7 @@
 """What clients are told about their writes."""
 
 from dataclasses import replace
+from functools import reduce
 
 import msgspec
 import pytest
@@ -8,7 +9,6 @@ import pytest
 from model_check.cli.main import run as command
 from model_check.explain.causes import ExplainedRun
 from model_check.explain.story import story
-from model_check.findings.consequence import client_harm
 from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -113,25 +113,6 @@ def test_the_headline_is_the_harm_to_the_client(name, steps, harm):
     assert ExplainedRun(again, BlamedBreaches(None)).headline.endswith(f": {harm}")
 
 
-@pytest.mark.parametrize(
-    ("explanation", "harm"),
-    [
-        ("a write takes effect twice: 'v1' is committed at 1 and 2", "a write takes effect twice"),
-        ("S1 acknowledged 'v1', which is not committed", "an acknowledged write is not committed"),
-        (
-            "S1 answered that 'v1' is committed at index 2, but 'v2' at index 2 is committed",
-            "another entry replaces an acknowledged write",
-        ),
-        (
-            "S1 answered that 'v1' is accepted at index 2, but 'v2' at index 2 is committed",
-            "tells a client the wrong outcome of its write",
-        ),
-    ],
-)
-def test_only_a_harm_that_the_explanation_shows_is_named(explanation, harm):
-    assert client_harm(explanation) == harm
-
-
 @pytest.mark.expensive
 @pytest.mark.parametrize(
     "name", ["step", "refuses_what_is_lost", "accepts_once_committed", "redirects_readers"]
@@ -215,6 +196,23 @@ def test_answers_that_name_their_write(lines, words):
         item.remember(memory, step)  # another continuation must leave no trace
         memory = item.remember(memory, item.fact(step))
     assert item.violation(memory) is None if words is None else words in item.violation(memory)
+
+
+@pytest.mark.parametrize(
+    ("lines", "harm"),
+    [
+        (
+            "1 asks a; 1 applies b 1 1; 1 committed a 1",
+            "another entry replaces an acknowledged write",
+        ),
+        ("1 asks a, accepted a 1 1; 1 applies b 1 1", ""),
+    ],
+)
+def test_only_a_harm_that_the_answers_show_is_named(lines, harm):
+    item = ClientAnswers()
+    memory = reduce(item.remember, map(step_in, lines.split("; ")), item.initial())
+    assert item.violation(memory)
+    assert item.harm(memory) == harm
 
 
 @pytest.mark.parametrize(

@@ -68,7 +68,9 @@ class Cluster:
 
 def test_an_acknowledged_write_must_be_committed():
     assert not Cluster("v1 v3", commit=1).acknowledge("v1")
-    assert "'v3', which is not committed" in Cluster("v1 v3", commit=1).acknowledge("v3")[ANSWERS]
+    cluster = Cluster("v1 v3", commit=1)
+    assert "'v3', which is not committed" in cluster.acknowledge("v3")[ANSWERS]
+    assert cluster.history.harms == {ANSWERS: "an acknowledged write is not committed"}
 
 
 def test_a_write_on_a_majority_is_committed_before_the_commit_index_moves():
@@ -214,8 +216,10 @@ def once(**contents):
     ],
 )
 def test_a_write_takes_effect_once_if_that_is_promised(log, shown, is_twice):
-    broken = Cluster(log).step(1, shown)
+    cluster = Cluster(log)
+    broken = cluster.step(1, shown)
     assert [*broken] == [ANSWERS] * is_twice
+    assert [*cluster.history.harms.values()] == ["a write takes effect twice"] * is_twice
     assert all(each.startswith("a write takes effect twice: 'v1'") for each in broken.values())
 
 

@@ -29,6 +29,7 @@ from model_check.recorded.wire.checks import OWN_VOTE_CLEARED, VOTE_MOVED, Citat
 from model_check.recorded.wire.format import ServerLabel
 from model_check.recorded.wire.late_start import LateStart
 from model_check.recorded.wire.membership import Membership
+from model_check.recorded.wire.report import request_remark
 from model_check.recorded.wire.tally import VoteTally
 
 MOST_OPEN_CALLS = 256
@@ -300,7 +301,7 @@ class ElectionChecks:
             (reply.line, "it accepts the leader's request") if reply and has_followed else None,
         ]
         if sum(map(bool, signs)) <= 1:
-            signs += [(vote.asked, f"the request of {vote.candidate}") for vote in (first, second)]
+            signs += [(vote.asked, request_remark(vote.candidate)) for vote in (first, second)]
         is_for_winner = first.candidate == server and self.tally.has_won(second.candidate, term)
         if is_kept:
             alternative = _MAY_LOSE_VOTE

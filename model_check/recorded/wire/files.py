@@ -67,7 +67,9 @@ def read_and_check_wire(
             raise source.error("it has no line of a wire", _SEE)
     except MalformedWire as error:
         problem = source.error(error.cause, error.remedy, error.line)
-        return None, WireVerdict(file=source.name, verdict="malformed", reasons=[str(problem)])
+        return None, WireVerdict(
+            file=source.name, verdict="malformed", reasons=[str(problem)], misread=error.cause
+        )
     except InputError as error:
         return None, WireVerdict(file=source.name, verdict="malformed", reasons=[str(error)])
     verdict = replace(

@@ -35,6 +35,7 @@ from model_check.recorded.wire.calls import (
 from model_check.recorded.wire.carried import CarriedIndexes
 from model_check.recorded.wire.checks import WireFindings
 from model_check.recorded.wire.recording import WireRecording
+from model_check.recorded.wire.report import LEADER_REMARK
 from model_check.recorded.wire.shapes import NotUnderstood
 from model_check.recorded.wire.storage import BLOCK_BITS, PackedTable
 
@@ -402,7 +403,7 @@ class EntryTree:
                     f"{shows}, and term {other} at index {other_index}",
                     here,
                     (line, f"term {other} at index {other_index}"),
-                    (log.first.line, "it leads") if line == request.line else None,
+                    (log.first.line, LEADER_REMARK) if line == request.line else None,
                     key="contradicting-terms",
                 )
                 return True
@@ -415,7 +416,7 @@ class EntryTree:
             request.line,
             summary,
             here,
-            (log.first.line, "it leads"),
+            (log.first.line, LEADER_REMARK),
             key="impossible-term",
         )
         return True

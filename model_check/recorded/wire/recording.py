@@ -15,7 +15,7 @@ Everything that grows with the recording is kept in collections that spill to a 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -64,6 +64,18 @@ _CallState: TypeAlias = TappedCall | TappedReply | UnansweredCall | Literal[Fals
 _REQUESTS, _CALLS = TappedRequest | bool, TappedCall | TappedReply | UnansweredCall | bool
 
 
+class Misreading(NamedTuple):
+    """A part of a recording that was not understood."""
+
+    cause: str
+    line: int | None = None
+    remedy: str = ""
+
+    def __str__(self) -> str:
+        place = "" if self.line is None else f"line {self.line}, "
+        return place + "; ".join(filter(None, (self.cause, self.remedy)))
+
+
 class WireRecording:
     """A parsed recording. The constructor reads all ``records``.
 
@@ -93,7 +105,7 @@ class WireRecording:
         self._requests_after_crash: PackedList[TappedRequest] = PackedList(TappedRequest)
         self._last_shown: object = None
         """The contents of the last request of a leader, by which a repeat is recognised."""
-        self.unread: dict[str, str] = {}
+        self.unread: dict[str, Misreading] = {}
         """By kind of value, the reason why the first unreadable value was not understood."""
         self.gap: tuple[int, str] | None = None
         """The line and the reason of the first gap."""
@@ -189,7 +201,7 @@ class WireRecording:
     def note_unread(self, what: str, line: int, why: object) -> None:
         """Record that a value was not understood, which rules out the verdict ``conforms``."""
         if len(self.unread) < _MAX_UNREAD:
-            self.unread.setdefault(what, f"line {line}, {what}: {why}")
+            self.unread.setdefault(what, Misreading(f"{what}: {why}", line))
 
     def _without_placeholder(self, request: TappedRequest) -> TappedRequest:
         """Drop a placeholder that a request has in the position of a real entry, and return the
@@ -240,7 +252,7 @@ class WireRecording:
         for table in (self.entries, self._requests, self._calls):
             table.freeze()
         for what, why in self.messages.missing_roles():
-            self.unread.setdefault(what, f"{what}: {why}")
+            self.unread.setdefault(what, Misreading(f"{what}: {why}"))
 
     def _up(self, line: int, record: UpRecord) -> None:
         if self.roster.start(line, record):

@@ -38,6 +38,15 @@ class QuotedRecord(ReportPart, frozen=True, kw_only=True):
     """A remark on what this line shows."""
 
 
+LEADER_REMARK = "it leads"
+"""The remark on a request that is quoted only to show who leads."""
+
+
+def request_remark(candidate: object) -> str:
+    """Return the remark on a request for a vote that is quoted only to show who has asked."""
+    return f"the request of {candidate}"
+
+
 class WireFinding(ReportPart, frozen=True, kw_only=True):
     """The first violation of a rule."""
 
@@ -95,6 +104,8 @@ class WireVerdict(ReportPart, frozen=True, kw_only=True):
     """The reasons that name missing evidence, which no correction of the fields would supply."""
     unread: Sequence[str] = ()
     """The reasons that name a record or a field which was not understood."""
+    misread: str = ""
+    """The first part that is malformed or was not understood, without its line and its remedy."""
     hidden_changes: Sequence[str] = ()
     """The reasons that name a possible change of the members which no message shows."""
     hints: Sequence[WireHint] = ()

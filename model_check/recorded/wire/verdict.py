@@ -19,7 +19,7 @@ from model_check.recorded.wire.checks import REASONS, Allowance, Citation, WireV
 from model_check.recorded.wire.corrections import FieldCorrections
 from model_check.recorded.wire.format import NumberedRecords
 from model_check.recorded.wire.milestones import wire_milestones
-from model_check.recorded.wire.recording import WireRecording
+from model_check.recorded.wire.recording import Misreading, WireRecording
 from model_check.recorded.wire.report import (
     QuotedRecord,
     ValueReading,
@@ -88,9 +88,10 @@ def check_recording(wire: WireRecording, allowance: Allowance | None = None) -> 
     return WireVerdict(
         verdict="violates" if violations else otherwise,
         findings=[_finding(wire, violation) for violation in violations],
-        reasons=[*problems, *withheld],
+        reasons=[*map(str, problems), *withheld],
         withheld=withheld,
-        unread=list(wire.unread.values()),
+        unread=[*map(str, wire.unread.values())],
+        misread=problems[0].cause if problems else "",
         hidden_changes=[hidden_change] if hidden_change and not problems else [],
         hints=() if violations or problems else list(checks.hints()),
         notes=notes,
@@ -124,28 +125,28 @@ def _has_origins(wire: WireRecording) -> bool:
     )
 
 
-def _parsing_problems(wire: WireRecording) -> Iterator[str]:
+def _parsing_problems(wire: WireRecording) -> Iterator[Misreading]:
     """Yield the reasons why the recording may have been misread."""
     first = wire.origin_evidence.first
     others = [method for method, kind in wire.shapes.reading if kind == "other"]
     if first is None and others:
-        yield (
-            f"no request is known as a RequestVote or an AppendEntries; if any of {listed(others)} "
-            "is one, name its kind under [methods] in --fields"
+        yield Misreading(
+            "no request is known as a RequestVote or an AppendEntries",
+            remedy=f"if any of {listed(others)} is one, name its kind under [methods] in --fields",
         )
     yield from wire.unread.values()
     if first is None:
         if not (wire.unread or others):
-            yield "it has no RequestVote and no AppendEntries"
+            yield Misreading("it has no RequestVote and no AppendEntries")
     # The start is unusual if numbering differs from the paper's, as with leaderCommit=-1.
     elif wire.origin_evidence.has_unusual_start and not (_has_origins(wire) or wire.unread):
-        yield (
+        yield Misreading(
             "its terms or indexes begin lower than in the paper, and its first request, in line "
-            f"{first.line}, is not a RequestVote that shows an empty log: give each index's value "
-            "for an empty log under [origins] in --fields"
+            f"{first.line}, is not a RequestVote that shows an empty log",
+            remedy="give each index's value for an empty log under [origins] in --fields",
         )
     elif wire.counts["applied"] and not (wire.counts["append"] or wire.unread):
-        yield "commands are applied, but no request is known as an AppendEntries"
+        yield Misreading("commands are applied, but no request is known as an AppendEntries")
 
 
 def _notes_on_unused_input(wire: WireRecording, corrections: FieldCorrections) -> Iterator[str]:

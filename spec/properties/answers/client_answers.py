@@ -50,3 +50,6 @@ class ClientAnswers(HistoryProperty[NodeState, Event, Output, RaftStep, WriteHis
 
     def violation(self, memory: WriteHistory) -> str | None:
         return memory.broken
+
+    def harm(self, memory: WriteHistory) -> str:
+        return memory.harm

@@ -62,6 +62,12 @@ class _ServerClients(NamedTuple):
 
 _NO_REQUESTS = _WriteRequests()
 _NO_CLIENTS = _ServerClients()
+_REFUSED_WRITE = "a refused write takes effect"
+_HARM_OF_OUTCOME = {
+    "refused": _REFUSED_WRITE,
+    "committed": "another entry replaces an acknowledged write",
+}
+"""The harm if the committed log contradicts an answer with this outcome."""
 
 
 class WriteHistory:
@@ -70,6 +76,8 @@ class WriteHistory:
     def __init__(self) -> None:
         self.broken: str | None = None
         """The first answer that has turned out wrong."""
+        self.harm = ""
+        """What its client suffers; empty if the client is only told the wrong outcome."""
         self._requests: SharedMap[ClientWrite, _WriteRequests] = SharedMap()
         self._promises: SharedMap[Index, tuple[IndexPromise, ...]] = SharedMap()
         self._origins: SharedMap[tuple[Index, Term], tuple[NodeId, int]] = SharedMap()
@@ -100,8 +108,10 @@ class WriteHistory:
             new._clients[step.node] = _ServerClients(old.end, old.end, crashes=crashes)
         return new
 
-    def _fail(self, explanation: str) -> None:
-        self.broken = self.broken or explanation
+    def _fail(self, explanation: str, harm: str = "") -> None:
+        if self.broken is None:
+            self.broken = explanation
+            self.harm = harm
 
     # --- requests and answers ------------------------------------------------------------------
 
@@ -169,7 +179,9 @@ class WriteHistory:
             refusable=clients.refusable - 1, refused_below=clients.end, spare=spare
         )
         if spare < 0:
-            self._fail(f"S{node} refuses a write, but all that it had taken are committed")
+            self._fail(
+                f"S{node} refuses a write, but all that it had taken are committed", _REFUSED_WRITE
+            )
 
     def _promise(
         self,
@@ -242,16 +254,22 @@ class WriteHistory:
         self._clients[node] = clients._replace(committed=clients.committed + 1, spare=spare)
         if spare < 0:
             where = indexed_entry(index, entry)
-            self._fail(f"S{node} took a write and later refused it, but {where} is committed")
+            self._fail(
+                f"S{node} took a write and later refused it, but {where} is committed",
+                _REFUSED_WRITE,
+            )
 
     def _check_promise(self, promise: IndexPromise, index: Index, entry: Entry) -> None:
         if promise.is_broken_by(entry):
-            self._fail(f"{promise}, but {indexed_entry(index, entry)} is committed")
+            harm = _HARM_OF_OUTCOME.get(promise.answer.outcome, "")
+            self._fail(f"{promise}, but {indexed_entry(index, entry)} is committed", harm)
 
     def _check_refusals(self, write: ClientWrite, requests: _WriteRequests) -> None:
         if requests.committed is not None and requests.refused >= requests.total:
             where = f"index {requests.committed}"
-            self._fail(f"{write_text(write)} was refused, but it is committed at {where}")
+            self._fail(
+                f"{write_text(write)} was refused, but it is committed at {where}", _REFUSED_WRITE
+            )
 
 
 def _take_own(

@@ -77,6 +77,8 @@ class StoreHistory:
     def __init__(self, servers: int) -> None:
         self.broken: dict[str, str] = {}
         """The first violation of each property."""
+        self.harms: dict[str, str] = {}
+        """What a client suffers by each of those; see `HistoryProperty.harm`."""
         self._servers = servers
         self._requests: SharedMap[Command, _Request] = SharedMap()
         self._writes: tuple[CommittedWrite, ...] = ()
@@ -107,8 +109,9 @@ class StoreHistory:
             new._judge(step)
         return new
 
-    def _fail(self, name: str, explanation: str) -> None:
+    def _fail(self, name: str, explanation: str, harm: str = "") -> None:
         self.broken = {name: explanation, **self.broken}
+        self.harms = {name: harm, **self.harms}
 
     def _fail_repeated(self, command: Command | None, evidence: str) -> None:
         if self._has_retry:
@@ -116,7 +119,8 @@ class StoreHistory:
         indexes = [str(it.log_index) for it in self._writes if it.command == command]
         where = f"{command!r} is committed at {' and '.join(indexes)}"
         remedy = "detect retries by an id, or declare at_least_once"
-        self._fail(ANSWERS, f"a write takes effect twice: {where}, and {evidence}; {remedy}")
+        harm = "a write takes effect twice"
+        self._fail(ANSWERS, f"{harm}: {where}, and {evidence}; {remedy}", harm)
 
     def _update(self, node: NodeId, replica: _Replica) -> None:
         self._replicas = {**self._replicas, node: replica}
@@ -223,7 +227,8 @@ class StoreHistory:
         if self._first.get(command) is None:
             self._commit_by_majority(step)
         if (position := self._first.get(command)) is None:
-            self._fail(ANSWERS, f"S{step.node} acknowledged {command!r}, which is not committed")
+            explanation = f"S{step.node} acknowledged {command!r}, which is not committed"
+            self._fail(ANSWERS, explanation, "an acknowledged write is not committed")
             return
         self._seen = max(self._seen, position)
         request = self._requests.get(command)

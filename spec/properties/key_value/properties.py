@@ -62,6 +62,9 @@ class _StoreProperty(HistoryProperty[NodeState, Event, Output, RaftStep, StoreHi
     def violation(self, memory: StoreHistory) -> str | None:
         return memory.broken.get(self._name)
 
+    def harm(self, memory: StoreHistory) -> str:
+        return memory.harms.get(self._name, "")
+
 
 class _StoreAnswers(
     HistoryProperty[NodeState, Event, Output, RaftStep, tuple[StoreHistory, WriteHistory]]
@@ -91,6 +94,9 @@ class _StoreAnswers(
 
     def violation(self, memory: tuple[StoreHistory, WriteHistory]) -> str | None:
         return memory[0].broken.get(ANSWERS) or memory[1].broken
+
+    def harm(self, memory: tuple[StoreHistory, WriteHistory]) -> str:
+        return memory[0].harms.get(ANSWERS, memory[1].harm)
 
 
 @cache

@@ -16,7 +16,12 @@ from model_check.recorded.threaded.sources import Moment, RunFinding, wire_findi
 from model_check.recorded.threaded.world.notes import CHANGES, ItemNote
 from model_check.recorded.wire.checks import REASONS, Allowance
 from model_check.recorded.wire.files import read_and_check_wire
-from model_check.recorded.wire.report import QuotedRecord, WireFinding
+from model_check.recorded.wire.report import (
+    LEADER_REMARK,
+    QuotedRecord,
+    WireFinding,
+    request_remark,
+)
 
 _OF_TERMS = frozenset(
     {"ElectionSafety", "VOTE-ONCE", "RESTART-VOTE", "RESTART-TERM", "VOTE-GRANT-TERM"}
@@ -78,7 +83,7 @@ def judge_messages(
         return JudgedMessages(obstacle=undecoded or recording.gap[1])
     if problems or recording is None:
         # This command has no option that corrects the reading.
-        problem = re.sub(r"[;:] [^;:]*--fields.*|^line \d+, ", "", problems[0])
+        problem = verdict.misread or problems[0]
         return JudgedMessages(obstacle=f"their fields are not understood ({problem})")
     applied = [item for item in items if not item.skipped]
     changed = min((item.line for item in applied if item.kind in CHANGES), default=None)
@@ -131,7 +136,8 @@ def _describe(record: QuotedRecord) -> str:
         "handled": "server {1} answers {0} of server {2}",
         "return": "server {2} gets the answer of server {1} to {0}",
     }[record.event]
-    remark = "" if re.fullmatch(r"the request of \S+|it leads", record.remark) else record.remark
+    is_obvious = record.remark in (LEADER_REMARK, request_remark(record.source))
+    remark = "" if is_obvious else record.remark
     return ": ".join(filter(None, [action.format(method, *ends), remark]))
 
 
