@@ -195,7 +195,8 @@ def _unused_input(history: LoadedHistory) -> Iterator[Row]:
 
 def _describe_model(judged: JudgedHistory) -> str:
     """Return the kind of store that the operations suggest, and its initial value."""
-    name, initial = judged.model.name, judged.model.initial
+    name = judged.model.name
+    initial = judged.model.initial
     keys = ", one for each independent key" if judged.history.is_independent else ""
     if initial is not None:
         return f"{name}{keys}; at first {shortened(repr(initial))}"
@@ -215,7 +216,8 @@ def _sections(outcomes: Sequence[HistoryOutcome]) -> Iterator[Section]:
 
 
 def _figures(judged: JudgedHistory) -> Iterator[Row]:
-    files, work = judged.history.files, judged.found.work
+    files = judged.history.files
+    work = judged.found.work
     formats = ", ".join(dict.fromkeys(_FORMATS[file.format] for file in files))
     yield "read", f"{listed([file.name for file in files], width=200)}: {formats}"
     sizes = (
@@ -309,7 +311,8 @@ def _failed_write_hint(judged: JudgedHistory, refuted: RefutedLines) -> str:
 
 def _order_as_steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[RunStep]:
     """Yield the last operations of the explained order, and then the wrong answer, marked."""
-    order, refusal = refuted.found.impasse.order, refuted.found.impasse.refusals[0]
+    order = refuted.found.impasse.order
+    refusal = refuted.found.impasse.refusals[0]
     first = max(len(order) - SHOWN, 0)
     for index, operation in enumerate([*order[first:], refusal.operation], first):
         invoked = operation.invoked

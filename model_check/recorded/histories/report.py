@@ -149,7 +149,8 @@ def _history_report(outcome: HistoryOutcome) -> HistoryReport:
             outcome.adequacy.reason or f"{initial_explanation(outcome)}: {initial_advice(outcome)}"
         )
         return MalformedHistoryReport(files=files, verdict="inconclusive", reason=reason)
-    history, found = outcome.history, outcome.found
+    history = outcome.history
+    found = outcome.found
     common: dict[str, Any] = {
         "files": files,
         "operations": outcome.operations,
@@ -183,7 +184,8 @@ def _key_name(key: object) -> str:
 
 def _impasse_part(refuted: RefutedLines) -> ImpassePart:
     found = refuted.found
-    impasse, state = found.impasse, found.impasse.state
+    impasse = found.impasse
+    state = found.impasse.state
     return ImpassePart(
         key=_key_name(found.key),
         explanation=headline(found),

@@ -151,7 +151,8 @@ def _failure_as_cause(failure: LabFailure, report: LabReport, replay: Replay | N
 
 def _caveats(report: LabReport) -> Iterator[Row]:
     """Yield what the runs did not test, the files of the reported run, and hints and notes."""
-    run, wire = report.run, report.wire
+    run = report.run
+    wire = report.wire
     if report.verdict == "conforms":
         yield ONLY_MESSAGES
     lacking = [name for name in EXPECTED_EVENTS if not report.reached.get(name)]

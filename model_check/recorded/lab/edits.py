@@ -67,7 +67,8 @@ def hooked(file: GoFile, kind: BuildKind, edits: list[GoEdit], *, is_solution: b
     package = file.find(r"\bpackage\s+\w+")
     if package is None:
         return file.text
-    hook_edits, added = list(_insertions(file, kind, is_solution=is_solution)), []
+    hook_edits = list(_insertions(file, kind, is_solution=is_solution))
+    added = []
     for edit, declaration in _wrappers(file, kind):
         hook_edits.append(edit)
         added.append(declaration)

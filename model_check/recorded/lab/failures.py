@@ -186,7 +186,8 @@ def _describe_waiting(stacks: list[GoroutineStack]) -> list[str]:
         # The hook parks the goroutines of crashed servers.
         if stack.locations and ".park(" not in stack.text:
             counts[_awaited_by(stack), ", from ".join(stack.locations[:2])] += 1
-    for_lock, for_other = list[str](), list[str]()
+    for_lock = list[str]()
+    for_other = list[str]()
     for awaited, location in sorted(counts, key=lambda wait: ("send" not in wait[0], counts[wait])):
         lines = for_lock if awaited == _A_LOCK else for_other
         lines.append(f"{counts[awaited, location]:,} waiting ({awaited}) at {location}")

@@ -132,8 +132,12 @@ class _ModuleCopy:
         root: Path,
         extent: _Extent,
     ) -> None:
-        self._checkout, self._go, self._kind, self._root = checkout, go, kind, root
-        self._omits_tester, self._has_timeline = extent == "no tester", extent != "no timeline"
+        self._checkout = checkout
+        self._go = go
+        self._kind = kind
+        self._root = root
+        self._omits_tester = extent == "no tester"
+        self._has_timeline = extent != "no timeline"
         self._names: dict[Path, str] = {}
         """The name in the copy of each directory that has been copied."""
         self._copied: list[GoFile] = []
@@ -210,7 +214,8 @@ class _ModuleCopy:
             name += "x"
         self._names[directory] = name
         checkout = self._checkout
-        is_raft, files = directory == checkout.raft, checkout.files(directory)
+        is_raft = directory == checkout.raft
+        files = checkout.files(directory)
         files = [file for file in files if not file.is_test or (is_raft and self._kind.is_test)]
         files = [file for file in files if file.package != "main"]  # scripts that Go ignores
         is_tester = not is_raft and any(file.find(PERSISTER) for file in files)
@@ -284,7 +289,8 @@ class _ModuleCopy:
 
     def _write_module(self) -> None:
         """Write ``go.mod``. It has the checkout's dependencies only if a copied file needs any."""
-        go_mod, text = self._checkout.go_mod, self._checkout.module_text
+        go_mod = self._checkout.go_mod
+        text = self._checkout.module_text
         # Without a go.mod, Go itself assumes the language from before 1.22.
         language = max(13, min(self._go.minor, minor_in(text) or _LOOP_VARIABLES_SINCE - 1))
         rest = ""

@@ -35,7 +35,8 @@ class InconclusiveReason(str):
     ) -> Self:
         """Attach ``kind`` and ``stopped_by`` to ``words``."""
         reason = super().__new__(cls, words)
-        reason.kind, reason.stopped_by = kind, stopped_by
+        reason.kind = kind
+        reason.stopped_by = stopped_by
         return reason
 
 

@@ -122,7 +122,9 @@ class LabRuns:
     def __init__(
         self, checkout: LabCheckout, program: LabProgram, options: LabOptions, notes: list[str]
     ) -> None:
-        self._program, self._options, self._package = program, options, str(checkout.raft)
+        self._program = program
+        self._options = options
+        self._package = str(checkout.raft)
         self._notes = list(notes)
         clock = "virtual" if program.is_virtual else "real"
         tests: Sequence[str | None] = (
@@ -218,7 +220,8 @@ class LabRuns:
         # The Raft works, but its wire was not fully checked: replies may have a status and no flag.
         if run.wire.reasons and not run.problems and "stall" not in run.ended.notes:
             run = self._reread_with_statuses(run)
-        notes, wire = run.ended.notes, run.wire
+        notes = run.ended.notes
+        wire = run.wire
         if run.is_harmful:
             self._notes.append("this run had no faults: first check how the fields are read")
         elif "stall" in notes and not wire.reading:
@@ -252,7 +255,8 @@ class LabRuns:
 
     def _scripted_runs(self) -> LabReport | None:
         """Play the scenes with three and five servers. Return the report if they decide it."""
-        sizes, seed = (3, 5) if self._settings["AGREES"] else (), self._options.seed
+        sizes = (3, 5) if self._settings["AGREES"] else ()
+        seed = self._options.seed
         specs = (ScriptedSpec(seed=seed, script="scenes", servers=size) for size in sizes)
         with closing(self._make_runs(specs)) as runs:
             return next(filter(None, map(self._weigh, runs)), None)
@@ -262,13 +266,15 @@ class LabRuns:
 
         The guess, such as ``Err="OK"``, is adopted for all runs if the calm run then conforms.
         """
-        learnt, given = learnt_successes(calm.ended.wire, calm.wire), self._corrections.fields
+        learnt = learnt_successes(calm.ended.wire, calm.wire)
+        given = self._corrections.fields
         fields = {kind: {**given.get(kind, {}), "success": test} for kind, test in learnt.items()}
         corrections = replace(self._corrections, fields={**given, **fields})
         wire = check_wire_file(calm.ended.wire, corrections)
         if wire.verdict != "conforms":
             return calm
-        self._corrections, self._learnt = corrections, learnt
+        self._corrections = corrections
+        self._learnt = learnt
         for kind, test in learnt.items():
             toml = f"[fields.\"{kind}\"] with success = '{test}'"
             self._notes.append(
@@ -288,13 +294,15 @@ class LabRuns:
     def _weigh(self, run: CheckedLabRun) -> LabReport | None:
         """Take a run into account, and return the report if that run decides the verdict."""
         self._add_to_totals(run)
-        ended, wire = run.ended, run.wire
+        ended = run.ended
+        wire = run.wire
         if not all(map(is_harmless, wire.findings)):
             return self._violation_report(run)
         if run.failure:
             return self._report("failed", run.failure.summary, run)
         if wire.findings and self._harmless_run is None:
-            first, self._harmless_run = wire.findings[0], run
+            first = wire.findings[0]
+            self._harmless_run = run
             self._notes.append(_HARMLESS.format(ended.spec.seed, first.summary, first.rule))
             return None
         if wire.reasons:
@@ -306,7 +314,8 @@ class LabRuns:
         # This serves a test of the lab, and a Raft that has resisted the control run.
         self._noticed |= noticed_in_record(ended.wire, wire, self._corrections, self._noticed)
         if (reason := _inconclusive_reason_of(ended)) and self._inconclusive_run is None:
-            self._inconclusive_reason, self._inconclusive_run = reason, run
+            self._inconclusive_reason = reason
+            self._inconclusive_run = run
         else:
             ended.discard()
         return None
@@ -324,7 +333,9 @@ class LabRuns:
     def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[CheckedLabRun, None, None]:
         """Yield the checked runs in order, while the next are made. Closing the generator kills the
         unfinished runs."""
-        program, jobs, stop = self._program, self._options.jobs, Event()
+        program = self._program
+        jobs = self._options.jobs
+        stop = Event()
         if not (program.is_virtual or program.is_test):
             jobs *= REAL_TIME_RUNS_PER_JOB
 
@@ -359,7 +370,8 @@ class LabRuns:
 
     def _report(self, verdict: LabVerdictName, reason: str, run: CheckedLabRun | None) -> LabReport:
         """Return the report with this verdict. ``run`` is the run to show, whose files are kept."""
-        kept, wire = None, None
+        kept = None
+        wire = None
         if run is not None:
             kept = self._keep(run)
             wire = replace(run.wire, file=kept.recording)

@@ -57,7 +57,8 @@ class LinKvClients:
     """A pool of clients that each wait for one answer at a time. It grows when none is idle."""
 
     def __init__(self, random: Random) -> None:
-        self._random, self._names = random, (f"c{number}" for number in count(1))
+        self._random = random
+        self._names = (f"c{number}" for number in count(1))
         self._calls: dict[tuple[str, int], _ClientCall] = {}
         self._waiting: list[_ClientCall] = []
         self._idle: list[str] = []
@@ -65,7 +66,8 @@ class LinKvClients:
         self._writes = 0
         self._latest: dict[int, int] = {}
         """The last value whose write was acknowledged, for each key."""
-        self.writes_done, self.last_success = 0, 0.0
+        self.writes_done = 0
+        self.last_success = 0.0
         self._last_key = _FIRST_KEY
         self.only_reads = False
         """Whether each request is a read of the key that was written last."""
@@ -98,7 +100,8 @@ class LinKvClients:
 
     def _random_read(self) -> dict[str, Any]:
         """Return a read, mostly of the two newest keys, sometimes of any key or a missing key."""
-        keys, chance = list(self._latest), self._random.random()
+        keys = list(self._latest)
+        chance = self._random.random()
         if self.only_reads:
             return {"type": "read", "key": self._last_key}
         if not keys or chance < 0.05:
@@ -108,7 +111,8 @@ class LinKvClients:
     def _random_update(self) -> dict[str, Any]:
         """Return a write or a cas. Most cas expect the last acknowledged value, and can succeed."""
         key, value = divmod(self._writes, WRITES_PER_KEY)
-        key, chance = _FIRST_KEY + key, self._random.random()
+        key = _FIRST_KEY + key
+        chance = self._random.random()
         self._writes += 1
         if chance < 0.03:
             return {"type": "cas", "key": _UNWRITTEN, "from": value, "to": value + 1}
@@ -119,7 +123,8 @@ class LinKvClients:
 
     def receive(self, message: NodeMessage, now: float) -> None:
         """Handle a message to a client. Of several answers to a request, the first counts."""
-        body, number = message["body"], message["body"].get("in_reply_to")
+        body = message["body"]
+        number = message["body"].get("in_reply_to")
         call = self._calls.get((message["dest"], number)) if type(number) is int else None
         if call is None:
             self._note_malformed("a message to a client has no in_reply_to of its requests", body)
@@ -138,23 +143,27 @@ class LinKvClients:
     def _record_answer(self, call: _ClientCall, body: dict[str, Any], now: float) -> None:
         """Record an operation's result: the value read, "OK" for a write, 1 or 0 for a cas, or None
         for a missing key."""
-        kind, code = call.body["type"], body.get("code")
+        kind = call.body["type"]
+        code = body.get("code")
         if body.get("type") == "error":
             code = code if type(code) is int else None
             if kind != "write" and code == NO_SUCH_KEY:
                 call.responded = now
             elif kind == "cas" and code == PRECONDITION_FAILED:
-                call.responded, call.result = now, 0
+                call.responded = now
+                call.result = 0
             else:
                 call.refusal = code if code in DEFINITE else None
                 self.errors[f"{code} {shortened(str(body.get('text', '')), 60)}".strip()] += 1
         elif body.get("type") != f"{kind}_ok":
             self._note_malformed(f"an answer to a {kind} is neither {kind}_ok nor error", body)
         elif kind != "read":
-            call.responded, call.result = now, "OK" if kind == "write" else 1
+            call.responded = now
+            call.result = "OK" if kind == "write" else 1
             self._last_key = call.body["key"]
             self._latest[self._last_key] = _written_value(call)
-            self.writes_done, self.last_success = self.writes_done + 1, now
+            self.writes_done = self.writes_done + 1
+            self.last_success = now
         elif "value" in body:
             # Only integers are written. A history would take "1" and 1.0 for 1.
             is_plain = type(body["value"]) in (int, type(None))

@@ -56,13 +56,20 @@ class MaelstromCluster:
         random: Random,
     ) -> None:
         """The clients make ``rate`` requests a second."""
-        self._nodes, self._log, self._random = nodes, log, random
-        self._dialect, self._services = NodeDialect(corrections), MaelstromServices()
+        self._nodes = nodes
+        self._log = log
+        self._random = random
+        self._dialect = NodeDialect(corrections)
+        self._services = MaelstromServices()
         # A link carries ten messages for each client request, and at least 300 a second.
-        self.network, self.clients = NodeNetwork(max(300, 10 * rate)), LinKvClients(random)
+        self.network = NodeNetwork(max(300, 10 * rate))
+        self.clients = LinKvClients(random)
         self.steering = FaultSteering(nodes.names, self.network, self.clients, nodes.now, random)
-        self._numbers, self._uninitialised = count(1), list(nodes.names)
-        self._next_request, self._rate, self._logged = inf, rate, 0
+        self._numbers = count(1)
+        self._uninitialised = list(nodes.names)
+        self._next_request = inf
+        self._rate = rate
+        self._logged = 0
         self.now = 0.0
         self.notes: dict[str, str] = {}
         """The first example of each kind of unexpected message."""
@@ -107,7 +114,8 @@ class MaelstromCluster:
     def _run_until(self, awaited: AwaitedEvent, on_tick: Callable[[], None]) -> None:
         """Move messages and issue requests until ``awaited`` occurs or expires, or the log is
         full."""
-        nodes, network = self._nodes, self.network
+        nodes = self._nodes
+        network = self.network
         while not awaited.has_come() and (now := nodes.now()) < awaited.until:
             self.now = now
             on_tick()
@@ -135,8 +143,10 @@ class MaelstromCluster:
 
     def _route(self, node: str, message: NodeMessage) -> None:
         """Log a message that a node has written, and pass it towards its destination."""
-        number, now = self._log_sent(node, message), self._nodes.now()
-        target, body = message["dest"], message["body"]
+        number = self._log_sent(node, message)
+        now = self._nodes.now()
+        target = message["dest"]
+        body = message["body"]
         if target in self._nodes.names:
             meaning = self._dialect.classify(body) or NOT_RAFT
             if meaning.is_reply:

@@ -72,7 +72,8 @@ class NodeDialect:
     """Reads the messages of one run, in the order in which they were sent."""
 
     def __init__(self, corrections: FieldCorrections) -> None:
-        self._shapes, self._methods = ShapeTable(corrections), corrections.methods
+        self._shapes = ShapeTable(corrections)
+        self._methods = corrections.methods
         self._unflagged: set[str] = set()
         """The methods whose requests were seen without a flag of success."""
         self.unnamed_votes: set[str] = set()
@@ -151,7 +152,8 @@ class NodeDialect:
         except NotUnderstood:  # its kind is enough to aim faults
             lists = [len(value) for value in fields.values() if isinstance(value, list)]
             return MessageMeaning(method, fields, shape.kind, entries=max(lists, default=0))
-        kind, count = "pre-vote" if is_pre else shape.kind, len(entries or ())
+        kind = "pre-vote" if is_pre else shape.kind
+        count = len(entries or ())
         return MessageMeaning(method, fields, kind, False, term, None, count, (index or 0) + count)
 
 
@@ -183,7 +185,8 @@ def _unwrapped(body: Mapping[str, Any]) -> tuple[list[str], dict[str, Any]]:
     >>> _unwrapped({"type": "raft", "RequestVote": {"term": 2}})
     (['raft', 'RequestVote'], {'type': 'raft', 'term': 2})
     """
-    names, fields = _tags(body) or [""], dict(body)
+    names = _tags(body) or [""]
+    fields = dict(body)
     for _ in range(_MOST_WRAPPERS):
         inner = [name for name, value in fields.items() if _has_raft_field(value, _MOST_WRAPPERS)]
         outer = [plain(name) for name in fields if name not in inner]

@@ -113,7 +113,8 @@ class NodeNetwork:
     def _observe(self, flight: MessageInFlight, now: float) -> None:
         """Count requests, and notice a new leader by an append or snapshot with a higher term. If
         terms cannot be read, a new leader must have asked for votes since it last began to lead."""
-        meaning, source = flight.meaning, flight.source
+        meaning = flight.meaning
+        source = flight.source
         if meaning.is_request_of("vote", "pre-vote"):
             self.campaigns[source] += 1
             self._may_lead.add(source)
@@ -125,6 +126,7 @@ class NodeNetwork:
             else:
                 is_new = meaning.term > self._term
             if is_new:
-                self.leader, self._term = source, meaning.term
+                self.leader = source
+                self._term = meaning.term
                 self.leaderships += 1
                 self._may_lead.discard(source)

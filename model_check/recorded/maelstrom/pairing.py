@@ -61,7 +61,8 @@ def write_wire(log: Path, names: Sequence[str], given: FieldCorrections, path: P
     A first pass infers the nodes' conventions. If some reply then fits no open request, pairing by
     open requests is unreliable, and the wire is written again without it.
     """
-    conventions, dialect = RunConventions(), NodeDialect(given)
+    conventions = RunConventions()
+    dialect = NodeDialect(given)
     for line in logged_in(log):
         if meaning := _meaning_of(line, names, dialect):
             conventions.add(meaning, line.by)
@@ -156,8 +157,10 @@ class ReplyPairing:
         *,
         trusts_only_ids: bool,
     ) -> None:
-        self._names, self.dialect = names, dialect
-        self._zeros, self._trusts_only_ids = zeros, trusts_only_ids
+        self._names = names
+        self.dialect = dialect
+        self._zeros = zeros
+        self._trusts_only_ids = trusts_only_ids
         self._lives = {name: life for life, name in enumerate(names, 1)}
         self._links: dict[tuple[str, str], _RequestsOfLink] = defaultdict(_RequestsOfLink)
         self._requests: dict[int, tuple[str, str, MessageMeaning]] = {}
@@ -232,7 +235,8 @@ class ReplyPairing:
     def _delivered(self, line: LoggedMessage) -> DeliverRecord:
         """Open a call for a request that has arrived, and return its record."""
         source, target, meaning = self._requests.pop(line.id)
-        link, call = self._links[source, target], next(self._calls)
+        link = self._links[source, target]
+        call = next(self._calls)
         request = _DeliveredRequest(line.id, meaning, call, self._running[target][0])
         if (number := _id(meaning.fields["id"])) != "":
             link.by_id[number] = None if number in link.by_id else request
@@ -255,7 +259,8 @@ class ReplyPairing:
         oldest = self._running[line.by][0] - OPEN_FOR
         link.open = [request for request in link.open if request.since >= oldest]
         if named and _may_answer(meaning, named.meaning):
-            requests, is_certain = [named], named.call is not None
+            requests = [named]
+            is_certain = named.call is not None
             link.open = [request for request in link.open if request is not named]
         elif meaning.kind or meaning.term is not None:
             requests, is_certain = self._pair_without_id(meaning, link)
@@ -271,7 +276,8 @@ class ReplyPairing:
             call, request.call = request.call, None
             # A call has only one reply, so a further reply gets a repeated delivery of its request.
             if call is None:
-                call, life = next(self._calls), self._lives[line.by]
+                call = next(self._calls)
+                life = self._lives[line.by]
                 yield DeliverRecord(t=line.t, id=request.number, call=call, life=life)
             calls.append(call)
             yield HandledRecord(t=line.t, call=call, v=meaning.fields, uncertain=not is_certain)

@@ -53,7 +53,8 @@ def started(command: Sequence[str], names: Sequence[str], directory: Path) -> It
         NodeFailed: if the command cannot be started.
     """
     with ExitStack() as stack:
-        selector, nodes = stack.enter_context(selectors.DefaultSelector()), []
+        selector = stack.enter_context(selectors.DefaultSelector())
+        nodes = []
         for name in names:
             with _stderr_of(name, directory).open("wb") as errors:
                 try:
@@ -93,7 +94,8 @@ class _NodeProcesses:
     """The `NodeGroup` of real processes, on the real clock."""
 
     def __init__(self, nodes: Sequence[_NodeProcess], selector: selectors.BaseSelector) -> None:
-        self._nodes, self._selector = {node.name: node for node in nodes}, selector
+        self._nodes = {node.name: node for node in nodes}
+        self._selector = selector
         self.names: Sequence[str] = list(self._nodes)
         self._start = time.monotonic()
 

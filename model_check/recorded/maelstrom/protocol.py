@@ -16,7 +16,10 @@ from msgspec import Struct
 NodeMessage: TypeAlias = dict[str, Any]
 """A message, with ``src``, ``dest`` and ``body``."""
 
-NODE_NOT_FOUND, NOT_SUPPORTED, NO_SUCH_KEY, PRECONDITION_FAILED = 1, 10, 20, 22
+NODE_NOT_FOUND = 1
+NOT_SUPPORTED = 10
+NO_SUCH_KEY = 20
+PRECONDITION_FAILED = 22
 DEFINITE = frozenset({1, 10, 11, 12, 14, 20, 21, 22, 30})
 """The error codes which say that an operation has not happened, and never will."""
 
@@ -26,7 +29,9 @@ class NodeFailed(Exception):
 
     def __init__(self, node: str, reason: str, output: str = "") -> None:
         super().__init__(node, reason, output)
-        self.node, self.reason, self.output = node, reason, output
+        self.node = node
+        self.reason = reason
+        self.output = output
 
 
 class NodeGroup(Protocol):

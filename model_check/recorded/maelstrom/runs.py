@@ -50,11 +50,14 @@ from model_check.recorded.wire.report import WireVerdictName, wire_headline
 from model_check.recorded.wire.verdict import SELF_CONTAINED
 from raft_ref.files.text import listed
 
-_MESSAGES, _WIRE = "messages.ndjson", "wire.ndjson"
-_FIELDS, _HISTORY = "fields.toml", "history.ndjson"
+_MESSAGES = "messages.ndjson"
+_WIRE = "wire.ndjson"
+_FIELDS = "fields.toml"
+_HISTORY = "history.ndjson"
 _SEARCH_SECONDS = 60.0
 """The time limit of the linearizability check of one run."""
-LEAST_RUNS, MOST_RUNS = 3, 6
+LEAST_RUNS = 3
+MOST_RUNS = 6
 
 InconclusiveKind: TypeAlias = Literal[
     "stopped",
@@ -116,7 +119,8 @@ def check_nodes(
     has_faults = options.has_faults and options.nodes != 1
     faults = FaultOrder(Random(options.seed)) if has_faults else None  # noqa: S311
     runs: list[MaelstromRunPart] = []
-    shown, history = 0, None
+    shown = 0
+    history = None
     noticed: set[Control] = set()
     reached: set[str] = set()
     inconclusive_kind: InconclusiveKind | None = None
@@ -133,20 +137,26 @@ def check_nodes(
         has_found = run.verdict not in ("conforms", "inconclusive")
         # Show the run with a violation or failure; else the first inconclusive run; else the last.
         if has_found or not number or runs[shown].verdict == "conforms":
-            shown, history, inconclusive_kind = number, run_history, run_kind
+            shown = number
+            history = run_history
+            inconclusive_kind = run_kind
         if has_found or not current.is_worth_repeating:
             break
-    verdict, reason = runs[shown].verdict, runs[shown].reason
+    verdict = runs[shown].verdict
+    reason = runs[shown].reason
     if verdict == "conforms" and has_faults and not any(any(run.faults.values()) for run in runs):
-        verdict, reason = "inconclusive", "no fault has run its course; raise --time-limit"
+        verdict = "inconclusive"
+        reason = "no fault has run its course; raise --time-limit"
         inconclusive_kind = "no-fault"
     controls = results_of(REMEDIES, noticed) if verdict == "conforms" else []
     if unshown := why_inconclusive(controls):
-        verdict, reason = "inconclusive", f"nothing unsafe was seen, but {unshown[0]}"
+        verdict = "inconclusive"
+        reason = f"nothing unsafe was seen, but {unshown[0]}"
         inconclusive_kind = "control"
     tested = _adequacy(reached, options)
     if verdict == "conforms" and tested.untested:
-        verdict, reason = "inconclusive", f"nothing unsafe was seen, but {tested.reason}"
+        verdict = "inconclusive"
+        reason = f"nothing unsafe was seen, but {tested.reason}"
         inconclusive_kind = "untested"
     elif verdict == "conforms" and tested.allowed:
         runs[shown] = replace(runs[shown], notes=[*runs[shown].notes, tested.caveat])
@@ -176,7 +186,9 @@ class _NodesRun:
     ) -> None:
         """The run adds to ``noticed`` the controls that its record shows."""
         self._noticed = noticed
-        self._options, self._deadline, self._seed = options, deadline, options.seed + number
+        self._options = options
+        self._deadline = deadline
+        self._seed = options.seed + number
         count = options.nodes or (3 if self._seed % 3 else 5)
         self._names = [f"n{index}" for index in range(count)]
         self._directory = new_directory(options.directory / f"seed-{self._seed}")
@@ -223,7 +235,8 @@ class _NodesRun:
         return run, history, "stopped" if run.verdict == "inconclusive" else None
 
     def _run(self, faults: FaultOrder | None) -> None:
-        options, check = self._options, self._deadline.check
+        options = self._options
+        check = self._deadline.check
         with (
             (self._directory / _MESSAGES).open("wb") as log,
             options.start(options.command, self._names, self._directory) as nodes,
@@ -237,7 +250,8 @@ class _NodesRun:
     def _check_history(self, cluster: MaelstromCluster) -> JudgedHistory | None:
         """Save the clients' history and check its linearizability. Return None if it is empty."""
         lines = [msgspec.json.encode(operation) + b"\n" for operation in cluster.clients.history()]
-        path, left = self._directory / _HISTORY, self._deadline.left
+        path = self._directory / _HISTORY
+        left = self._deadline.left
         path.write_bytes(b"".join(lines))
         seconds = _SEARCH_SECONDS if left is None else min(max(left, 1), _SEARCH_SECONDS)
         budget = SearchBudget(max_seconds=seconds)
@@ -247,8 +261,11 @@ class _NodesRun:
         self, run: MaelstromRunPart, cluster: MaelstromCluster, history: JudgedHistory | None
     ) -> MaelstromRunPart:
         """Write and check the wire, and return ``run`` with both verdicts and the statistics."""
-        directory, clients = self._directory, cluster.clients
-        given, path, fields = self._options.corrections, directory / _WIRE, directory / _FIELDS
+        directory = self._directory
+        clients = cluster.clients
+        given = self._options.corrections
+        path = directory / _WIRE
+        fields = directory / _FIELDS
         corrections, notes, why_incomplete = write_wire(
             directory / _MESSAGES, self._names, given, path
         )
@@ -332,7 +349,8 @@ def _hints(cluster: MaelstromCluster) -> Iterator[str]:
 
 def _with_violations(run: MaelstromRunPart) -> MaelstromRunPart:
     """Return a run with the verdict of any violation, which outranks a failed node or a stop."""
-    wire, history = run.wire, run.history
+    wire = run.wire
+    history = run.history
     assert wire is not None
     if wire.findings:
         return replace(run, verdict="violates", reason=wire_headline(wire))

@@ -33,8 +33,10 @@ class MaelstromServices:
 
     def reply_to(self, request: NodeMessage) -> NodeMessage:
         """Execute a request to one of the `SERVICES`."""
-        body, store = request["body"], self._stores[request["dest"]]
-        kind, key = body.get("type"), _canonical_json(body.get("key"))
+        body = request["body"]
+        store = self._stores[request["dest"]]
+        kind = body.get("type")
+        key = _canonical_json(body.get("key"))
         supported = ("ts",) if request["dest"] == "lin-tso" else ("read", "write", "cas")
         if kind not in supported:
             return answer(request, "error", code=NOT_SUPPORTED, text="no such operation")

@@ -51,8 +51,13 @@ class FaultSteering:
         now: Callable[[], float],
         random: Random,
     ) -> None:
-        self._names, self._network, self._clients = names, network, clients
-        self._now, self._random, self._start, self._end = now, random, now(), 0.0
+        self._names = names
+        self._network = network
+        self._clients = clients
+        self._now = now
+        self._random = random
+        self._start = now()
+        self._end = 0.0
         self.is_paused = False
         """Whether the clients send no requests for now."""
         self.favourite: str | None = None
@@ -84,7 +89,8 @@ class FaultSteering:
                 yield from self._wait(lambda: False, seconds)
                 return
             leader = self._network.leader or self._random.choice(self._names)
-            name, is_first = next(faults), not self.reached
+            name = next(faults)
+            is_first = not self.reached
             has_reached = yield from FAULTS[name](self, leader)
             self.reached[name] += has_reached
             # Retry a fault that ran out of time in the next run, unless it was this run's first: it
@@ -98,7 +104,8 @@ class FaultSteering:
             works = yield from self._wait_for_writes(3, 2 * self._election_wait)
             self._end = end
         if works and not self._clients.has_read_value:  # slow nodes may have got few requests
-            self._clients.only_reads, self._end = True, inf
+            self._clients.only_reads = True
+            self._end = inf
             yield from self._wait(lambda: self._clients.has_read_value)
 
     @property
@@ -112,7 +119,9 @@ class FaultSteering:
     def _heal(self) -> None:
         self._network.fate = lambda _: AT_ONCE
         self._network.release(self._now())
-        self.is_paused, self.favourite, self.healed = False, None, self._now()
+        self.is_paused = False
+        self.favourite = None
+        self.healed = self._now()
         self._clients.only_reads = False
 
     def _wait(self, has_come: Callable[[], object], seconds: float | None = None) -> _Steered:
@@ -150,7 +159,9 @@ class FaultSteering:
     def scenes(self) -> _Steered:
         """Silence each node in turn, with others up to the largest minority, and a leader among
         them. Return whether writes succeed afterwards."""
-        names, size, network = self._names, (len(self._names) - 1) // 2, self._network
+        names = self._names
+        size = (len(self._names) - 1) // 2
+        network = self._network
         # The leader comes last, so that a single election suffices. But a node that returns may
         # depose it, so further leaders are tried until a scene has had one.
         order = sorted(names, key=lambda name: name == network.leader) * 2
@@ -167,7 +178,9 @@ class FaultSteering:
     def _silent_minority(self, minority: Sequence[str]) -> _Steered:
         """Cut a minority off just after a write has succeeded. The minority must acknowledge no
         further write, while the other nodes must serve a write and a read (§2)."""
-        network, clients, limit = self._network, self._clients, 2 * self._election_wait
+        network = self._network
+        clients = self._clients
+        limit = 2 * self._election_wait
         before = clients.writes_done
         network.fate = lambda flight: (
             LOST if clients.writes_done > before and flight.crosses(*minority) else AT_ONCE
@@ -180,7 +193,8 @@ class FaultSteering:
         yield from self._wait(lambda: clients.writes_at(asked, since))
         if asked == network.leader and not self.played[_FIRST_READ]:
             self.played[_FIRST_READ] += yield from self._read_at_new_leader(minority)
-        start, invoked = self._now(), clients.last_invoked
+        start = self._now()
+        invoked = clients.last_invoked
         has_served = yield from self._wait(
             lambda: min(invoked.get("write", 0), invoked.get("read", 0)) > start, limit
         )
@@ -197,20 +211,25 @@ class FaultSteering:
     def _read_at_new_leader(self, minority: Sequence[str]) -> _Steered:
         """Read the last key that was written from the successor of a silenced leader. That
         successor cannot commit yet, and so may not know of the last commit (§8)."""
-        network, clients, silenced = self._network, self._clients, self._network.fate
+        network = self._network
+        clients = self._clients
+        silenced = self._network.fate
         network.fate = lambda flight: LOST if flight.meaning.entries else silenced(flight)
         self.is_paused = clients.only_reads = True
         is_elected = yield from self._wait(lambda: network.leader not in minority)
         self.is_paused = False
         yield from self._wait(lambda: False, REACTION_SECONDS)
-        network.fate, clients.only_reads = silenced, False
+        network.fate = silenced
+        clients.only_reads = False
         return is_elected
 
     def overtaken_entries(self, leader: str) -> _Steered:
         """Deliver an AppendEntries after its follower has acknowledged later ones (§5.3). Then
         isolate the follower, so that its RequestVote shows whether it has wrongly truncated its
         log."""
-        network, later, is_acknowledged = self._network, 0, False
+        network = self._network
+        later = 0
+        is_acknowledged = False
         follower = self._random.choice([name for name in self._names if name != leader])
 
         def fate(flight: MessageInFlight) -> float:
@@ -235,7 +254,8 @@ class FaultSteering:
     def old_entries(self, leader: str) -> _Steered:
         """Get a leader elected that has uncommitted entries of its predecessor, and none of its own
         (§5.4.2, Figure 8). Then let clients write to it, and read from the old leader (§8)."""
-        network, offered = self._network, set()
+        network = self._network
+        offered = set()
 
         def fate(flight: MessageInFlight) -> float:
             if flight.source == leader and flight.meaning.entries:
@@ -251,7 +271,8 @@ class FaultSteering:
             # Let the new leader send a few rounds of requests, which show what it commits.
             goal = network.appends[new] + 3 * len(self._names)
             yield from self._wait(lambda: network.appends[new] >= goal, 2.5)
-        self.is_paused, self.favourite = False, leader
+        self.is_paused = False
+        self.favourite = leader
         yield from self._wait_for_writes(8, 2)
         return is_elected
 
@@ -325,7 +346,8 @@ class FaultSteering:
 
     def unreliable_links(self, leader: str) -> _Steered:
         """Reorder and lose messages at random. A link of the leader may also fail one way."""
-        random, loss = self._random, self._random.choice([0, 0.1, 0.3])
+        random = self._random
+        loss = self._random.choice([0, 0.1, 0.3])
         broken = random.sample([leader, random.choice(self._names)], 2)
 
         def fate(flight: MessageInFlight) -> float:
@@ -333,7 +355,8 @@ class FaultSteering:
                 return LOST
             return random.uniform(0, REACTION_SECONDS) if random.random() < 0.5 else AT_ONCE
 
-        self._network.fate, end = fate, self._now() + 1.5
+        self._network.fate = fate
+        end = self._now() + 1.5
         yield from self._wait(lambda: False, 1.5)
         return self._now() >= end
 
@@ -354,14 +377,16 @@ class FaultOrder(Iterator[str]):
     a run, so all runs share one sequence."""
 
     def __init__(self, random: Random) -> None:
-        self._random, self._left = random, list(FAULTS)
+        self._random = random
+        self._left = list(FAULTS)
         self.is_first_round = True
         self.sizes_with_scenes: set[int] = set()
         """The sizes of the clusters so far. Only the first cluster of a size plays the scenes."""
 
     def __next__(self) -> str:
         if not self._left:
-            self._left, self.is_first_round = self._random.sample(list(FAULTS), len(FAULTS)), False
+            self._left = self._random.sample(list(FAULTS), len(FAULTS))
+            self.is_first_round = False
         return self._left.pop(0)
 
     def put_back(self, name: str) -> None:

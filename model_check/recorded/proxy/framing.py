@@ -25,7 +25,9 @@ MAX_MESSAGE = 16 << 20
 """The most bytes that are kept to decode a message. By default, etcd accepts values of 1.5 MiB."""
 
 BodyFormat: TypeAlias = Generator[int | RaftMessage, bytes, None]
-_KEEP_ALIVE, _ENTRIES, _WHOLE = b"\0", b"\1", b"\2"
+_KEEP_ALIVE = b"\0"
+_ENTRIES = b"\1"
+_WHOLE = b"\2"
 """The kinds of frames of msgappv2."""
 
 
@@ -60,7 +62,8 @@ class FramedBody:
     """A `Body` with frames. Bytes after the end of its format are not kept."""
 
     def __init__(self, body_format: BodyFormat) -> None:
-        self._format, self._data = body_format, bytearray()
+        self._format = body_format
+        self._data = bytearray()
         self._step: int | RaftMessage | None = next(body_format)
 
     def feed(self, data: bytes) -> Iterator[RaftMessage]:
@@ -120,7 +123,9 @@ def msgappv2_stream() -> BodyFormat:
 def _continuation(before: RaftMessage) -> Generator[int, bytes, RaftMessage]:
     """Parse a frame that has only entries and a commit index. It continues the message ``before``:
     if that ended at index 7 in term 2, the result has prevLogIndex=7 and prevLogTerm=2."""
-    count, entries, total = _big_endian((yield 8)), [], 0
+    count = _big_endian((yield 8))
+    entries = []
+    total = 0
     if count > MAX_REPEATED:
         raise Undecodable(f"a message has over {MAX_REPEATED:,} entries")
     for _ in range(count):

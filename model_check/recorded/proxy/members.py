@@ -90,11 +90,13 @@ def member_at(members: Iterable[ProxiedMember], urls: Sequence[str]) -> ProxiedM
 async def watch(member: ProxiedMember, on_death: Callable[[MemberProcess], None]) -> None:
     """Keep an idle connection to a member, until cancelled. Whenever its process has died, mark
     that process as ended, and call ``on_death``."""
-    was_reached, refusals = False, 0
+    was_reached = False
+    refusals = 0
     while True:
         try:
             await _stay_connected(member.peer)
-            was_reached, refusals = True, 0
+            was_reached = True
+            refusals = 0
         except ConnectionRefusedError:
             refusals += 1
         except OSError:
@@ -106,7 +108,8 @@ async def watch(member: ProxiedMember, on_death: Callable[[MemberProcess], None]
         # Wait for a second refusal: by then, the proxy has accepted the last connections that the
         # process opened.
         elif refusals > 1 and not process.connections:
-            process.has_ended, was_reached = True, False
+            process.has_ended = True
+            was_reached = False
             member.process = MemberProcess(member.name)
             on_death(process)
         await asyncio.sleep(_RETRY_SECONDS if was_reached else _ABSENT_SECONDS)

@@ -31,7 +31,8 @@ class WireFile:
     """
 
     def __init__(self, path: Path, warn: Callable[[str], None]) -> None:
-        self._path, self._warn = path, warn
+        self._path = path
+        self._warn = warn
         self.is_cut_off = False
         self._size = self._last_line_at = 0
         """The bytes written, and the offset of the last write that is long enough for a gap to

@@ -97,7 +97,8 @@ class ConnectionTap:
                 elif self._post and isinstance(event, h11.Data | h11.EndOfMessage):
                     yield from self._post.transits(event)
                 if isinstance(event, h11.EndOfMessage):
-                    self._request_parser, data = h11.Connection(h11.SERVER), parser.trailing_data[0]
+                    self._request_parser = h11.Connection(h11.SERVER)
+                    data = parser.trailing_data[0]
 
     def from_callee(self, data: bytes) -> Iterator[Transit]:
         """The messages that these bytes of responses complete."""
@@ -111,7 +112,8 @@ class ConnectionTap:
                 elif self._stream and isinstance(event, h11.Data):
                     yield from self._stream.transits(event)
                 elif isinstance(event, h11.EndOfMessage):
-                    self._response_parser, data = None, parser.trailing_data[0]
+                    self._response_parser = None
+                    data = parser.trailing_data[0]
 
     def _begin_request(self, head: h11.Request) -> _Carrier | None:
         """Queue a request until its response comes. Return the carrier of a posted message."""

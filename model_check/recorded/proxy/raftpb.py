@@ -35,7 +35,8 @@ _MESSAGE_TYPES = {
 """The names of the message types, by number. The other types never leave a server."""
 _ENTRY_TYPES = dict(enumerate(("EntryNormal", "EntryConfChange", "EntryConfChangeV2")))
 _CHANGE_TYPES = dict(enumerate(("AddNode", "RemoveNode", "UpdateNode", "AddLearnerNode")))
-_VARINT, _BYTES = 0, 2
+_VARINT = 0
+_BYTES = 2
 _FIXED_SIZES = {1: 8, 5: 4}
 """The sizes in bytes of protobuf's fixed-width encodings, by their wire type."""
 
@@ -93,7 +94,8 @@ class RaftMessage(NamedTuple):
 def decode_message(data: bytes) -> RaftMessage | None:
     """Decode a message; None for a keep-alive, which is a heartbeat without addresses."""
     fields = _ProtobufFields(data)
-    kind, to = fields.name(1, _MESSAGE_TYPES, "message"), MemberId(fields.number(2))
+    kind = fields.name(1, _MESSAGE_TYPES, "message")
+    to = MemberId(fields.number(2))
     if kind == "MsgHeartbeat" and not to and not fields.number(3):
         return None
     return RaftMessage(
@@ -124,7 +126,8 @@ def decode_entry(data: bytes) -> RaftEntry:
         return entry
     change = _ProtobufFields(entry.data)
     if kind == "EntryConfChange":
-        change_type, node = change.name(2, _CHANGE_TYPES, "change"), MemberId(change.number(3))
+        change_type = change.name(2, _CHANGE_TYPES, "change")
+        node = MemberId(change.number(3))
         return entry._replace(changes=(RaftConfChange(change_type, node, change.string(4)),))
     changes = tuple(
         RaftConfChange(single.name(1, _CHANGE_TYPES, "change"), MemberId(single.number(2)))

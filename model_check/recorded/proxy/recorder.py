@@ -71,8 +71,11 @@ class EtcdRecorder:
     def __init__(
         self, members: Sequence[ProxiedMember], file: WireFile, warn: Callable[[str], None]
     ) -> None:
-        self._members, self._file, self._warn = members, file, warn
-        self._key, self._started = secrets.token_bytes(32), time.monotonic()
+        self._members = members
+        self._file = file
+        self._warn = warn
+        self._key = secrets.token_bytes(32)
+        self._started = time.monotonic()
         self._beginning = asyncio.Lock()
         self._cluster_id: bytes | None = None
         self._first: FirstMembers | None = None
@@ -168,12 +171,14 @@ class EtcdRecorder:
 
     def _running_server(self, member_id: MemberId, process: MemberProcess) -> _Server:
         """Return the server with this ID, and record its start if ``process`` is new."""
-        server, counts = self._server(member_id, process.name), self.counts
+        server = self._server(member_id, process.name)
+        counts = self.counts
         if server.process is not process:
             is_first = server.process is None
             counts.servers += is_first
             counts.restarts += not is_first
-            server.process, server.life = process, counts.servers + counts.restarts
+            server.process = process
+            server.life = counts.servers + counts.restarts
             joins = is_first and self._first is not None and member_id not in self._first.voters
             running = is_first and process.was_running
             self._file.write(

@@ -112,7 +112,9 @@ class _Connection:
         recorder: EtcdRecorder,
         warn: Callable[[str], None],
     ) -> None:
-        self._member, self._recorder, self._warn = member, recorder, warn
+        self._member = member
+        self._recorder = recorder
+        self._warn = warn
         self._tap: ConnectionTap | None = ConnectionTap()
         # A connection belongs to the processes that ran when it was opened.
         self._processes = {peer: peer.process for peer in members}

@@ -22,7 +22,10 @@ def naming_long_runs(
 ) -> Iterator[Callable[[str], None]]:
     """Provide a replacement for ``on_progress``, which adds the oldest long run below
     ``directory``."""
-    ended, lock, progress, activity = Event(), Lock(), "making runs", ""
+    ended = Event()
+    lock = Lock()
+    progress = "making runs"
+    activity = ""
 
     def show(text: str | None = None) -> None:
         nonlocal progress

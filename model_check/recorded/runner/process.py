@@ -201,7 +201,8 @@ def _environment(
 def _read_notes(path: Path) -> tuple[list[tuple[str, str]], dict[str, list[str]]]:
     """Return the kind and the text of each note, and the texts by kind."""
     lines = (line.decode("utf-8", "replace") for line in path.read_bytes().splitlines())
-    noted, by_kind = [line.partition("\t")[::2] for line in lines], defaultdict(list)
+    noted = [line.partition("\t")[::2] for line in lines]
+    by_kind = defaultdict(list)
     for kind, text in noted:
         by_kind[kind].append(text)
     return noted, dict(by_kind)

@@ -28,7 +28,8 @@ def results_in_order(
     At most ``window`` runs are started but not yet yielded. Unlike with ``Executor.map``, their
     recordings cannot fill the disk, and a caller that stops early wastes little work.
     """
-    remaining, pending = iter(requests), deque[Future[_Run]]()
+    remaining = iter(requests)
+    pending = deque[Future[_Run]]()
     while True:
         pending.extend(map(start, islice(remaining, window - len(pending))))
         if not pending:

@@ -39,7 +39,8 @@ from model_check.recorded.threaded.sources import RunFinding
 
 MARGIN = 3
 """The factor by which a harmless change of timing may make an old race more frequent."""
-SIGNIFICANT, FUTILE = 1000, 0.05
+SIGNIFICANT = 1000
+FUTILE = 0.05
 """The evidence at which a kind is new, and at which its test is given up."""
 STAKE = 0.9
 """The share of the evidence that is lost if only the base shows the kind in a pair."""
@@ -48,7 +49,9 @@ SAMPLED = 5
 rate of each finding."""
 OWN_SEEDS = 3
 """The number of a kind's runs whose seeds the base takes, if that sample lacks the kind."""
-MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
+MOST_PAIRS = 300
+PAIRS_PER_HIT = 16
+PAIRS_AT_ONCE = 2
 """The maximum number of pairs in one test, the further pairs for each unit of `PairedTest.lead`,
 and the pairs that run in parallel."""
 
@@ -134,11 +137,14 @@ class FrequencyComparison:
         *,
         tolerates_some: bool = False,
     ) -> None:
-        self._on_progress, self._tolerates_some = on_progress, tolerates_some
+        self._on_progress = on_progress
+        self._tolerates_some = tolerates_some
         self._has_failed = False
         """Whether a significant test has decided the verdict."""
-        self._changed, self._base = changed, base
-        self._unusual, self._make_runs = unusual, make_runs
+        self._changed = changed
+        self._base = base
+        self._unusual = unusual
+        self._make_runs = make_runs
         self._seeds: list[int] = []
         self._kinds = defaultdict[_Kind, _KindRecord](_KindRecord)
         self._of_base: dict[int, frozenset[Signature] | None] = {}
@@ -252,7 +258,9 @@ class FrequencyComparison:
     def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
         """Decide whether ``kind`` is new, and note that in ``record``. It is tested if the base has
         never shown it, or shows it far less often in that test or on the seeds in ``sample``."""
-        record.why_new, record.is_absent, record.is_judged = "", False, False
+        record.why_new = ""
+        record.is_absent = False
+        record.is_judged = False
         for seed in record.seeds[:OWN_SEEDS]:
             if not self._base_hits(kind, self._of_base):
                 self._run_base([seed])
@@ -263,7 +271,8 @@ class FrequencyComparison:
             record.lead = max(0, test.changed - MARGIN * max(1, test.base))
             needs_no_test = not record.is_known and self._has_judged_base_run(record)
             if not test.base and (test.evidence >= SIGNIFICANT or needs_no_test):
-                record.why_new, record.is_absent = self._describe(kind, record, test), True
+                record.why_new = self._describe(kind, record, test)
+                record.is_absent = True
         # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
         expected = SAMPLED * (self._base_hits(kind, sample) or 0.5)
         is_suspect = record.lead > 0 or len(record.seeds) > MARGIN * expected
@@ -288,7 +297,8 @@ class FrequencyComparison:
             builds = self._changed, self._base.harness
             found = iter(self._make_runs([(build, seed) for seed in seeds for build in builds]))
             for seed in seeds:
-                in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
+                in_changed = self._has(kind, next(found))
+                self._of_base[seed] = next(found)
                 in_changed &= self._of_base[seed] is not None  # or else the pair is no evidence
                 test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
             record.counts = (

@@ -44,10 +44,14 @@ class Batch:
         deadline: Deadline,
         on_progress: Callable[[str], None],
     ) -> None:
-        self._search, self._directory, self._deadline = search, directory, deadline
-        self._progress, self._on_progress = RunProgress(planned=search.runs), on_progress
+        self._search = search
+        self._directory = directory
+        self._deadline = deadline
+        self._progress = RunProgress(planned=search.runs)
+        self._on_progress = on_progress
         self.tally = FindingTally(search.baseline, search.unusual)
-        self.reached, self.scope = Counter[str](), CheckScope(kit=search.harness.kit)
+        self.reached = Counter[str]()
+        self.scope = CheckScope(kit=search.harness.kit)
         self.milestones: set[str] = set()
         self.comparison: FrequencyComparison | None = None
         self.limits: dict[str, tuple[AvailabilityLimit, HarnessRun]] = {}
@@ -68,7 +72,8 @@ class Batch:
 
     def make_runs(self) -> None:
         """Make the runs, until all are made, a finding suffices, or an interrupt comes."""
-        search, deadline = self._search, self._deadline
+        search = self._search
+        deadline = self._deadline
         untaken: dict[int, Future[HarnessRun]] = {}
         try:
             with enforced(deadline), ExitStack() as stack:
@@ -140,10 +145,13 @@ class Batch:
     def _may_stop_after(self, run: HarnessRun) -> bool:
         """Return whether to make no further run. A slow search that has failed first goes on with
         hasty runs, and stops if those are slow too."""
-        search, comparison, excess = self._search, self.comparison, self.scope.excess_cost
+        search = self._search
+        comparison = self.comparison
+        excess = self.scope.excess_cost
         is_slow = search.may_end_early and 2 * (excess - self._excess_before_haste) > search.runs
         if is_slow and self._would_haste_help():
-            self._excess_before_haste, is_slow = excess, False
+            self._excess_before_haste = excess
+            is_slow = False
         must_stop = is_slow and bool(run.inconclusive_reason)
         fails = self._has_own(run.findings) and consequence_of(run.findings, search.fail_on).fails
         if must_stop or (fails and (search.stop_at_first or is_slow)):
@@ -167,7 +175,9 @@ class Batch:
 
     def _must_explain(self) -> bool:
         """Return whether the search has failed, and the rest of the budget is for its examples."""
-        search, seconds, left = self._search, self._deadline.seconds, self._deadline.left
+        search = self._search
+        seconds = self._deadline.seconds
+        left = self._deadline.left
         if not ((search.harness.is_world or search.base) and search.may_end_early and seconds):
             return False
         if (left or 0) > _SHARE_TO_EXPLAIN * seconds:
@@ -180,7 +190,8 @@ class Batch:
 
     def new_groups(self) -> list[SimilarViolations]:
         """Return the groups that are not old, those that are new first."""
-        comparison, undecided = self.comparison, []
+        comparison = self.comparison
+        undecided = []
         if comparison:
             comparison.end()
             # Apart, or an undecided kind could become the example of a new kind's group.

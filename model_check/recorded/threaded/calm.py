@@ -53,7 +53,8 @@ def calibrated(
         TargetError: if the world cannot run the adapter.
     """
     seen: dict[str, list[RunFinding]] = {}
-    scenes, checks = 0, set[str]()
+    scenes = 0
+    checks = set[str]()
     with (
         TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name,
         naming_long_runs(Path(name), on_progress) as show,
@@ -61,7 +62,8 @@ def calibrated(
         for seed in range(CALM_RUNS):
             show(f"{seed} of {CALM_RUNS} runs without faults")
             run = _calm_run(harness, options, Path(name), seed)
-            scenes, checks = run.world.scenes, checks | run.world.checks
+            scenes = run.world.scenes
+            checks = checks | run.world.checks
             if _failures(run):
                 return Calibration(harness, scenes=scenes)  # even without faults
             for finding in run.found:

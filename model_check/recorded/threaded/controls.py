@@ -67,7 +67,8 @@ def control_results(
 
 def _findings(harness: Harness, options: Mapping[str, str], name: str) -> Iterator[RunFinding]:
     """Yield the findings of a control's runs, which are made as they are needed."""
-    settings, samples = {"OUTPUT": 0, "CONTROL": name}, list[StateNote]()
+    settings = {"OUTPUT": 0, "CONTROL": name}
+    samples = list[StateNote]()
     for seed in range(MOST_ATTEMPTS):
         # The damage may look like a mistake of the adapter. Such a run shows nothing.
         with TemporaryDirectory(prefix="raft-ref-runs-") as folder, suppress(RefusedSettings):

@@ -143,7 +143,8 @@ def _repeated(
     group: SimilarViolations, harness: Harness, scratch: Path, settings: Mapping[str, int]
 ) -> tuple[EndedRun, bool]:
     """Return the example's run on ``harness``, and whether it is the same up to the finding."""
-    run, finding = group.run, group.finding
+    run = group.run
+    finding = group.finding
     assert run.world is not None
     end = schedule.end / 1e6 if (schedule := run.world.schedule) else 0
     # The fault-free phase may be long, and only a finding in it needs it.

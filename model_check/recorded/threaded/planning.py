@@ -127,7 +127,8 @@ class Runner:
         """Yield the checked runs of the search, in the order of their seeds. ``untaken`` has those
         that were begun, but not yet yielded. With ``hasty_from``, skip that many runs, and make the
         others hasty."""
-        harness, twice = self.search.harness, frozenset[int]()
+        harness = self.search.harness
+        twice = frozenset[int]()
         chain_of_seeds = seeds_from(self.search.seed)
         if harness.is_world:
             scenes = scene_seeds(self.search.scenes, seeds_from(self.search.seed))
@@ -164,7 +165,8 @@ class Runner:
         runs: Iterable[tuple[Harness, int]],
         begun: dict[int, Future[_ResultT]],
     ) -> Iterator[_ResultT]:
-        pool, others = self.pool, (self.directory, self.search.unusual, self.search.options)
+        pool = self.pool
+        others = (self.directory, self.search.unusual, self.search.options)
         if pool is None:
             return (make(*run, *others) for run in runs)
 

@@ -164,7 +164,8 @@ def _shown_by(run: HarnessRun, group: SimilarViolations) -> SimilarViolations | 
     least as severe, and without a further unusual condition, which may mean another bug."""
     wanted = group.finding.signature
     for finding in run.findings:
-        other, found = replace(group, run=run, finding=finding), finding.signature
+        other = replace(group, run=run, finding=finding)
+        found = finding.signature
         is_alike = replace(wanted, needs=group.signature.needs).covers(found)
         if (
             is_alike

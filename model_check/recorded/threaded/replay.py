@@ -33,7 +33,8 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
     Raises:
         TargetError: if the world cannot run the adapter.
     """
-    manner, scope = RunManner(saved.schedule, is_detailed=True), CheckScope(kit=search.harness.kit)
+    manner = RunManner(saved.schedule, is_detailed=True)
+    scope = CheckScope(kit=search.harness.kit)
     with TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
 
         def play(variation: int) -> HarnessRun:
@@ -43,7 +44,8 @@ def replay_saved(saved: SavedRun, search: ThreadedSearch) -> tuple[ThreadedResul
             )
 
         shown = first = play(0)
-        same_until, variations = saved.same_until(first), 0
+        same_until = saved.same_until(first)
+        variations = 0
         with suppress(KeyboardInterrupt):
             while same_until is not None and not shown.findings and variations < VARIATIONS:
                 if saved.is_shown_by(other := play(variations + 1)):

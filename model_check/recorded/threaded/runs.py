@@ -208,7 +208,8 @@ def _refused(note: str, harness: Harness, ended: EndedRun) -> TargetError:
 
 def with_last_lines(kind: type[TargetError], reason: str, ended: EndedRun) -> TargetError:
     """Return an error for this ``reason``, whose notes are the last output of each server."""
-    error, last = kind(f"{reason}. The servers' last output:"), dict[str, list[str]]()
+    error = kind(f"{reason}. The servers' last output:")
+    last = dict[str, list[str]]()
     for line in _OUTPUT_LINE.finditer(ended.output()):
         last.setdefault(line["server"], []).append(line[0])
     shown = [line for server in sorted(last, key=int) for line in last[server][-_LAST_LINES:]]
@@ -237,7 +238,8 @@ def run_and_check(
         settings["OUTPUT"] = int(manner.is_detailed or bool(dependency_bugs(harness.program)))
     start = partial(start_run, harness, spec, work_directory, options, manner.schedule, settings)
     first = records_of(start()) if manner.is_repeated else None
-    ended, world = start(), None
+    ended = start()
+    world = None
     history = ended.wire.with_suffix(".history.ndjson")
     if harness.is_world:
         with without_collection():

@@ -10,7 +10,8 @@ from collections.abc import Iterable
 
 from model_check.recorded.threaded.sources import RunFinding
 
-_SHIFT, _MASK = 56, 31
+_SHIFT = 56
+_MASK = 31
 _PATIENT = 1 << 55
 HASTY = 1 << 53
 """The bit of a seed whose run is cut if it does not recover soon; see the world's ``work.go``."""

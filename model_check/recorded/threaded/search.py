@@ -81,7 +81,8 @@ class ThreadedResult:
     def adequacy(self, allowed: Collection[str]) -> Adequacy:
         """Return what the runs have left untested. A Raft that tells of no leader is judged by
         what its clients see."""
-        harness, has = self.search.harness, self.scope.has if self.scope else ()
+        harness = self.search.harness
+        has = self.scope.has if self.scope else ()
         has_clients = "read" in has and "write" in has
         needs = OF_SERVICE if has_clients else OF_RECORDING
         if (has_clients or harness.is_program) and "election" not in self.milestones:

@@ -187,9 +187,11 @@ def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
     """Yield the violations and broken promises that the harness has noted."""
     for text in ended.notes.get("finding", ()):
         noted = msgspec.json.decode(text, type=NotedFinding)
-        rule, key = noted.rule, without_numbers(noted.key)
+        rule = noted.rule
+        key = without_numbers(noted.key)
         if promise := noted.promise:
-            rule, key = promise.violates, f"{promise.name}/{key}" if key else promise.name
+            rule = promise.violates
+            key = f"{promise.name}/{key}" if key else promise.name
         yield RunFinding(
             signature=Signature(rule, key, detail=without_numbers(noted.format)),
             judge="harness",
@@ -222,10 +224,12 @@ def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
         return
     output = ended.output()
     if ended.stopped_by:
-        summary, stack = "a goroutine runs without end", output.partition("[running")[2]
+        summary = "a goroutine runs without end"
+        stack = output.partition("[running")[2]
         key = "endless-loop"
     elif panic := PANIC.search(output):
-        summary, stack = f"panic: {abridged(panic[1], 200)}", output[panic.end() :]
+        summary = f"panic: {abridged(panic[1], 200)}"
+        stack = output[panic.end() :]
         # Baselines store the key, so it must stay as it is if the summary is reworded.
         key = without_numbers(f"panic: {abridged(panic[1], 200)}")
     else:

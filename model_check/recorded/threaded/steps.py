@@ -119,7 +119,8 @@ class _ObservedLife:
         if noted.received:
             event = Receive(_message(*noted.received))
         outputs = (Send(_message(*noted.sent)),) if noted.sent else ()
-        before, state = self._now, _state_after(self._now.state, noted)
+        before = self._now
+        state = _state_after(self._now.state, noted)
         if noted.event == "timeout" and self._skips_pre_vote:
             before = replace(before, state=_reported(before.state, skips_pre_vote=True))
         if noted.members:
@@ -221,7 +222,8 @@ def _describe(step: ObservedStep) -> str:
 
 def _facts(state: NodeState) -> tuple[str, ...]:
     """Return phrases that describe ``state``. A step is described by the phrases that change."""
-    log, vote = state.log, state.voted_for
+    log = state.log
+    vote = state.voted_for
     return (
         f"is {role_name(state.role).replace('_', '-')} in term {state.current_term}",
         "" if vote is None else f"votes for server {vote} in term {state.current_term}",

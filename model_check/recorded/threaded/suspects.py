@@ -48,7 +48,8 @@ def weighted_run(
     topic = topic_of(finding.rule, finding.signature.key)
     words = [topic.words, *(it for need, it in _WORDS_OF_CONDITION.items() if need in needs)]
     *earlier, last = (Span(it.server or it.subject, it.time) for it in finding.moments)
-    events, previous = [it for it in events if it.time <= finding.time], (earlier or [last])[-1]
+    events = [it for it in events if it.time <= finding.time]
+    previous = (earlier or [last])[-1]
     effects = topic.effects
     own_events = [it for it in events if last.server in (None, it.server)]
     # After a change of leaders, these findings mostly show that two logs differ.
@@ -82,6 +83,7 @@ def weighted_run(
         heavy += ((number, 1) for number in life[-STARTING_STEPS:])
     for number, weight in heavy:
         weights[number] = max(weights[number], weight)
-    spectra, description = [step.blocks for step in steps], f"{finding.rule} {finding.summary}"
+    spectra = [step.blocks for step in steps]
+    description = f"{finding.rule} {finding.summary}"
     run = Slice(effects, steps, windows(last, previous, since, restart))
     return WeightedRun(spectra, weights, description, words, LEAST_SHARE, run)

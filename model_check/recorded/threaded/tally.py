@@ -143,7 +143,8 @@ class SimilarViolations:
     def baseline_entry(self, counts: RunCounts) -> Signature:
         """Return `signature`, with the files whose loss it needs, or else with a maximum rate that
         follows from the runs that it accepts."""
-        entry, unusual = self.signature, self.run.unusual
+        entry = self.signature
+        unusual = self.run.unusual
         if self.needed_files:
             return replace(entry, files=self.needed_files)
         seen = sum(
@@ -193,8 +194,10 @@ def _example_order(group: SimilarViolations) -> tuple[float, ...]:
     """Return the sort key for examples of one kind: the worst, without an upgrade, nearest to the
     default settings, proved by a file, with the fewest faults, and earliest."""
     finding = group.finding
-    options, needs_harness = len(group.run.changed_options), finding.judge == "harness"
-    is_upgrade, time = UPGRADE in finding.signature.needs, (finding.harm or finding).time
+    options = len(group.run.changed_options)
+    needs_harness = finding.judge == "harness"
+    is_upgrade = UPGRADE in finding.signature.needs
+    time = (finding.harm or finding).time
     schedule = group.run.world.schedule if group.run.world else None
     faults = len(schedule.faults) if schedule else 0
     return group.severity, is_upgrade, options, needs_harness, faults, time, finding.line
@@ -213,7 +216,8 @@ class FindingTally:
     """The findings of all runs so far. It deletes the files of the runs that are no example."""
 
     def __init__(self, baseline: Baseline, unusual: frozenset[str]) -> None:
-        self._baseline, self._accepts = baseline, partial(accepts, unusual=unusual)
+        self._baseline = baseline
+        self._accepts = partial(accepts, unusual=unusual)
         self._kinds: dict[Signature, SimilarViolations] = {}
         """The new findings by *kind*: their signature with only its unusual conditions."""
         self._accepted: dict[int, SimilarViolations] = {}
@@ -229,7 +233,8 @@ class FindingTally:
         """Count the findings of a run."""
         bit = 1 << self.run_counts.total()
         self.run_counts[frozenset(finding.signature for finding in run.findings)] += 1
-        earlier, accepted = self._examples(), dict[int, SimilarViolations]()
+        earlier = self._examples()
+        accepted = dict[int, SimilarViolations]()
         for finding in run.findings:
             found = finding.signature
             group = SimilarViolations(

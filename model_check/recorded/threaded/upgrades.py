@@ -20,7 +20,8 @@ from model_check.recorded.threaded.runs import RunManner, varied
 from model_check.recorded.threaded.tally import SimilarViolations
 
 _ONE_IN = 4
-ENOUGH_RUNS, MOST_TIMINGS = 4, 40
+ENOUGH_RUNS = 4
+MOST_TIMINGS = 40
 """The upgrades that must show a finding while neither version does alone, and the timings that are
 tried for that. One run could be the chance of a race."""
 
@@ -51,9 +52,11 @@ def with_versions(
     version alone gets the schedule of its example, and then its seed with other timings."""
     if not (harness.upgrades(group.run.seed) and group.run.world and UPGRADE in group.needs):
         return group
-    hits, schedule = group.runs, group.run.world.schedule
+    hits = group.runs
+    schedule = group.run.world.schedule
     wanted = kind_of(group.finding.signature_without(base.unshared))
-    words, is_judged = "only upgrades have shown it, so it may need both versions", True
+    words = "only upgrades have shown it, so it may need both versions"
+    is_judged = True
 
     def shows(build: Harness, timing: int) -> bool:
         nonlocal is_judged

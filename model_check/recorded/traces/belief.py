@@ -83,7 +83,8 @@ class Belief:
 
 def first_belief(step: TraceStep, chains: Chains) -> Belief:
     """Return a server's first state: as ``step`` shows it, or else the state of a new server."""
-    seen, empty = step.observed, chains.beginning()
+    seen = step.observed
+    empty = chains.beginning()
     log = rebased_log(empty, given_or(seen.base, LogBase(0, 0)), seen.log, chains)
     log = log or _log_as_observed(empty, seen, 0, chains)
     term = given_or(seen.current_term, 0)
@@ -165,7 +166,8 @@ def _log_as_observed(log: Chain, seen: ObservedFields, term: Term, chains: Chain
     entries: tuple[Entry, ...] = ()
     end = given_or(seen.last_log_index, log.last_index)
     if not isinstance(seen.log, UnsetType):
-        end, entries = seen.log.start - 1, seen.log.entries
+        end = seen.log.start - 1
+        entries = seen.log.entries
     kept = log.until(end)
     if kept.last_index != end:
         last_term = entries[0].term if entries else given_or(seen.last_log_term, term)

@@ -166,7 +166,8 @@ def _votes(
 
 def _commits(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
     """The possible commit indexes, up to the commit index that the trace shows next."""
-    next_observed, least = context.upcoming.commit_index, before.commit_index
+    next_observed = context.upcoming.commit_index
+    least = before.commit_index
     highest = log.last_index if next_observed is None else min(log.last_index, next_observed)
     if isinstance(context.event, Restart):
         yield 0
@@ -200,7 +201,8 @@ def _limits(context: StepContext, before: Belief) -> set[Index]:
 
 def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> Iterator[Chain]:
     """The possible logs that agree with the observation."""
-    seen, chains = context.step.observed, context.chains
+    seen = context.step.observed
+    chains = context.chains
     base = (
         seen.base if isinstance(seen.base, LogBase) and seen.base.index >= before.unshown else None
     )
@@ -235,7 +237,8 @@ def _shorter_than_unshown(context: StepContext, before: Belief, base: LogBase) -
 
 def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
     """The possible snapshot indexes of ``log``, up to the index that the trace shows next."""
-    shown, request = context.step.observed.base, context.received
+    shown = context.step.observed.base
+    request = context.received
     if isinstance(shown, LogBase):
         yield shown.index
     elif log.beginning is not before.log.beginning:
@@ -243,7 +246,8 @@ def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
     else:
         yield min(before.base, log.last_index)
         if isinstance(request, InstallSnapshot) and holds_entry(log, _base_in(request)):
-            index, limit = request.last_included_index, context.upcoming.base
+            index = request.last_included_index
+            limit = context.upcoming.base
             if index > before.base and (limit is None or index <= limit):
                 yield index
 

@@ -151,7 +151,8 @@ class Claims:
         without a line may have fired at any moment, an answer without a line may have been sent,
         and an entry without a line may have been applied.
         """
-        lacking, events = {}, events_of(features)
+        lacking = {}
+        events = events_of(features)
         for rule in rules_of(features):
             needed = [event for event in events if event in rule.observes]
             needed += ["send"] if "later_outputs" in rule.allowed_by else []

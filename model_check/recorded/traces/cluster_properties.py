@@ -236,7 +236,8 @@ class ClusterProperties:
 
     def snapshot(self, server: NodeId, base: LogBase) -> Iterator[PropertyViolation]:
         """Record that a server has a snapshot which ends at ``base``, and yield the violations."""
-        entry, first = self._applied.get(base.index), self._bases.setdefault(base.index, base.term)
+        entry = self._applied.get(base.index)
+        first = self._bases.setdefault(base.index, base.term)
         term = first if entry is None else entry.term
         if term != base.term:
             yield PropertyViolation(
@@ -288,7 +289,8 @@ class ClusterProperties:
         """Set a server's log and commit index after fast-path steps, whose entries and commits
         `matches` and `commits` have already recorded."""
         last = self._last[server]
-        last.log, last.commit_index = log, commit_index
+        last.log = log
+        last.commit_index = commit_index
 
     # --- Log Matching ---
 
@@ -385,7 +387,8 @@ class ClusterProperties:
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:
         """Yield a violation if a new leader lacks an entry committed in an earlier term."""
-        index, first = self._last_committed, None
+        index = self._last_committed
+        first = None
         while (each := self._committed.get(index)) and _lacks(elected.log, index, each.entry):
             first = _incomplete(index, each, elected) if each.term < elected.term else first
             index -= 1
@@ -434,7 +437,8 @@ def _lacks(log: Chain, index: Index, entry: Entry | LogBase) -> bool:
 
 
 def _incomplete(index: Index, committed: FirstCommit, elected: LeaderOfTerm) -> PropertyViolation:
-    held, entry = elected.log.entry_at(index), committed.entry
+    held = elected.log.entry_at(index)
+    entry = committed.entry
     lacking = entry_text(entry) if isinstance(entry, Entry) else f"an entry of term {entry.term}"
     return PropertyViolation(
         LeaderCompleteness().name,

@@ -92,7 +92,8 @@ class Delivery:
 
     def add(self, sent: MessageSent, possible: Iterable[Message]) -> None:
         """Add a message that is sent; ``possible`` are all the messages that it may be."""
-        key, messages = key_of(sent.message, sent.digest), frozenset(possible)
+        key = key_of(sent.message, sent.digest)
+        messages = frozenset(possible)
         self._links.add(endpoints_of(sent.message))
         known = self._sent.get(key)
         is_known = len(messages) == 1 and known != frozenset()

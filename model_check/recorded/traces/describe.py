@@ -65,7 +65,8 @@ def describe_observed_message(message: ObservedMessage) -> str:
 
 def describe_step(step: TraceStep) -> str:
     """The cause of a step, as a sentence."""
-    server, cause = step.server, step.cause
+    server = step.server
+    cause = step.cause
     match cause:
         case Start():
             return f"{server_name(server)} starts"

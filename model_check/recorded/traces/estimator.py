@@ -175,12 +175,14 @@ class EstimatedServer:
         """The server after a crash that has left only the term, vote and last index in ``stored``.
         The log may be that of an ``earlier`` state. ``known`` is the last evidence in the stored
         term."""
-        now, end = self.beliefs[0], stored.last_log_index
+        now = self.beliefs[0]
+        end = stored.last_log_index
         assert not isinstance(end, UnsetType)
 
         def left(belief: Belief) -> Belief:
             log = belief.log.until(end)
-            term, vote = stored.current_term, stored.voted_for
+            term = stored.current_term
+            vote = stored.voted_for
             own = belief.evidence if belief.current_term == term else known
             return replace(
                 belief,
@@ -238,7 +240,8 @@ class EstimatedServer:
     ) -> Mismatch | None:
         """The mismatch if sending ``message`` breaks the durability rule ``rule`` for every belief
         and every possible disk state in ``durable``; otherwise None."""
-        found, sent = None, (Send(message),)
+        found = None
+        sent = (Send(message),)
         for disk in map(AsyncDisk, durable):
             for now in self.beliefs:
                 known = replace(self._known(now), disk=disk)
@@ -292,7 +295,8 @@ def _without_progress(belief: Belief) -> Belief:
 def _commits_unshown(step: ObservedStep, after: Belief) -> bool:
     """Whether a step commits entries from before the trace, without evidence. To the rules these
     are in a snapshot, and so committed anyway."""
-    index, evidence = after.commit_index, step.after.evidence
+    index = after.commit_index
+    evidence = step.after.evidence
     if not max(step.before.state.commit_index, after.base) < index <= after.unshown:
         return False
     if after.role == "leader":
@@ -310,7 +314,8 @@ def _with_read(evidence: Evidence, event: ObservedEvent) -> Evidence:
 def _with_shown_commit(evidence: Evidence, before: Belief, shown: Iterable[Index]) -> Evidence:
     """Return ``evidence`` with the commit index that later reads must reflect lowered to the
     highest index that a line has shown. An estimated index could cause a false positive."""
-    reads, earlier = evidence.reads, before.evidence.reads
+    reads = evidence.reads
+    earlier = before.evidence.reads
     if reads is None or earlier is None:
         return evidence
     committed = min(reads.commit_index, max((earlier.commit_index, *shown)))

@@ -80,7 +80,8 @@ class _OpenFile:
     """A file of a trace, while it is read."""
 
     def __init__(self, path: Path, log: Path) -> None:
-        self.file, self.skipped = InputFile(path), Skipped()
+        self.file = InputFile(path)
+        self.skipped = Skipped()
         self.log = InputFile(log).name
         self.records = 0
         self.unread: str | None = None
@@ -88,10 +89,12 @@ class _OpenFile:
     @property
     def account(self) -> FileRead:
         """A summary of the lines that were used and skipped."""
-        first, unread = self.skipped.first, self.unread
+        first = self.skipped.first
+        unread = self.unread
         if not self.records:  # its lines are not shown, since it may be any file, such as a key
             has_lines = self.skipped.count or self.skipped.cut
-            first, unread = None, unread or ("has no line of a trace" if has_lines else "is empty")
+            first = None
+            unread = unread or ("has no line of a trace" if has_lines else "is empty")
         shown = first and (first[0], excerpt(first[1]))
         return FileRead(self.file.name, self.log, self.records, self.skipped.count, shown, unread)
 
@@ -109,7 +112,9 @@ class _TraceFiles:
     def __init__(
         self, paths: Sequence[Path], form: RecordFormat[Any], on_progress: OnBytesRead
     ) -> None:
-        self._form, self._is_one, self._on_progress = form, len(paths) == 1, on_progress
+        self._form = form
+        self._is_one = len(paths) == 1
+        self._on_progress = on_progress
         is_known = all(path.is_file() for path in paths)
         self._size = sum(path.stat().st_size for path in paths) if is_known else None
         self._logs = [
@@ -132,7 +137,8 @@ class _TraceFiles:
     def _records(self, log: Sequence[_OpenFile]) -> Iterator[tuple[Place, Any]]:
         rank = 0
         for each in log:
-            name, last = self._name(each), 0
+            name = self._name(each)
+            last = 0
             if each.file.path.suffix == _SET_ASIDE and not self._is_one:
                 each.unread = "was set aside by its server, and can only be checked alone"
                 continue
@@ -164,15 +170,18 @@ class _TraceFiles:
 
     def explained(self, error: TraceError, trace_format: TraceFormat) -> str:
         """The message of a reader's error, with the file and, if it is at hand, the line."""
-        message, other = str(error), "raft-ref" if trace_format == "etcd" else "etcd"
+        message = str(error)
+        other = "raft-ref" if trace_format == "etcd" else "etcd"
         mark = b'"raft-ref"' if trace_format == "etcd" else b'"nid"'
-        place, cause = error.place, error.problem
+        place = error.place
+        cause = error.problem
         for each in self._files:
             first = each.skipped.first or each.skipped.cut
             if isinstance(error, EmptyTrace) and first and (self._is_one or mark in first[1]):
                 number, line = first
             elif place is not None and place.file in ("", self._name(each)):
-                number, line = place.number, each.file.recent_line(place.number)
+                number = place.number
+                line = each.file.recent_line(place.number)
             else:
                 continue
             if mark in line:

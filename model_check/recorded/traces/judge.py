@@ -37,7 +37,9 @@ def judge_trace(
     """
     deadline = deadline or Deadline()
     potential: list[TraceViolation] = []
-    checked, last, unclear = 0, None, None
+    checked = 0
+    last = None
+    unclear = None
     milestones = TraceMilestones()
     current: NextStep | None = None
     found: TraceViolation | InconclusiveStep | None = None
@@ -59,7 +61,8 @@ def judge_trace(
                 unclear = unclear or found
                 if found.is_final:
                     break
-            checked, last = checked + 1, current
+            checked = checked + 1
+            last = current
             if checked % 100 == 0:
                 on_progress(checked)
     except KeyboardInterrupt as interrupt:
@@ -69,7 +72,8 @@ def judge_trace(
             _full_step(current), deadline.interrupted(interrupt), is_final=True
         )
     violation = found if isinstance(found, TraceViolation) else None
-    matched, end = checked - len(potential), last and _full_step(last).end
+    matched = checked - len(potential)
+    end = last and _full_step(last).end
     return TraceVerdict(
         trace, profile, matched, end, violation, unclear, tuple(potential), milestones.reached
     )

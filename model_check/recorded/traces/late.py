@@ -122,7 +122,8 @@ class Past:
 
     def update_doubt(self, step: TraceStep, beliefs: Sequence[Belief], promises: Promises) -> None:
         """Update `doubtful_term` for a step that has led to ``beliefs``."""
-        term, vote = step.observed.current_term, step.observed.voted_for
+        term = step.observed.current_term
+        vote = step.observed.voted_for
         if UNSET not in (term, vote) or max(term or 0, promises.term) > self.doubtful_term:
             self.doubtful_term = 0
         if isinstance(step.cause, Restart):
@@ -174,10 +175,12 @@ class Past:
         yield server, context.event
         if isinstance(context.event, Restart):
             # No disk stores a role, so the rules decide whether the server may have it.
-            seen, chains = replace(context.step.observed, role=UNSET), context.chains
+            seen = replace(context.step.observed, role=UNSET)
+            chains = context.chains
             left = dict.fromkeys(as_observed(each, seen, chains) for each in server.beliefs)
             possible = tuple(each for each in left if self._may_be_left(each.log))
-            end, committed = last_index(seen), seen.commit_index
+            end = last_index(seen)
+            committed = seen.commit_index
             # A stored commit index is a promise, too: that the entries up to it are stored.
             if end is None or isinstance(committed, UnsetType) or committed <= end:
                 yield replace(server, beliefs=possible), context.event
@@ -230,7 +233,8 @@ def may_only_be_late(rule: Rule, step: ObservedStep) -> bool:
       if a majority of others has them (dissertation §10.2.1).
     - A thread may still count the answers to a round when the server has stepped down.
     """
-    after, last = step.after.state, step.after.state.log.last_index
+    after = step.after.state
+    last = step.after.state.log.last_index
     if rule.group == "read":
         return not isinstance(after.role, Leader)
     if rule is elect_quorum:

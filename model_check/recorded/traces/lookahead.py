@@ -96,7 +96,8 @@ class Upcoming:
         """Whether a leader of ``term`` may cease to lead in the next step."""
         if self.next is None:
             return False
-        next_term, role = self.next.observed.current_term, self.next.observed.role
+        next_term = self.next.observed.current_term
+        role = self.next.observed.role
         match self.next.cause:
             case Restart() | ElectionTimeout() | QuorumCheck() | Shutdown():
                 return True
@@ -211,7 +212,8 @@ def _from_step_on(step: TraceStep, later: Upcoming) -> Upcoming:
 def _before_step(step: TraceStep, upcoming: Upcoming) -> Upcoming:
     """Return ``upcoming``, which belongs to ``step``, as the previous step sees it."""
     seen = step.observed
-    ends, hints = upcoming.log_ends, upcoming.log_hints
+    ends = upcoming.log_ends
+    hints = upcoming.log_hints
     if (seen.log, seen.last_log_index) != (UNSET, UNSET):
         ends = hints = ()
     is_crash = isinstance(step.cause, Restart)

@@ -67,7 +67,8 @@ class TraceMilestones:
 
     def add_plain(self, step: PlainStep, previous: TraceStep) -> None:
         """As `add`, for a step that keeps the term and the role of ``previous``."""
-        term, lowest = previous.observed.current_term, self._committed_in
+        term = previous.observed.current_term
+        lowest = self._committed_in
         is_earlier = lowest is None or (isinstance(term, int) and term < lowest)
         may_commit = step.commit_index and is_earlier
         if may_commit or (step.entries and not self._has_replication):
@@ -92,6 +93,7 @@ def _replicates(step: TraceStep) -> bool:
             isinstance(message, AppendEntries) and message.entries
         ):
             return True
-    log, is_follower = step.observed.log, step.observed.role == "follower"
+    log = step.observed.log
+    is_follower = step.observed.role == "follower"
     has_entries = isinstance(log, LogChange) and bool(log.entries)
     return is_follower and has_entries and not isinstance(step.cause, Start)

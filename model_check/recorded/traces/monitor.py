@@ -152,7 +152,8 @@ class TraceMonitor:
 
     def _try_fast_path(self, step: PlainStep, previous: TraceStep) -> bool:
         """Record ``step`` and return True if the fast path accepts it."""
-        received, sent = step.received, self.delivery.routine
+        received = step.received
+        sent = self.delivery.routine
         if received is not None and received.key not in sent[received.block]:
             whole = structs.replace(step, sent=[], applied=[]).after(previous)
             assert isinstance(whole.cause, MessageArrival)
@@ -188,7 +189,8 @@ class TraceMonitor:
         if isinstance(cause, MessageArrival) and not self.delivery.was_sent(cause):
             explanation = f"{describe_observed_message(cause.message)} {_NOT_SENT}"
             return TraceViolation(step, NEVER_SENT, explanation)
-        event, server = self._event(step), self.servers[step.server]
+        event = self._event(step)
+        server = self.servers[step.server]
         context = self._context(step, event)
         server.prepare(context)
         beliefs = server.estimated.beliefs
@@ -268,7 +270,9 @@ class TraceMonitor:
         return StepContext(step, event, self.lookahead.upcoming, self.lookahead.entry, self.chains)
 
     def _check_rules(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
-        step, event, server = context.step, context.event, self.servers[context.server]
+        step = context.step
+        event = context.event
+        server = self.servers[context.server]
         allowed = server.allowed_steps(context)
         if not allowed:
             return self._check_broken(context)
@@ -302,7 +306,8 @@ class TraceMonitor:
 
     def _check_broken(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
         """Return the violation in a step that the rules reject; None if it is only potential."""
-        step, server = context.step, self.servers[context.server]
+        step = context.step
+        server = self.servers[context.server]
         broken = server.broken_rule(context)
         reason = None
         if broken is None:

@@ -70,7 +70,8 @@ class _StepMerger:
     """
 
     def __init__(self, trace: Trace, *, has_plain: bool) -> None:
-        self._trace, self._has_plain = trace, has_plain
+        self._trace = trace
+        self._has_plain = has_plain
         self._delivery = Delivery.of(trace)
         # This reads the whole trace, which is not needed as long as its lines are in order.
         self._ever_sent = cache(self._all_sent)
@@ -106,7 +107,8 @@ class _StepMerger:
         for item in self._trace.steps.by_server[server]:
             if self._has_plain and isinstance(item, PlainSteps):
                 previous = item.previous
-                rank, file = previous.place.rank, previous.place.file
+                rank = previous.place.rank
+                file = previous.place.file
                 for plain in item.plain():
                     yield rank, plain.line, file, server, previous, plain
                 continue
@@ -117,9 +119,11 @@ class _StepMerger:
         """Whether another server must have a line for sending ``message``, and has one."""
         if isinstance(message, tuple):
             observed, _digest = message
-            source, is_unlogged = source_of(observed), self._delivery.may_be_unlogged(observed)
+            source = source_of(observed)
+            is_unlogged = self._delivery.may_be_unlogged(observed)
         else:
-            source, (term, _, _) = message.source, message.block
+            source = message.source
+            (term, _, _) = message.block
             is_unlogged = self._delivery.may_lack_lines(source, term)
         return source != server and not is_unlogged and message in self._ever_sent()
 

@@ -105,7 +105,8 @@ def _above_base(message: Message, sender: Belief) -> Message:
 
 def _above_snapshot(message: Message | ElidedEntries, sender: Belief) -> Message:
     """``message`` without the entries that precede the known part of its sender's log."""
-    log, beginning = sender.log, sender.log.beginning
+    log = sender.log
+    beginning = sender.log.beginning
     if isinstance(message, InstallSnapshot) and message.last_included_index <= sender.unshown:
         message = replace(message, members=None)  # they may have changed before the trace
     if isinstance(message, InstallSnapshot) and message.members and not log.members:

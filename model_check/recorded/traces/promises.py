@@ -66,7 +66,8 @@ class Promises:
             case RequestVoteReply(vote_granted=True):
                 self._begin(message.term)
                 if message.term == self.term:
-                    self.voted_for, self.changed_votes = message.destination, frozenset()
+                    self.voted_for = message.destination
+                    self.changed_votes = frozenset()
             case AppendEntriesReply(success=True) if message.match_index:
                 self._begin(message.term)
                 if message.term == self.term and message.match_index > committed:
@@ -92,13 +93,16 @@ class Promises:
 
     def _begin(self, term: Term) -> None:
         if term > self.term:
-            self.term, self.voted_for, self.acknowledged = term, None, 0
+            self.term = term
+            self.voted_for = None
+            self.acknowledged = 0
             self.maybe_unwritten = 0
             self.changed_votes = frozenset()
 
     def broken_by(self, step: TraceStep) -> tuple[Rule, Mismatch] | None:
         """The rule that the server breaks if its state after ``step`` breaks a promise."""
-        seen, is_restart = step.observed, isinstance(step.cause, Restart)
+        seen = step.observed
+        is_restart = isinstance(step.cause, Restart)
         if isinstance(seen.current_term, UnsetType) or seen.current_term > self.term:
             return None
         if seen.current_term < self.term:

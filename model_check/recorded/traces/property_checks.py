@@ -94,16 +94,19 @@ class PropertyChecks:
         server = self.servers[step.server]
         if server.is_exact:
             return None  # the rules check all this, and more
-        broken, suspected = server.promises.broken_by(step), frozenset[Deviation]()
+        broken = server.promises.broken_by(step)
+        suspected = frozenset[Deviation]()
         if broken is not None and broken[0] in (vote_once, restart_vote):
-            promised, new = server.promises, step.observed.voted_for or None
+            promised = server.promises
+            new = step.observed.voted_for or None
             assert promised.voted_for is not None
             change = ChangedVote(promised.term, step.server, promised.voted_for, new)
             suspected = self._changing_vote(change)
             is_allowed = not suspected.isdisjoint(self.profile.deviations)
             if is_allowed or self._note_doubt(step, change, suspected):
                 server.vote.take_over(promised, step)
-                broken, suspected = promised.broken_by(step), frozenset()
+                broken = promised.broken_by(step)
+                suspected = frozenset()
         if broken is not None:
             rule, mismatch = broken
             return TraceViolation(
@@ -129,7 +132,8 @@ class PropertyChecks:
     ) -> bool:
         """Make the step inconclusive, and return True, if the vote may have been changed by a
         custom deviation, or by a leader's request that no line has shown so far."""
-        among, custom = self._vote_deviations(), custom_vote_deviations(self.profile)
+        among = self._vote_deviations()
+        custom = custom_vote_deviations(self.profile)
         if not among or (suspected and not suspected.isdisjoint(among) and not custom):
             return False  # the caller enables the suspected deviation instead
         term, voter, first, second = change
@@ -173,7 +177,8 @@ class PropertyChecks:
         """Whether a step may break ``rule`` only since an unreadable message changed the vote."""
         if rule not in (vote_once, restart_vote, vote_requested, vote_truthful):
             return False
-        seen, sent = step.observed, (each.message for each in step.sent)
+        seen = step.observed
+        sent = (each.message for each in step.sent)
         grants = (it for it in sent if isinstance(it, RequestVoteReply) and it.vote_granted)
         votes: set[NodeId | None] = {each.destination for each in grants}
         if seen.voted_for is not UNSET:
@@ -227,7 +232,8 @@ class PropertyChecks:
 
     def check_base(self, step: TraceStep) -> TraceViolation | None:
         """Check a snapshot that a line shows against the commits of all servers."""
-        base, server = step.observed.base, self.servers.get(step.server)
+        base = step.observed.base
+        server = self.servers.get(step.server)
         if server is None or not isinstance(base, LogBase) or base == server.first_base:
             return None
         return _violation(step, next(self.cluster.snapshot(step.server, base), None))

@@ -44,8 +44,10 @@ class TracedReads:
         """Without ``counts_commits``, a read need only reflect earlier reads, and the entries that
         a leader has applied. Profiles that ask for this never use the fast path."""
         self._shown_in = _shown_commits if counts_commits else _shown_to_clients
-        self._delivery, self._is_chronological = delivery, trace.is_chronological
-        self._logs, self._has_plain = trace.reading.logs, trace.steps.stay_packed
+        self._delivery = delivery
+        self._is_chronological = trace.is_chronological
+        self._logs = trace.reading.logs
+        self._has_plain = trace.steps.stay_packed
         self._commits: dict[NodeId, list[ShownCommit]] = {}
         """Each server's highest commit in its earlier lines, and all commits in its last step."""
         self._heard: dict[NodeId, ShownCommit] = defaultdict(lambda: _NO_COMMIT)
@@ -83,8 +85,11 @@ class TracedReads:
         self, step: PlainStep, previous: TraceStep
     ) -> TraceViolation | InconclusiveStep | None:
         """Like `check`, for a routine step, whose first line shows its highest commit."""
-        server, place, received = previous.server, previous.place, step.received
-        heard, index = self._heard[server], step.commit_index
+        server = previous.server
+        place = previous.place
+        received = step.received
+        heard = self._heard[server]
+        index = step.commit_index
         if received is not None:
             if not self._delivery.may_lack_lines(received.source, received.block[0]):
                 before = self._sent_plain[received.block].get(received.key, heard)

@@ -139,7 +139,8 @@ class TracedServer:
             profile = replace(profile, deviations=(*profile.deviations, VOTES_LATER))
         ignored = frozenset(claims.unjudged(trace.features))
         if claims.ignores_apply_order:
-            ignored, incomplete = ignored | {apply_order.id}, frozenset()
+            ignored = ignored | {apply_order.id}
+            incomplete = frozenset()
         features = trace.features | {"snapshots"}
         checker = RuleChecker(profile, incomplete=incomplete, ignored=ignored, features=features)
         belief = (first_belief if isinstance(step.cause, Start) else belief_amid)(step, chains)
@@ -245,7 +246,8 @@ class TracedServer:
             return False
         if not self.is_certain or self.claims.is_synchronous:
             return self.is_certain
-        end, promises = step.after.state.log.last_index, self.promises
+        end = step.after.state.log.last_index
+        promises = self.promises
         if rule is restart_log and promises.acknowledged <= end < promises.maybe_unwritten:
             return False
         may_be_late = rule in WHOLE_STEP_RULES or may_only_be_late(rule, step)
@@ -269,7 +271,8 @@ class TracedServer:
                 idle = (each.id for each in running.rules if each.serves_liveness)
                 self.checker = replace(running, ignored=running.ignored.union(idle))
             case Restart():
-                self.checker, self._running = self._running or self.checker, None
+                self.checker = self._running or self.checker
+                self._running = None
                 if not isinstance(term := step.stored.current_term, UnsetType):
                     known = self._earlier.evidence_in(term)
                     earlier = self._earlier.after(step.written_until or step.place)
@@ -283,7 +286,8 @@ class TracedServer:
         The violation is proven only if the term is also below the snapshot's term, which is
         committed. Other entries may just have been written before the term, which promises nothing.
         """
-        term, base = seen.current_term, seen.base
+        term = seen.current_term
+        base = seen.base
         if isinstance(term, UnsetType):
             return None
         # etcd starts a cluster with a snapshot of term 1, in term 0.
@@ -300,7 +304,8 @@ class TracedServer:
 
     def store(self, context: StepContext) -> None:
         """Record a completed write, and update the possible states of the disk."""
-        stored, beliefs = context.step.stored, self.estimated.beliefs
+        stored = context.step.stored
+        beliefs = self.estimated.beliefs
         self.promises.add_stored(stored)
         self.vote.store(stored, beliefs, self.first_term or 0)
         base = stored.base
@@ -316,14 +321,17 @@ class TracedServer:
             written = self._log.logs or dict.fromkeys(each.log.until(end) for each in beliefs)
             logs = [*map(SharedLog, written)]
         if self.durable:
-            old, term, vote = self.durable[0], stored.current_term, stored.voted_for
+            old = self.durable[0]
+            term = stored.current_term
+            vote = stored.voted_for
             term = old.current_term if isinstance(term, UnsetType) else term
             vote = old.voted_for if isinstance(vote, UnsetType) else vote
             self.durable = tuple(PersistentState(term, vote, log) for log in logs)
 
     def _lost_write(self, seen: ObservedFields) -> BrokenRule | None:
         """The rule that a restart in this state breaks since it lacks what a write has stored."""
-        term, vote = seen.current_term, seen.voted_for
+        term = seen.current_term
+        vote = seen.voted_for
         if isinstance(term, UnsetType):  # assume the latest possible term, to report no false loss
             term = max(self.vote.term, *(each.current_term for each in self.estimated.beliefs))
         if lost := self.vote.lost_term(term):
@@ -444,7 +452,8 @@ class TracedServer:
         """After a restart, reset the possible disk states to the state that the server has
         recovered."""
         if self.durable and isinstance(event, Restart):
-            left, old = self.estimated.beliefs[0].state.persistent, self.durable[0]
+            left = self.estimated.beliefs[0].state.persistent
+            old = self.durable[0]
             # A vote that the line does not show is a guess, which must not replace a stored vote.
             if seen.voted_for is UNSET and left.current_term == old.current_term:
                 left = replace(left, voted_for=old.voted_for or left.voted_for)

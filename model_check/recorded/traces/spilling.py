@@ -147,7 +147,8 @@ class SpillingList(Generic[V]):
         self._length += count
         if self._length - self._in_full >= PAGE:
             self._full[self.pages - 1], self._last = self._last, []
-            self.pages, self._in_full = self.pages + 1, self._length
+            self.pages = self.pages + 1
+            self._in_full = self._length
 
     def page(self, number: int) -> Sequence[V]:
         """The items of a page, from 0."""

@@ -36,7 +36,8 @@ class TracedStateMachine:
         committed = (max(it.commit_index, it.base, it.evidence.applied_unseen) for it in beliefs)
         self.known = max(self.known, server.offered, *committed)
         if isinstance(step.cause, Start | Restart):  # it may be durable, or begin with a snapshot
-            self.last, self.reached = None, self.known
+            self.last = None
+            self.reached = self.known
         found = [broken for each in step.to_state_machine for broken in self._add(each, server)]
         found += self._early_answers(step, server)
         return next(iter(found), None)
@@ -53,18 +54,22 @@ class TracedStateMachine:
         """Record a fast-path step that `goes_on_with` has accepted."""
         self.known = max(self.known, step.commit_index)
         if step.applied:
-            last, place = step.applied[-1], previous.place
+            last = step.applied[-1]
+            place = previous.place
             self.last = EntryApplied(Place(last.line, place.file, rank=place.rank), last.index)
             self.reached = last.index
 
     def _add(
         self, line: EntryApplied | SnapshotLoaded, server: TracedServer
     ) -> Iterator[BrokenRule]:
-        last, claims, index = self.last, server.claims, line.index
+        last = self.last
+        claims = server.claims
+        index = line.index
         # Otherwise a restart without a line may have emptied the state machine.
         has_starts = "start" in claims.complete
         if isinstance(line, SnapshotLoaded):
-            where, found = "the snapshot restored", f"up to index {index}"
+            where = "the snapshot restored"
+            found = f"up to index {index}"
             if last is not None and index < last.index:
                 expected = f"up to index {last.index} or later, as applied ({last.place})"
                 mismatch = Mismatch(where, expected, found, key="restored-snapshot")
@@ -81,7 +86,9 @@ class TracedStateMachine:
             expected = f"at most {self.reached + 1}, since no snapshot was restored"
             mismatch = Mismatch("the index applied", expected, str(index), key="applied-index")
             yield BrokenRule(apply_order, mismatch, is_proven=True)
-        self.last, self.reached, self.known = line, index, max(self.known, index)
+        self.last = line
+        self.reached = index
+        self.known = max(self.known, index)
 
     def _early_answers(self, step: TraceStep, server: TracedServer) -> Iterator[BrokenRule]:
         """Yield a broken rule for each read that is answered beyond the last applied index."""

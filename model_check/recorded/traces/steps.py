@@ -42,7 +42,8 @@ class TraceError(ValueError):
 
     def __init__(self, problem: str, place: Place | None = None) -> None:
         super().__init__(problem if place is None else f"{place}: {problem}")
-        self.problem, self.place = problem, place
+        self.problem = problem
+        self.place = place
 
 
 class MissingHeader(TraceError):

@@ -41,7 +41,8 @@ class PossibleLeaders:
     """The leaders that the messages of a whole trace leave possible."""
 
     def __init__(self, trace: Trace, delivery: Delivery) -> None:
-        self._trace, self._delivery = trace, delivery
+        self._trace = trace
+        self._delivery = delivery
         self._leaders = defaultdict[Term, set[NodeId]](set)
         self._votes = defaultdict[tuple[Term, NodeId], set[NodeId]](set)
         # The place of the first request, by term, leader, follower, and the server that logs it.
@@ -83,7 +84,9 @@ class PossibleLeaders:
         ``until`` is the place of the second vote, if the voter's own lines show both in order. Then
         the arrivals of unknown kinds are left to the caller, which knows their terms.
         """
-        trace, term, voter = self._trace, change.term, change.voter
+        trace = self._trace
+        term = change.term
+        voter = change.voter
         starts = (each.observed for each in trace.steps.starts if each.server == voter)
         is_within = any(until is not None or (it.current_term or 0) < term for it in starts)
         has_all_arrivals = is_within and "receive" in trace.claims_of(voter).complete

@@ -77,14 +77,17 @@ class StoredVote:
 
     def add(self, step: TraceStep, allowed: Iterable[CheckedStep]) -> None:
         """Add a step that was taken in one of the ``allowed`` ways."""
-        term, vote = step.observed.current_term, step.observed.voted_for
+        term = step.observed.current_term
+        vote = step.observed.voted_for
         if not isinstance(step.cause, Restart):
             for way in allowed:
                 old, new = way.before.voted_for, way.after.voted_for
                 if old not in (None, new) and way.observed.keeps_term:
                     self._changes.add((way.after.current_term, old, new))
         elif not isinstance(term, UnsetType) and not isinstance(vote, UnsetType):
-            self._changes, self._heard = set(), {}  # no write is outstanding any more
+            # No write is outstanding any more.
+            self._changes = set()
+            self._heard = {}
             if term in self._votes:
                 self._votes[term] = vote
 
@@ -178,7 +181,8 @@ class StoredLog:
             if end - log.last_index <= MAX_GROWTH
         )
         prefixes = dict.fromkeys(log.until(end) for log in (*self._known(beliefs), *grown))
-        self._end, term = end, last_term(stored)
+        self._end = end
+        term = last_term(stored)
         self.logs = tuple(
             log for log in prefixes if log.last_index == end and term in (None, log.last_term)
         )
@@ -220,14 +224,20 @@ class StoredLog:
     def _restart(self, seen: ObservedFields) -> None:
         self._least_term = 0
         if self.lost_snapshot(seen) or self.lost_entries(seen):
-            self.logs, self._end, self._base = (), 0, _NO_BASE  # a loss is reported once
+            # A loss is reported once.
+            self.logs = ()
+            self._end = 0
+            self._base = _NO_BASE
         if seen.log is not UNSET:  # which shows what has become of the outstanding writes
             self.logs = tuple(
                 kept if _lacking(log, seen) else log
                 for log, kept in zip(self.logs, self.required(), strict=True)
                 if not _lacking(kept, seen)
             )
-            self._offered, self._replaced, self._led, self._has_unread = {}, {}, {}, False
+            self._offered = {}
+            self._replaced = {}
+            self._led = {}
+            self._has_unread = False
 
     def _forget(self, term: Term) -> None:
         """Forget the logs from before ``term``, and the logs that the snapshot has replaced."""
@@ -338,7 +348,8 @@ def _ends_before(index: Index, least: Term, seen: ObservedFields) -> Mismatch | 
     ``index``; otherwise None."""
     if shorter := _shorter(index, seen):
         return shorter
-    term, is_as_long = last_term(seen), last_index(seen) == index
+    term = last_term(seen)
+    is_as_long = last_index(seen) == index
     if term is None or term == least or (term > least and not is_as_long):
         return None
     expected = str(least) if is_as_long else f"at least {least}"

@@ -165,9 +165,14 @@ class AcknowledgementChecks:
         campaigns: Mapping[tuple[ServerLabel, int], TappedRequest],
         is_one_way: bool,
     ) -> None:
-        self._origins, self._tree, self._knowledge = origins, tree, knowledge
-        self._late_start, self._findings, self._is_one_way = late_start, findings, is_one_way
-        self._snapshots, self._campaigns = snapshots, campaigns
+        self._origins = origins
+        self._tree = tree
+        self._knowledge = knowledge
+        self._late_start = late_start
+        self._findings = findings
+        self._is_one_way = is_one_way
+        self._snapshots = snapshots
+        self._campaigns = campaigns
         self.servers: dict[ServerLabel, ServerActivity] = defaultdict(ServerActivity)
         self._checks_heartbeats = False
         """Whether a follower has rejected a heartbeat, and so compares heartbeats with its log."""
@@ -178,8 +183,10 @@ class AcknowledgementChecks:
 
     def started(self, start: TappedStart) -> None:
         """Record the start of a server, and the entries that must have survived on its disk."""
-        server, state = start.server, self.servers[start.server]
-        state.started, state.furthest = start.line, None
+        server = start.server
+        state = self.servers[start.server]
+        state.started = start.line
+        state.furthest = None
         state.starts.append(start.line)
         state.asked.clear()
         terms = {state.acknowledged_term, self._knowledge.known[server].led} - {NO_TERM}
@@ -191,18 +198,21 @@ class AcknowledgementChecks:
         """Drop a server's acknowledgements and claims, because a new member takes its name."""
         state = self.servers[server]
         state.terms.clear()
-        state.snapshot, state.acknowledged_term = None, NO_TERM
+        state.snapshot = None
+        state.acknowledged_term = NO_TERM
         self._knowledge.known[server].led = NO_TERM
 
     def vote(self, server: ServerLabel, request: TappedRequest, line: int) -> None:
         """Record a server's vote for the sender of ``request``, which may be itself, as a claim."""
-        state, key = self.servers[server], (request.sender, request.index, request.index_term)
+        state = self.servers[server]
+        key = (request.sender, request.index, request.index_term)
         claim = state.claim(request, line, self._snapshots.expected(server, request.term))
         state.terms[request.term].votes.setdefault(key, claim)
 
     def pre_vote(self, request: TappedRequest) -> None:
         """Record a pre-vote request as a claim."""
-        state, key = self.servers[request.sender], (request.life, request.index, request.index_term)
+        state = self.servers[request.sender]
+        key = (request.life, request.index, request.index_term)
         answered = self._snapshots.expected(request.sender, request.term - 1)
         claim = state.claim(request, request.line, answered)
         state.terms[request.term].pre_votes.setdefault(key, claim)
@@ -215,7 +225,8 @@ class AcknowledgementChecks:
         """Record the entries that a leader's request brings its receiver. Unless the request
         ``is_stale``, of a past term, it may also overwrite entries."""
         request = call.request
-        state, is_known = self.servers[request.receiver], self._tree.is_of_leader(request)
+        state = self.servers[request.receiver]
+        is_known = self._tree.is_of_leader(request)
         if not is_stale:
             activity = state.terms[request.term]
             # Keep the term's first request that may replace entries, and the first that may do so
@@ -242,8 +253,11 @@ class AcknowledgementChecks:
     def handled(self, reply: TappedReply) -> bool:
         """Record a running server's reply to an AppendEntries. Return whether it acknowledges the
         whole request: a success with matchIndex=5 for entries up to 7 does not."""
-        request, origins = reply.call.request, self._origins
-        state, end, term = self.servers[request.receiver], request.end, request.end_term
+        request = reply.call.request
+        origins = self._origins
+        state = self.servers[request.receiver]
+        end = request.end
+        term = request.end_term
         if reply.success:
             state.accepted = reply
         # A reply says nothing of the log if the request is outdated, or names no entry.
@@ -279,7 +293,8 @@ class AcknowledgementChecks:
 
     def acknowledges(self, ack: TappedRequest) -> None:
         """Record a one-way acknowledgement. The entry's term is looked up in the leader's log."""
-        log, found = self._tree.leaders.get(ack.term), self._tree.term_at(ack.term, ack.index)
+        log = self._tree.leaders.get(ack.term)
+        found = self._tree.term_at(ack.term, ack.index)
         # The entry must be in the tree, unless it may predate the recording. An answer to a second
         # leader of the term is about another log, and is ignored.
         if (found or self._late_start) and (log is None or log.first.sender == ack.receiver):
@@ -289,7 +304,8 @@ class AcknowledgementChecks:
     def rejects(self, rejection: TappedRequest) -> None:
         """Record a one-way rejection as a claim. Rejecting prevLogIndex=9 says that the server
         lacks entry 9; with the hint 5, that it already lacks entry 6."""
-        state, named = self.servers[rejection.sender], (rejection.term, rejection.index)
+        state = self.servers[rejection.sender]
+        named = (rejection.term, rejection.index)
         lowest = state.terms[rejection.term].rejections
         lacks = (
             rejection.index if rejection.hint is None else min(rejection.index, rejection.hint + 1)
@@ -309,7 +325,8 @@ class AcknowledgementChecks:
         end of the recording: ``is_final``."""
         # Some followers accept every heartbeat unchecked, so their success acknowledges nothing.
         counts_heartbeats = is_final and self._checks_heartbeats and not self.unchecked_heartbeat
-        activity, found = self.servers[server].terms[term], []
+        activity = self.servers[server].terms[term]
+        found = []
         for has_entries, best in activity.acknowledged.items():
             request = best.request_line, f"a request up to entry {best.index}"
             ack = best.reply_line, f"it acknowledges entry {best.index}"
@@ -370,9 +387,13 @@ class AcknowledgementChecks:
         It may have received the entry, created it as leader, or had it before the recording began.
         Otherwise this is a violation, but for a heartbeat only a remark in the report.
         """
-        request, late_start = call.request, self._late_start
-        server, index, term = request.receiver, request.index, request.index_term
-        state, author = self.servers[server], self._tree.leaders.get(term)
+        request = call.request
+        late_start = self._late_start
+        server = request.receiver
+        index = request.index
+        term = request.index_term
+        state = self.servers[server]
+        author = self._tree.leaders.get(term)
         # A request that arrived during the call may have been handled first.
         if state.missing_previous_line != call.line and self._was_offered_previous(state, request):
             return True

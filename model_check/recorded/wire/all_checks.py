@@ -44,7 +44,9 @@ class AllChecks:
     """Runs every check on construction, and keeps the violations in `findings`."""
 
     def __init__(self, wire: WireRecording, allowance: Allowance | None = None) -> None:
-        self._wire, origins, one_way = wire, wire.origins, wire.messages.is_one_way
+        self._wire = wire
+        origins = wire.origins
+        one_way = wire.messages.is_one_way
         self.findings = findings = WireFindings(allowance)
         self.tree = tree = EntryTree(wire, findings)
         self.members = members = Membership(wire, tree, findings)
@@ -123,7 +125,8 @@ class AllChecks:
 
     def _sent(self, request: TappedRequest) -> None:
         """Dispatch a request or a one-way response that has been sent."""
-        kind, late_start = request.kind, self.late_start
+        kind = request.kind
+        late_start = self.late_start
         # A TimeoutNow matters only on delivery. A pre-vote grant does not show its sender's term.
         if kind in ("transfer", "pre-vote grant"):
             return
@@ -187,7 +190,9 @@ class AllChecks:
     def _delivered(self, call: TappedCall) -> None:
         """Dispatch a request or a one-way response that has reached its receiver."""
         request = call.request
-        kind, sender, receiver = request.kind, request.sender, request.receiver
+        kind = request.kind
+        sender = request.sender
+        receiver = request.receiver
         if kind in LEADER_REQUESTS or kind == "vote":
             is_stale = self._elections.deliver(call)
             self.knowledge.deliver(call)

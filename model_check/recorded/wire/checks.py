@@ -103,7 +103,8 @@ class WireViolation(NamedTuple):
 
 
 OWN_VOTE_CLEARED = "loser-clears-its-vote", "loser-forgets-its-vote"
-VOTE_MOVED, COMMITTED_BY_ALL = "moves-its-vote-to-the-leader", "commits-what-all-hold"
+VOTE_MOVED = "moves-its-vote-to-the-leader"
+COMMITTED_BY_ALL = "commits-what-all-hold"
 RECOGNISED_DEVIATIONS = frozenset({*OWN_VOTE_CLEARED, VOTE_MOVED, COMMITTED_BY_ALL})
 """The built-in deviations that break a rule of the wire, and whose conditions messages show."""
 

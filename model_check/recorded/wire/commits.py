@@ -58,11 +58,15 @@ class CommitChecks:
         late_start: LateStart | None,
         findings: WireFindings,
     ) -> None:
-        self._origins, self._tree, self._members = wire.origins, tree, members
-        self._late_start, self._findings = late_start, findings
+        self._origins = wire.origins
+        self._tree = tree
+        self._members = members
+        self._late_start = late_start
+        self._findings = findings
         self._is_one_way = wire.messages.is_one_way
         self.knowledge = knowledge = ClusterKnowledge(wire, tree, members, late_start)
-        self._known, self._progress = knowledge.known, knowledge.progress
+        self._known = knowledge.known
+        self._progress = knowledge.progress
         self.replaced_voters = ReplacedVoterChecks(wire.origins, members, knowledge, findings)
         self._may_be_half = members.share == HALF and len(members.at(0, 0).everyone) % 2 == 0
         """Whether exactly half of the voters may commit, and the user has not been told of such a
@@ -73,7 +77,8 @@ class CommitChecks:
     def send(self, request: TappedRequest) -> None:
         """Check the index that a leader's request shows as committed, by leaderCommit or a
         snapshot."""
-        known, origins = self._known[request.sender], self._origins
+        known = self._known[request.sender]
+        origins = self._origins
         if request.term > known.led:
             known.led = request.term
         if request.commit is not None:
@@ -92,7 +97,9 @@ class CommitChecks:
         For example, a follower that was only sent entries up to 4, and knows of no later commit,
         must not acknowledge index 6.
         """
-        known, term, index = self._known[ack.sender], ack.term, ack.index
+        known = self._known[ack.sender]
+        term = ack.term
+        index = ack.index
         most = self.knowledge.responds(ack)
         if index <= most or self._may_know(ack.sender, term, index, ack.line):
             self.knowledge.holds(ack)
@@ -117,7 +124,8 @@ class CommitChecks:
         ``terms`` has the terms in the server's messages. If the server has ``led`` the latest of
         them, and was not told of this commit, it has committed the index itself.
         """
-        server, line = applied.server, applied.line
+        server = applied.server
+        line = applied.line
         block = self._applied[applied.index >> BLOCK_BITS]
         command, earlier = block.setdefault(applied.index, (applied.command, line))
         if command != applied.command:
@@ -132,7 +140,8 @@ class CommitChecks:
             )
         # A server that is not committing by itself must stay within at least one bound. The method
         # `confirmed` also counts the requests that it is still handling.
-        known, index = self._known[server], applied.index + self._origins.apply.least
+        known = self._known[server]
+        index = applied.index + self._origins.apply.least
         if index > known.told and known.led >= terms.shown.term > NO_TERM:
             # A sole voter may lead a later term, without any message.
             if server not in self._members.sole_voters or self._tree.term_at(known.led, index):
@@ -167,10 +176,14 @@ class CommitChecks:
         progress = self._progress[server, term]
         if index <= progress.announced[0] or index <= self._origins.empty:
             return
-        known, members, knowledge = self._known[server], self._members, self.knowledge
-        progress.announced, found = (index, line), self._tree.term_at(term, index)
+        known = self._known[server]
+        members = self._members
+        knowledge = self.knowledge
+        progress.announced = (index, line)
+        found = self._tree.term_at(term, index)
         if index > knowledge.highest:
-            knowledge.highest, knowledge.highest_line = index, line
+            knowledge.highest = index
+            knowledge.highest_line = line
         if index > known.justified and index > known.told and index > knowledge.known_to_all:
             known.justified = index  # so that later messages do not repeat the finding
             # The leader may be a quorum by itself, and then needs no acknowledgement. Those of
@@ -220,10 +233,12 @@ class CommitChecks:
         Either the voters may differ from the known ones, or the acknowledgements may predate the
         recording. Unless the entry is clearly that old, the verdict becomes inconclusive.
         """
-        members, late_start = self._members, self._late_start
+        members = self._members
+        late_start = self._late_start
         if late_start and index <= late_start.index:
             return True
-        log, found = self._tree.leaders.get(term), self._tree.term_at(term, index)
+        log = self._tree.leaders.get(term)
+        found = self._tree.term_at(term, index)
         matches = self._progress[log.first.sender, term].matches if log else {}
         # Other voters could excuse a missing quorum: two of four suffice if an unsent entry removes
         # a third. Such an entry is no excuse for committing an entry of an earlier term.
@@ -271,7 +286,8 @@ class CommitChecks:
         COMMIT-CURRENT-TERM. Otherwise it is COMMIT-QUORUM.
         """
         action = f"{_VERBS[sign]} index {index}"
-        progress, voters = self._progress[server, term], self._members.at(term, index).everyone
+        progress = self._progress[server, term]
+        voters = self._members.at(term, index).everyone
         held = self._quorum_index(term, progress.matches)
         best = sorted(progress.lines, key=progress.matches.__getitem__, reverse=True)
         # A quorum needs this many followers (`share` is 0 for half, and 1 for a majority). Cite the

@@ -31,7 +31,8 @@ def check_completeness(
     earlier terms: the highest, and the most recent."""
     earlier: list[_Commit] = []
     for term, log in sorted(tree.leaders.items()):
-        leader, leads = log.first.sender, log.first.line
+        leader = log.first.sender
+        leads = log.first.line
         # A request that left after its sender's recorded crash is no evidence against the sender.
         if log.first.is_after_crash:
             continue

@@ -70,7 +70,8 @@ def _parse_etcd_changes(changes: list[Any], *, is_joint: bool) -> MemberChange:
     steps = []
     for change in changes:
         fields = _with_plain_names(change) if isinstance(change, dict) else {}
-        kind, node = fields.get("change"), fields.get("node")
+        kind = fields.get("change")
+        node = fields.get("node")
         kind = _TYPES[kind] if type(kind) is int and 0 <= kind < len(_TYPES) else plain(str(kind))
         kind = kind.removeprefix("confchange")
         if kind not in _NEW_STATUS or not _is_name(node):

@@ -92,7 +92,8 @@ def _election_again(
     for record in records:
         match record:
             case SendRecord(id=number, life=life, to=to, v=value):
-                value, to = _shifted(value, terms, shift), successor.get(to, to)
+                value = _shifted(value, terms, shift)
+                to = successor.get(to, to)
                 yield replace(record, id=number + _LATER, life=life_of[life], to=to, v=value)
                 if record.method in of_leader:
                     return

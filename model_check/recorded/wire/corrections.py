@@ -62,7 +62,8 @@ def read_corrections(path: Path) -> FieldCorrections:
         OSError: if it cannot be read.
     """
     document = read_toml(path)
-    methods, kinds = document.get("methods"), get_args(MethodKind)
+    methods = document.get("methods")
+    kinds = get_args(MethodKind)
     for method, kind in methods.items() if isinstance(methods, dict) else ():
         if isinstance(kind, dict):
             remedy = f'put a name with a dot in quotes, as in "{method}.{min(kind, default="")}"'

@@ -28,7 +28,8 @@ class EntryTable:
     """The parsed entries of one recording, by item number."""
 
     def __init__(self, shapes: ShapeTable) -> None:
-        self._shapes, self._count = shapes, 0
+        self._shapes = shapes
+        self._count = 0
         self._items: PackedTable[TappedItem] = PackedTable(TappedItem)
         self.has_etcd_types = False
         """Whether entries number their types, and may omit zeros, as those of etcd do."""
@@ -56,7 +57,8 @@ class EntryTable:
             for number, entry in enumerate(entries, first):
                 self._store(line, number, entry)
             return ((first, first + len(entries) - 1),), len(entries)
-        runs, count = [], 0
+        runs = []
+        count = 0
         for run in entries:
             # (1, 0) is an invalid run, which the next test refuses.
             first, last = run if type(run) is list and len(run) == 2 else (1, 0)
@@ -107,7 +109,8 @@ class EntryTable:
         """Parse an entry's term, index, command and membership change, or raise `NotUnderstood`."""
         if not isinstance(value, dict):
             raise NotUnderstood("it is no object")
-        shape, read = self._shapes.shape("", "entry", value), value
+        shape = self._shapes.shape("", "entry", value)
+        read = value
         # A shape says which field has which meaning. Numbers may be quoted, as in protobuf's JSON.
         if shape.problem or self._shapes.is_quoted:
             shape, read = self._shapes.unquoted("", "entry", value)

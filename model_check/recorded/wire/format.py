@@ -153,7 +153,9 @@ class MalformedWire(ValueError):
 
     def __init__(self, line: int, cause: str, remedy: str) -> None:
         super().__init__(line, cause, remedy)
-        self.line, self.cause, self.remedy = line, cause, remedy
+        self.line = line
+        self.cause = cause
+        self.remedy = remedy
 
 
 def out_of_range(line: int) -> MalformedWire:

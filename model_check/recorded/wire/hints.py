@@ -41,7 +41,8 @@ class StallSigns:
     """Counts the elections and replies of a run, and derives hints from the counts."""
 
     def __init__(self, tree: EntryTree, knowledge: ClusterKnowledge) -> None:
-        self._tree, self._knowledge = tree, knowledge
+        self._tree = tree
+        self._knowledge = knowledge
         self.terms: dict[int, int] = {}
         """The terms that had a candidate, each with the first line."""
         self._last_reply: dict[ServerLabel, TappedReply] = {}
@@ -82,7 +83,8 @@ class StallSigns:
     def hints(self) -> Iterator[WireHint]:
         """Yield hints if nothing was ever committed, or if an entry is uncommitted and the last
         quarter of the recording has no new commit."""
-        knowledge, leaders = self._knowledge, self._tree.leaders
+        knowledge = self._knowledge
+        leaders = self._tree.leaders
         ends = [run.high for log in leaders.values() for run in log.runs.values()]
         is_waiting = max(ends, default=NO_TERM) > knowledge.highest
         if not knowledge.highest_line or (
@@ -130,7 +132,8 @@ class StallSigns:
         log = self._tree.leaders.get(term)
         if log is None or not log.runs:
             return
-        last, progress = log.runs[log.last_term], self._knowledge.progress[log.first.sender, term]
+        last = log.runs[log.last_term]
+        progress = self._knowledge.progress[log.first.sender, term]
         for (server, reply_term), count in self._replies.items():
             if (
                 reply_term == term

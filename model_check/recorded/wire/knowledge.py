@@ -94,16 +94,21 @@ class ClusterKnowledge:
         members: Membership,
         late_start: LateStart | None,
     ) -> None:
-        self._origins, self._tree = wire.origins, tree
-        self._members, self._late_start = members, late_start
-        self._is_one_way, start = wire.messages.is_one_way, wire.start_index
+        self._origins = wire.origins
+        self._tree = tree
+        self._members = members
+        self._late_start = late_start
+        self._is_one_way = wire.messages.is_one_way
+        start = wire.start_index
         self.known: dict[ServerLabel, CommitKnowledge] = defaultdict(
             lambda: CommitKnowledge(start, start, start)
         )
         self._has_read_indexes = any(READ_INDEX.search(name) for name, _ in wire.shapes.reading)
-        self._servers, self.known_to_all = wire.servers, start
+        self._servers = wire.servers
+        self.known_to_all = start
         self.progress = _AllProgress()
-        self.highest, self.highest_line = start, 0
+        self.highest = start
+        self.highest_line = 0
         """The highest index that any leader has called committed, and the first line that does
         so."""
 
@@ -118,8 +123,10 @@ class ClusterKnowledge:
 
     def deliver(self, call: TappedCall) -> None:
         """Record the commit index that a request tells its receiver, and open the call."""
-        request, origins = call.request, self._origins
-        known, term = self.known[request.receiver], request.term
+        request = call.request
+        origins = self._origins
+        known = self.known[request.receiver]
+        term = request.term
         commit = origins.empty if request.commit is None else request.commit + origins.commit.most
         # A one-way heartbeat commits only entries that its receiver has acknowledged. For other
         # heartbeats and for votes, no such convention is known, so their commit index is trusted.
@@ -133,9 +140,11 @@ class ClusterKnowledge:
         if request.snapshot_index is not None:
             self._learn(known, request.snapshot_index + origins.snapshot.most)
         if term > known.newest_term:
-            known.newest_term, known.heard[term] = term, known.told
+            known.newest_term = term
+            known.heard[term] = known.told
         if commit > known.told:
-            known.told, known.told_line = commit, request.line
+            known.told = commit
+            known.told_line = request.line
         heard = known.heard.setdefault(term, origins.empty)
         if commit > heard:
             known.heard[term] = commit
@@ -161,8 +170,11 @@ class ClusterKnowledge:
         A success acknowledges its own request. The reply may state more, such as matchIndex=9 for a
         request that ends at 5. That counts as far as the follower can really match the leader.
         """
-        request, origins = reply.call.request, self._origins
-        leader, follower, term = request.sender, request.receiver, request.term
+        request = reply.call.request
+        origins = self._origins
+        leader = request.sender
+        follower = request.receiver
+        term = request.term
         if reply.commit is not None:
             self._learn(self.known[leader], reply.commit + origins.commit.most)
         if request.kind == "vote":
@@ -179,7 +191,8 @@ class ClusterKnowledge:
         """Close the calls that a one-way acknowledgement covers, and return the highest index that
         its sender may acknowledge: by the requests of this term, or because the index is
         committed."""
-        known, term = self.known[ack.sender], ack.term
+        known = self.known[ack.sender]
+        term = ack.term
         calls = known.open_calls
         for line, request in list(calls.items()):
             if request.term < term or self.reach(request) <= ack.index:
@@ -188,7 +201,9 @@ class ClusterKnowledge:
 
     def holds(self, ack: TappedRequest) -> None:
         """Record that a one-way acknowledgement's sender matches its leader up to that index."""
-        known, term, index = self.known[ack.sender], ack.term, ack.index
+        known = self.known[ack.sender]
+        term = ack.term
+        index = ack.index
         known.matched[term] = max(known.matched.get(term, NO_TERM), index)
         known.confirmed = max(known.confirmed, min(index, known.heard.get(term, NO_TERM)))
 
@@ -213,7 +228,8 @@ class ClusterKnowledge:
     def highest_possible_matches(self, leader: ServerLabel, term: int) -> dict[ServerLabel, int]:
         """Return a leader's match indexes, raised by what may have been acknowledged before the
         recording began."""
-        matches, late_start = self.progress[leader, term].matches, self._late_start
+        matches = self.progress[leader, term].matches
+        late_start = self._late_start
         if late_start is None or not late_start.may_be_led_before_start(term):
             return matches
         unseen = late_start.unrecorded_matches(term, self._servers)
@@ -237,11 +253,13 @@ class ClusterKnowledge:
         lines: tuple[int, int],
     ) -> None:
         """Raise a follower's match index, and with it the index that its leader may commit."""
-        progress, known = self.progress[leader, term], self.known[leader]
+        progress = self.progress[leader, term]
+        known = self.known[leader]
         matches = progress.matches
         if match <= matches.get(follower, self._origins.empty):
             return
-        matches[follower], progress.lines[follower] = match, lines
+        matches[follower] = match
+        progress.lines[follower] = lines
         if self._late_start:
             self._late_start.answered(term, follower, lines[1])
         if match > known.justified:
@@ -265,12 +283,15 @@ class ClusterKnowledge:
 
     def _learn(self, known: CommitKnowledge, index: int) -> None:
         """Let a server know that its own entries up to ``index`` are committed."""
-        known.told, known.confirmed = max(known.told, index), max(known.confirmed, index)
+        known.told = max(known.told, index)
+        known.confirmed = max(known.confirmed, index)
 
     def _accept(self, known: CommitKnowledge, request: TappedRequest) -> None:
         """Treat a request as accepted, which confirms the matched entries that are committed."""
-        end, term = self.reach(request), request.term
-        matched, heard = known.matched.get(term, NO_TERM), known.heard[term]
+        end = self.reach(request)
+        term = request.term
+        matched = known.matched.get(term, NO_TERM)
+        heard = known.heard[term]
         if end > matched:
             matched = known.matched[term] = end
             known.matched_line = request.line

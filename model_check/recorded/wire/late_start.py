@@ -42,7 +42,9 @@ class LateStart:
     """Tracks which elections and entries may predate the recording."""
 
     def __init__(self, wire: WireRecording, tree: EntryTree, findings: WireFindings) -> None:
-        self._tree, self._findings, first = tree, findings, wire.origin_evidence.first
+        self._tree = tree
+        self._findings = findings
+        first = wire.origin_evidence.first
         self.was_running = wire.origin_evidence.predates_recording
         self.first_campaign = first.line if first and not self.was_running else 0
         """The line of the first request, or 0 if the servers are known to have run before it. A
@@ -85,7 +87,8 @@ class LateStart:
         term = request.term
         if term in self._steady or not self.may_be_led_before_start(term):
             return
-        carried, commit = self._carried.get(term, NO_TERM), request.commit or NO_TERM
+        carried = self._carried.get(term, NO_TERM)
+        commit = request.commit or NO_TERM
         if request.index > carried or commit > carried:
             self.index = max(self.index, request.end, commit)
         self._carried[term] = max(carried, request.end)
@@ -141,7 +144,8 @@ class LateStart:
         entry may just as well be new, also make the verdict inconclusive."""
         if index <= self.index:
             return True
-        log, found = self._tree.leaders.get(leader_term), self._tree.term_at(leader_term, index)
+        log = self._tree.leaders.get(leader_term)
+        found = self._tree.term_at(leader_term, index)
         is_beyond = log and log.last_term == leader_term and index > log.runs[leader_term].high
         # Find the entry's term. Every entry after one of the leader's own term has that term, too.
         term = leader_term if is_beyond else NO_TERM

@@ -49,7 +49,9 @@ class LossChecks:
         acks: AcknowledgementChecks,
         findings: WireFindings,
     ) -> None:
-        self._origins, self._tree, self._findings = origins, tree, findings
+        self._origins = origins
+        self._tree = tree
+        self._findings = findings
         self._acks = acks
         self._losses = WireFindings()
         """The losses found so far. `finish` copies only the earliest to `_findings`."""
@@ -68,7 +70,8 @@ class LossChecks:
         # due[n] has the entries that the server must hold on entering terms[n].
         due: list[list[RequiredEntry]] = [[]]
         for term in terms:
-            activity, kept = activities[term], self._still_required(server, due[-1], term)
+            activity = activities[term]
+            kept = self._still_required(server, due[-1], term)
             for vote in activity.votes.values():
                 has_heard_leader = 0 < activity.leader_request_line < vote.line
                 for required in kept if has_heard_leader else due[-1]:
@@ -121,7 +124,8 @@ class LossChecks:
         A server that asks for term 5 is in term 4 or 5, and may go on acknowledging entries there.
         So only the entries ``due`` from terms up to 3 count, and those from before a restart.
         """
-        term, activities = claim.request.term, self._acks.servers[server].terms
+        term = claim.request.term
+        activities = self._acks.servers[server].terms
         earlier = {
             ack_term: entries
             for ack_term, entries in claim.before_start.items()
@@ -163,7 +167,8 @@ class LossChecks:
     def _compare_vote(self, server: ServerLabel, required: RequiredEntry, claim: LogClaim) -> None:
         """Report a server that campaigns with, or votes for, a log that is less up-to-date than an
         entry which it must hold."""
-        (index, term), request = required.position, claim.request
+        index, term = required.position
+        request = claim.request
         if term == NO_TERM and request.sender == server:
             term = request.index_term  # only the length is known
         if not self._is_behind(request, index, term):
@@ -230,8 +235,11 @@ class LossChecks:
         """
         if self._is_withheld(server, required, claim):
             return
-        request, since, index = claim.request, required.since, required.position[0]
-        restart, snapshot = _restart_between(required, claim), claim.snapshot
+        request = claim.request
+        since = required.since
+        index = required.position[0]
+        restart = _restart_between(required, claim)
+        snapshot = claim.snapshot
         signs: list[Citation | None] = [restart]
         late = (
             claim.accepted.call.request if claim.accepted and claim.accepted.line > since else None
@@ -241,15 +249,19 @@ class LossChecks:
             remark = f"a request up to entry {late.end}, the last that server {server} accepts"
             signs.append((late.line, remark))
         if snapshot and (snapshot.line > since or snapshot.request.index >= index):
-            rule, alternative = "SNAPSHOT-KEEPS", _IN_RESTART if restart else ""
+            rule = "SNAPSHOT-KEEPS"
+            alternative = _IN_RESTART if restart else ""
             signs.insert(1, (snapshot.request.line, "a snapshot, which reaches it"))
         elif restart and is_cut and claim.furthest and claim.furthest.call.request.end >= index:
-            rule, alternative = "FOLLOWER-SPLICE-CONFLICT", _UNCHECKED
+            rule = "FOLLOWER-SPLICE-CONFLICT"
+            alternative = _UNCHECKED
             signs.append((claim.furthest.line, f"it accepts a request as if it had entry {index}"))
         elif restart:
-            rule, alternative = "RESTART-LOG", _TRUNCATED if is_cut else ""
+            rule = "RESTART-LOG"
+            alternative = _TRUNCATED if is_cut else ""
         else:
-            rule, alternative = "FOLLOWER-SPLICE-CONFLICT", ""
+            rule = "FOLLOWER-SPLICE-CONFLICT"
+            alternative = ""
             if request.kind != "append" and request.index >= index:
                 does += ", which is long enough, but stale"
         proof = [citation for citation in (*required.citations, *signs) if citation and citation[0]]

@@ -54,7 +54,9 @@ class Membership:
     """The configurations in all logs that the wire shows."""
 
     def __init__(self, wire: WireRecording, tree: EntryTree, findings: WireFindings) -> None:
-        self._wire, self._tree, self._findings = wire, tree, findings
+        self._wire = wire
+        self._tree = tree
+        self._findings = findings
         self._cluster = cluster = wire.roster.cluster or ClusterRecord()
         self._names = {str(server): server for server in wire.servers} | wire.roster.ids
         """The servers, by each name or id under which an entry may refer to them."""
@@ -123,7 +125,8 @@ class Membership:
         wire = self._wire
         if self.inconclusive_reason or not self._may_change:
             return self.inconclusive_reason
-        start, vote_request = wire.start_index, self._winning_request(term)
+        start = wire.start_index
+        vote_request = self._winning_request(term)
         if wire.begins_late:
             start = min(start, wire.origin_evidence.first_commit)
         log = self._tree.leaders.get(term)
@@ -204,8 +207,10 @@ class Membership:
         """
         if not self._changes:
             return self._first.quorum_index(matches, share)
-        configs, majority = self._configurations(term), max(share, MAJORITY)
-        end, following = ANY_INDEX, Voters(configs[-1].voters.incoming)
+        configs = self._configurations(term)
+        majority = max(share, MAJORITY)
+        end = ANY_INDEX
+        following = Voters(configs[-1].voters.incoming)
         for position in reversed(range(len(configs))):
             since, change_term, voters = configs[position]
             held_by_previous = NO_TERM
@@ -224,7 +229,8 @@ class Membership:
                     index = max(index, following.quorum_index(matches, majority))
             if index >= since:
                 return min(index, end)
-            end, following = since - 1, voters
+            end = since - 1
+            following = voters
         return NO_TERM
 
     def _usable_voters(self, request: TappedRequest | None, term: int) -> Iterator[Voters]:
@@ -245,7 +251,8 @@ class Membership:
     def _is_after_start(self, shown: _ShownChange) -> bool:
         """Return whether a change was made after the recording began. Older changes are still sent
         to new members, but the first voters already include them."""
-        (index, term), wire = shown.index_term, self._wire
+        index, term = shown.index_term
+        wire = self._wire
         return index > wire.start_index and not (
             wire.begins_late and term < wire.origin_evidence.first_term
         )
@@ -260,7 +267,8 @@ class Membership:
     def _first_voters(self, entries: list[_ShownChange]) -> set[ServerLabel]:
         """Infer the first voters: all servers, except declared non-voters and those that entries
         add."""
-        roster, first = self._wire.roster, self._wire.origin_evidence.first
+        roster = self._wire.roster
+        first = self._wire.origin_evidence.first
         voters = set(roster.lives)
         voters -= {server for server, up in roster.first_starts.items() if up.voter is False}
         first_steps = dict(reversed([step for entry in entries for step in entry.change.steps]))
@@ -278,7 +286,8 @@ class Membership:
         self, entries: list[_ShownChange], all_voter_sets: set[Voters]
     ) -> Iterator[str]:
         """Yield the reasons why the voters cannot be determined at all."""
-        cluster, roster = self._cluster, self._wire.roster
+        cluster = self._cluster
+        roster = self._wire.roster
         all_have_ids = set(roster.ids.values()) >= roster.lives.keys()
         for _, change, line in entries:
             if not change.is_known:
@@ -371,7 +380,8 @@ class Membership:
         """Return whether a candidate's log may have entries that no recorded request has carried.
         For example, it has lastLogIndex=8 of term 2, but requests carried term 2 only up to index
         7."""
-        is_unknown, start = request is None, self._wire.start_index
+        is_unknown = request is None
+        start = self._wire.start_index
         while request and request.index > start:
             if request.index > self._tree.carried[request.index_term].highest:
                 return True

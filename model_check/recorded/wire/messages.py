@@ -48,8 +48,10 @@ class MessageReader:
     that the checks look up later."""
 
     def __init__(self, corrections: FieldCorrections, roster: WireRoster, notes: list[str]) -> None:
-        self._roster, self._notes = roster, notes
-        self.shapes, self.origin_evidence = ShapeTable(corrections), OriginEvidence()
+        self._roster = roster
+        self._notes = notes
+        self.shapes = ShapeTable(corrections)
+        self.origin_evidence = OriginEvidence()
         self.entries = EntryTable(self.shapes)
         self.counts: dict[str, int] = defaultdict(int)
         self.is_one_way = False
@@ -74,7 +76,8 @@ class MessageReader:
         Raises:
             NotUnderstood: if it cannot be read without a guess.
         """
-        method, value = record.method, record.v
+        method = record.method
+        value = record.v
         if (named := one_way_kind(method)) and (form := one_way_shape(named, tuple(value))):
             return self._parse_one_way(line, record, sender, form)
         shape = self.shapes.shape(method, "", value)
@@ -94,12 +97,14 @@ class MessageReader:
         term, index, index_term, entries, commit, commit_term, included, is_pre = shape.read(value)
         # A request without the term of an entry, such as a bare heartbeat, names no entry.
         if index_term is None:
-            index, index_term = NO_TERM if index is None else index, NO_TERM
+            index = NO_TERM if index is None else index
+            index_term = NO_TERM
         kind = "pre-vote" if is_pre else kind
         request = self._build_request(
             line, record, sender, kind, term, (index, index_term), commit, entries
         )
-        request.has_commit_term, request.snapshot_index = commit_term is not None, included
+        request.has_commit_term = commit_term is not None
+        request.snapshot_index = included
         if kind in ("vote", "snapshot"):
             self._note_extra_fields(request, shape, value)
         return request
@@ -125,7 +130,8 @@ class MessageReader:
         if self.shapes.is_quoted:
             shape, value = self.shapes.unquoted(request.method, f"{kind} reply", value)
         term, success, match, next_index, commit = shape.read(value)
-        term, stated = NO_TERM if term is None else term, NO_TERM
+        term = NO_TERM if term is None else term
+        stated = NO_TERM
         if term > MOST:
             raise out_of_range(line)
         # `stated` becomes the highest number in the reply that may be an index of its server's log.
@@ -288,11 +294,13 @@ class MessageReader:
     def _note_chunk(self, request: TappedRequest, value: dict[str, Any]) -> None:
         for path, content in leaf_fields(value):
             if self.shapes.ignored.isdisjoint(path):
-                name, is_flag = plain(path[-1]), type(content) is bool
+                name = plain(path[-1])
+                is_flag = type(content) is bool
                 self.may_have_chunks |= is_flag or CHUNK_FIELD.search(name) is not None
                 # A nested flag may belong to the state machine.
                 if is_flag and len(path) == 1 and LAST_CHUNK_FLAG.fullmatch(name):
-                    self.marks_last_chunk, request.is_last_chunk = True, content
+                    self.marks_last_chunk = True
+                    request.is_last_chunk = content
 
     def _note_snapshot(self, request: TappedRequest, members: MemberChange | None) -> None:
         if members and members.voters and (request.index_term, members) != self._last_snapshot:

@@ -106,13 +106,16 @@ class OneWayShape(NamedTuple):
         Raises:
             NotUnderstood: if a field has the wrong type.
         """
-        kind, fields = self.kind, {name: value[key] for name, key in self.names.items()}
+        kind = self.kind
+        fields = {name: value[key] for name, key in self.names.items()}
         if kind == "other":
             return OneWayMessage(kind, NO_TERM)
-        term, commit = _number(fields, "term"), _number(fields, "commit")
+        term = _number(fields, "term")
+        commit = _number(fields, "commit")
         if kind == "snapshot":
             return _parse_snapshot(term, fields.get("snapshot"))
-        index, log_term = _number(fields, "index"), _number(fields, "logterm")
+        index = _number(fields, "index")
+        log_term = _number(fields, "logterm")
         if kind == "append":
             if not isinstance(entries := fields.get("entries") or [], list):
                 raise NotUnderstood("its entries are no list")

@@ -17,7 +17,6 @@ and each check takes the value that is best for the server.
 
 A request's ``index`` and ``index_term`` are its prevLogIndex and prevLogTerm, or in a RequestVote
 its lastLogIndex and lastLogTerm. Its ``runs`` are its entries, which go up to the index ``end``.
-``1 << 62`` stands for infinity.
 """
 
 from __future__ import annotations
@@ -30,6 +29,9 @@ from model_check.recorded.wire.calls import NO_TERM, TappedApply, TappedItem, Ta
 
 _MAX_FIRST_TERM = 2
 """The highest term that the first election of a cluster usually has."""
+
+_INFINITY = 1 << 62
+"""Above every term and index: the value of a minimum before any message has lowered it."""
 
 
 class IndexShift(NamedTuple):
@@ -83,10 +85,10 @@ class OriginEvidence:
     def __init__(self) -> None:
         self.first: TappedRequest | None = None
         """The first request of a candidate or a leader."""
-        self.first_term = 1 << 62
+        self.first_term = _INFINITY
         """The lowest term of a request."""
         self.first_append: TappedRequest | None = None
-        self.first_commit = 1 << 62
+        self.first_commit = _INFINITY
         """The lowest commit index of a leader, up to the first AppendEntries."""
         self.first_applied: TappedApply | None = None
         """The first command that is applied."""
@@ -103,11 +105,12 @@ class OriginEvidence:
         """Whether the entries of some request begin without a placeholder."""
         self._before_first_entry: int | None = None
         """The index before the first real entry of the log, if each placeholder takes an index."""
-        self._placeholders, self._placeholder_term = 0, 1
+        self._placeholders = 0
+        self._placeholder_term = 1
         """The number of placeholders sent before that entry; the lowest term of any placeholder."""
         self._first_command: Any = None
         """That entry's command. The index at which it is applied shows the origin of applying."""
-        self._first_real = 1 << 62
+        self._first_real = _INFINITY
         """1 once a request has prevLogIndex=1 with a real term, so that no placeholder is there."""
         self._lowest_commit: int | None = None
         self._highest_commit = self._highest_index = NO_TERM
@@ -165,7 +168,8 @@ class OriginEvidence:
         if request.kind != "append" or (commit := request.commit) is None:
             return
         if self._lowest_commit is None or commit < self._lowest_commit:
-            self._lowest_commit, self.first_append = commit, self.first_append or request
+            self._lowest_commit = commit
+            self.first_append = self.first_append or request
         if commit > self._highest_commit:
             self._highest_commit = commit
         if request.end > self._highest_index:
@@ -208,7 +212,8 @@ class OriginEvidence:
                 and before <= 1
                 and (self._before_first_entry is None or before < self._before_first_entry)
             ):
-                self._before_first_entry, self._placeholders = before, placeholders
+                self._before_first_entry = before
+                self._placeholders = placeholders
                 self._first_command = entry.command
             return
 
@@ -217,7 +222,8 @@ class OriginEvidence:
 
         A single entry of term 0 may be a placeholder that takes no index, unless it states one.
         """
-        index, is_certain = request.index, True
+        index = request.index
+        is_certain = True
         for count, entry in enumerate(entries):
             if entry.term != 0:
                 if is_certain and index > 0 and self._before_first_term is None:
@@ -235,7 +241,8 @@ class OriginEvidence:
         """
         if not self.begins_empty:
             return self._assumed_origins(given)
-        last, prev = self.first.index if self.first else 0, self._before_first_entry
+        last = self.first.index if self.first else 0
+        prev = self._before_first_entry
         if prev is not None and (self._first_real <= prev or prev - self._placeholders == last):
             # These placeholders are sent, but take no index in the log. For example, one is sent
             # after prevLogIndex=0, but index 1 has a real term elsewhere, or the empty log had
@@ -246,7 +253,8 @@ class OriginEvidence:
             return self._assumed_origins({"prev": empty, "last": last, **given})
         # The lowest leaderCommit, kept within -1 to 1, may be the value for "nothing committed".
         commit = empty if self._lowest_commit is None else max(-1, min(self._lowest_commit, 1))
-        first, apply = self.first_applied, max(empty, 0)
+        first = self.first_applied
+        apply = max(empty, 0)
         if first and first.command == self._first_command and 0 <= first.index <= 2:
             apply = first.index - 1
         possible = {"last": (last, empty), "commit": (commit, empty), "apply": (apply,)}

@@ -74,8 +74,11 @@ class PreVoteChecks:
         late_start: LateStart | None,
         findings: WireFindings,
     ) -> None:
-        self._members, self._late_start, self._findings = members, late_start, findings
-        self._transfers, self._campaigns = messages.transfers, messages.campaigns
+        self._members = members
+        self._late_start = late_start
+        self._findings = findings
+        self._transfers = messages.transfers
+        self._campaigns = messages.campaigns
         self._rounds: dict[ServerLabel, dict[int, _PreVoteRound]] = defaultdict(
             lambda: defaultdict(_PreVoteRound)
         )
@@ -98,7 +101,8 @@ class PreVoteChecks:
 
     def ask(self, request: TappedRequest) -> None:
         """Record a pre-vote request that is sent."""
-        round_, voter = self._rounds[request.sender][request.term], request.receiver
+        round_ = self._rounds[request.sender][request.term]
+        voter = request.receiver
         self._last_terms[request.sender] = request.term
         round_.request = round_.request or request
         round_.repeats[voter] = request.line if voter in round_.repeats else 0
@@ -124,7 +128,8 @@ class PreVoteChecks:
     def campaign(self, request: TappedRequest, highest_term: int) -> None:
         """Check a server's first RequestVote in a term. ``highest_term`` is its highest term before
         that message."""
-        server, term = request.sender, request.term
+        server = request.sender
+        term = request.term
         if (server, term) not in self._transfers:
             by_term = self._rounds.get(server, {})
             possible_terms = (term,) if self.proposes_terms else (term, term - 1)
@@ -138,7 +143,8 @@ class PreVoteChecks:
     def _check_unasked(self, request: TappedRequest) -> None:
         """Check an election for whose term no pre-votes were asked. A candidate may retry without
         them, and an operator may force an election; but a stale grant may also be the cause."""
-        server, term = request.sender, request.term
+        server = request.sender
+        term = request.term
         if server not in self._last_grants or (server, term - 1) in self._campaigns:
             return
         _, granted_term, line = self._last_grants[server]
@@ -159,9 +165,12 @@ class PreVoteChecks:
         """Check an election against the ``rounds`` that may have led to it, the latest first. Ever
         weaker grants are added until they make a quorum: current grants pass, late grants for
         another term are noted, and grants of an earlier attempt are inconclusive."""
-        server, term, members = request.sender, request.term, self._members
+        server = request.sender
+        term = request.term
+        members = self._members
         asked = [round_.request for round_ in rounds if round_.request]
-        by_term, voters = self._rounds[server], members.of_candidate(request, term).everyone
+        by_term = self._rounds[server]
+        voters = members.of_candidate(request, term).everyone
         refusals = {voter: line for round_ in rounds for voter, line in round_.refusals.items()}
         if by_term[term].grants and members.elects({server, *by_term[term].grants}, request, term):
             # A quorum has granted the election's own term, so pre-votes name the next term.
@@ -205,7 +214,9 @@ class PreVoteChecks:
         highest_term: int,
     ) -> None:
         """Report an election with too few ``votes``, unless others may predate the recording."""
-        server, term, late_start = request.sender, request.term, self._late_start
+        server = request.sender
+        term = request.term
+        late_start = self._late_start
         voters = self._members.of_candidate(request, term).everyone
         if (
             late_start

@@ -18,7 +18,8 @@ def quoted_what(record: QuotedRecord) -> str:
     source = shortened(record.source, 40)
     if record.method is None:
         return f"{source} {'starts' if record.event == 'up' else 'applies'}"
-    destination, method = shortened(record.destination or "", 40), shortened(record.method, 60)
+    destination = shortened(record.destination or "", 40)
+    method = shortened(record.method, 60)
     return f"{source} -> {destination} {method}{_MOMENTS[record.event]}"
 
 

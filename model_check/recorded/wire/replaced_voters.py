@@ -48,8 +48,10 @@ class ReplacedVoterChecks:
         knowledge: ClusterKnowledge,
         findings: WireFindings,
     ) -> None:
-        self._origins, self._members = origins, members
-        self._knowledge, self._findings = knowledge, findings
+        self._origins = origins
+        self._members = members
+        self._knowledge = knowledge
+        self._findings = findings
         self._switches: dict[ServerLabel, dict[tuple[int, bool], _Switch]] = defaultdict(dict)
         """The latest switches of each leader, by its term and by whether they are proved."""
         self._applied: dict[ServerLabel, TappedApply] = {}
@@ -64,12 +66,16 @@ class ReplacedVoterChecks:
 
     def send(self, request: TappedRequest) -> None:
         """Record what a leader's request shows of its configuration."""
-        server, term, line, origins = request.sender, request.term, request.line, self._origins
+        server = request.sender
+        term = request.term
+        line = request.line
+        origins = self._origins
         if not self._members.is_on_apply:
             self._switch(server, term, request.end, (line, "it sends the change"))
             return
         if request.kind == "snapshot":
-            index, sign = request.index + origins.snapshot.least, "its snapshot has the change"
+            index = request.index + origins.snapshot.least
+            sign = "its snapshot has the change"
             self._switch(server, term, index, (line, sign), is_proved=True)
         if request.commit is not None:
             index = request.commit + origins.commit.least
@@ -81,7 +87,8 @@ class ReplacedVoterChecks:
     def apply(self, applied: TappedApply, term: int) -> None:
         """Record that a server applies a command. ``term`` is the last term that the server has
         led."""
-        server, index = applied.server, applied.index + self._origins.apply.least
+        server = applied.server
+        index = applied.index + self._origins.apply.least
         self._applied[server] = applied
         if self._members.is_on_apply and term != NO_TERM:
             sign = applied.line, f"it has applied index {index}"
@@ -92,7 +99,8 @@ class ReplacedVoterChecks:
 
     def commit(self, server: ServerLabel, term: int, index: int, line: int) -> None:
         """Check a leader's commit of an entry of its term, which some configuration allows."""
-        members, switches = self._members, self._switches[server]
+        members = self._members
+        switches = self._switches[server]
         matches = self._knowledge.highest_possible_matches(server, term)
         for is_proved in (True, False):
             switch = switches.get((term, is_proved))
@@ -129,8 +137,10 @@ class ReplacedVoterChecks:
         self, server: ServerLabel, term: int, index: int, sign: Citation, *, is_proved: bool = False
     ) -> None:
         """Record a sign that the leader of ``term`` uses the configuration at ``index``."""
-        members, switches = self._members, self._switches[server]
-        since, old = members.last_change(term, index), switches.get((term, is_proved))
+        members = self._members
+        switches = self._switches[server]
+        since = members.last_change(term, index)
+        old = switches.get((term, is_proved))
         if since > (old.since if old else NO_TERM):
             matches = self._knowledge.highest_possible_matches(server, term)
             committable = members.quorum_index(term, matches, members.share)

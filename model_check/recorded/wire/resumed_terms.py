@@ -37,7 +37,9 @@ class ResumedTermChecks:
     def __init__(
         self, tally: VoteTally, late_start: LateStart | None, findings: WireFindings
     ) -> None:
-        self._tally, self._late_start, self._findings = tally, late_start, findings
+        self._tally = tally
+        self._late_start = late_start
+        self._findings = findings
         self._restarts: dict[ServerLabel, TappedStart | None] = {}
         """The latest restart of each server; None in its first life."""
         self._led: dict[tuple[ServerLabel, int], _LedTerm] = {}
@@ -49,7 +51,8 @@ class ResumedTermChecks:
     def send(self, request: TappedRequest) -> RequiredEntry | None:
         """Check a leader's request. If it resumes a term, return the last entry that the leader
         has sent in it before the restart."""
-        key, required = (request.sender, request.term), None
+        key = (request.sender, request.term)
+        required = None
         led = self._led.get(key)
         if led is None or led.first.life != request.life:
             if restart := self._restarts[request.sender]:
@@ -65,7 +68,9 @@ class ResumedTermChecks:
     ) -> RequiredEntry | None:
         """Judge a leader's first request since ``restart``. If it resumes a term, return the last
         entry that the leader had sent in that term."""
-        server, term, late_start = request.sender, request.term, self._late_start
+        server = request.sender
+        term = request.term
+        late_start = self._late_start
         campaign = self._tally.campaigns.get((server, term))
         earlier: Citation | None = None
         if led:
@@ -76,7 +81,8 @@ class ResumedTermChecks:
         elif not (late_start and term in late_start.unelected):
             return None
         does = f"server {server} leads term {term} after a restart, without a new election"
-        resumes, sent = (request.line, f"it resumes term {term}"), led.furthest if led else None
+        resumes = (request.line, f"it resumes term {term}")
+        sent = led.furthest if led else None
         may_have_sent = sent or (late_start and late_start.may_be_led_before_start(term))
         if earlier and restart.keeps_role is False:
             cited = earlier, (restart.line, "it restarts as a follower"), resumes

@@ -59,7 +59,8 @@ class WireRoster:
         if record.life in self.owners:
             raise MalformedWire(line, f"life {record.life} begins twice", "give each run a file")
         self.name(line, record.server)
-        self.owners[record.life], self.lives[record.server] = record.server, record.life
+        self.owners[record.life] = record.server
+        self.lives[record.server] = record.life
         first = self.first_starts.setdefault(record.server, record)
         if record.voter is not None and record.voter != (first.voter is not False):
             self.voter_changed_at = self.voter_changed_at or line

@@ -120,7 +120,8 @@ class ShapeTable:
     """Computes and caches the shapes of one wire."""
 
     def __init__(self, corrections: FieldCorrections) -> None:
-        self._corrections, self.ignored = corrections, corrections.ignore
+        self._corrections = corrections
+        self.ignored = corrections.ignore
         self._known: dict[tuple[object, ...], ValueShape] = {}
         self._shared = _UNCORRECTED if corrections == FieldCorrections() else {}
         self.reading: dict[tuple[str, str], dict[str, str]] = {}
@@ -158,7 +159,9 @@ class ShapeTable:
             self.reading.setdefault((method, kind), {}).update(names)
 
     def _expect_quotes(self) -> None:
-        self.is_quoted, self._known, self._shared = True, {}, {}
+        self.is_quoted = True
+        self._known = {}
+        self._shared = {}
 
     def require_one_mode(self, method: str, shape: ValueShape, value: Mapping[str, Any]) -> None:
         """Require that fields such as ``Phase`` are the same in a vote request as in its method's
@@ -198,7 +201,8 @@ class ShapeTable:
         """Return a request's shape. Its kind comes from the user, the method's name, or the
         fields."""
         given = self._corrections.methods.get(method)
-        name, kind = plain(method.rpartition(".")[2]), given or kind_by_name(method)
+        name = plain(method.rpartition(".")[2])
+        kind = given or kind_by_name(method)
         if kind == "pre-vote":  # its fields need not be understood, so they are read separately
             return ValueShape(kind)
         if given:
@@ -224,7 +228,8 @@ class ShapeTable:
         return found
 
     def _assign_roles(self, kind: str, value: Mapping[str, Any]) -> ValueShape:
-        found, ignored = ValueShape(kind), self.ignored
+        found = ValueShape(kind)
+        ignored = self.ignored
         unassigned = {
             path: content for path, content in leaf_fields(value) if ignored.isdisjoint(path)
         }
@@ -258,11 +263,13 @@ class ShapeTable:
         """Give a role to the field that the user names, as ``Name``, ``Outer.Inner`` or
         ``Name=value``."""
         name, is_test, literal = text.partition("=")
-        path, wanted = tuple(name.split(".")), ROLES[shape.kind][role]
+        path = tuple(name.split("."))
+        wanted = ROLES[shape.kind][role]
         if path not in unassigned:
             return
         if is_test and wanted.type is bool:
-            get, expected = _getter(path, FieldRole(object, ())), _literal(literal)
+            get = _getter(path, FieldRole(object, ()))
+            expected = _literal(literal)
             shape.getters[role] = lambda value: get(value) == expected
         elif _fits(unassigned[path], wanted) and not is_test:
             shape.getters[role] = _getter(path, wanted)

@@ -38,7 +38,9 @@ class SnapshotReplies:
     highest without such proof. No later leader may replace their entries."""
 
     def __init__(self, wire: WireRecording, tree: EntryTree) -> None:
-        self._origins, self._messages, self._tree = wire.origins, wire.messages, tree
+        self._origins = wire.origins
+        self._messages = wire.messages
+        self._tree = tree
         self._starts: dict[ServerLabel, TappedStart] = {}
         self._highest: dict[ServerLabel, dict[bool, AnsweredSnapshot]] = defaultdict(dict)
         """The highest snapshots by server, and then by whether their installation is proved."""

@@ -100,7 +100,8 @@ class PackedList(Generic[ValueT]):
     """An append-only list. The caller appends to `recent`, and calls `pack` from time to time."""
 
     def __init__(self, kind: Any) -> None:
-        self._packed, self._block_count = _PackedBlocks(_decoder(list, kind)), 0
+        self._packed = _PackedBlocks(_decoder(list, kind))
+        self._block_count = 0
         self.recent: list[ValueT] = []
 
     def pack(self) -> None:

@@ -25,7 +25,9 @@ class VoteTally:
     def __init__(
         self, members: Membership, late_start: LateStart | None, findings: WireFindings
     ) -> None:
-        self._members, self._late_start, self._findings = members, late_start, findings
+        self._members = members
+        self._late_start = late_start
+        self._findings = findings
         self.campaigns: dict[tuple[ServerLabel, int], TappedRequest] = {}
         """By server and term, the first RequestVote."""
         self._grants: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
@@ -57,7 +59,9 @@ class VoteTally:
         """Check that a quorum of votes has reached a leader before its first request of a term.
         Also tell ``late_start`` if the leader took office after the recording began. ``started``
         is the line of the server's latest start."""
-        server, term, late_start = request.sender, request.term, self._late_start
+        server = request.sender
+        term = request.term
+        late_start = self._late_start
         has_won = self.has_won(server, term)
         if late_start and not has_won and self._may_have_won_earlier(late_start, request):
             return
@@ -65,7 +69,8 @@ class VoteTally:
             late_start.elected(term)
         if has_won:
             return
-        votes, campaign = {server, *self._grants[server, term]}, self.campaigns.get((server, term))
+        votes = {server, *self._grants[server, term]}
+        campaign = self.campaigns.get((server, term))
         if uncertainty := self._members.inconclusive_reason_in(
             term, lambda membership: membership.elects(votes, campaign, term)
         ):
@@ -77,7 +82,8 @@ class VoteTally:
     def _is_elected_since_start(self, late_start: LateStart, request: TappedRequest) -> bool:
         """Return whether a leader won its term after the recording began. Recorded votes alone do
         not show that: they may have come late, to a server that was already leading."""
-        server, term = request.sender, request.term
+        server = request.sender
+        term = request.term
         if late_start.was_seen_below(server, term):
             return True
         if (campaign := self.campaigns.get((server, term))) is None:
@@ -93,8 +99,10 @@ class VoteTally:
     def _may_have_won_earlier(self, late_start: LateStart, request: TappedRequest) -> bool:
         """Return whether votes from before the recording may complete a leader's quorum. Any voter
         may have cast one, unless it was recorded refusing, or still in an earlier term."""
-        server, term = request.sender, request.term
-        campaign, refusals = self.campaigns.get((server, term)), self.refusals[server, term]
+        server = request.sender
+        term = request.term
+        campaign = self.campaigns.get((server, term))
+        refusals = self.refusals[server, term]
         if late_start.was_seen_below(server, term):
             return False
         if campaign is None:
@@ -114,9 +122,11 @@ class VoteTally:
 
     def _report_unelected_leader(self, request: TappedRequest, started: int) -> None:
         """Report a leader that has not asked for votes in its term, or has received too few."""
-        server, term = request.sender, request.term
+        server = request.sender
+        term = request.term
         leads = request.line, f"it acts as the leader of term {term}"
-        campaign, grants = self.campaigns.get((server, term)), self._grants[server, term]
+        campaign = self.campaigns.get((server, term))
+        grants = self._grants[server, term]
         latest = self._latest_grant.get(server)
         other = (latest, f"its latest vote, which is not for term {term}") if latest else None
         if campaign is None:

@@ -105,7 +105,8 @@ class Acquaintances:
             self.on_news()
 
     def _require_later_run(self, peer: NodeId, said: Introduction, is_connected: bool) -> None:
-        run, last = said.run, self.last_run(peer)
+        run = said.run
+        last = self.last_run(peer)
         if last is None or run == last:
             return
         if is_connected:

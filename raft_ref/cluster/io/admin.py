@@ -128,7 +128,8 @@ class Admin:
         raise AdminError(self._nobody_answers(problems))
 
     def _order(self, order: AdminOrder) -> str:
-        end, was_sent = time.monotonic() + self._timeout, False
+        end = time.monotonic() + self._timeout
+        was_sent = False
         while True:
             problems: dict[NodeId, _NoAnswer] = {}
             for server in list(self.addresses):

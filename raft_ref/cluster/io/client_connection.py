@@ -207,7 +207,8 @@ class ClientConnection(BufferedProtocol):
             if self._is_busy():
                 transport.pause_reading()
                 return  # `_flush` continues
-            instruction, self._held = self._held or next(self._instructions, None), None
+            instruction = self._held or next(self._instructions, None)
+            self._held = None
             if instruction is None:
                 self._instructions = None
                 if self._is_eof:
@@ -355,7 +356,8 @@ class ClientConnection(BufferedProtocol):
         """Close the connection if the client exceeds a limit that depends on time."""
         if self._is_closing():
             return
-        limits, idle = self._port.limits, now - self._last_active
+        limits = self._port.limits
+        idle = now - self._last_active
         _, soft, seconds = limits.client_output_buffer_limit
         if not soft or self._unsent <= soft:
             self._over_soft_limit_since = None

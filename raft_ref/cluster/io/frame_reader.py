@@ -55,7 +55,8 @@ class FrameReader(asyncio.StreamReader):
     def _deliver_some(self) -> None:
         if self._delivery is None or self.exception() is not None:
             return
-        (deliver, transport), unread = self._delivery, self._unread
+        deliver, transport = self._delivery
+        unread = self._unread
         try:
             for _ in range(FRAMES_PER_TURN):
                 has_length = len(unread) >= LENGTH_SIZE

@@ -321,7 +321,8 @@ class Accepting:
                 f"[servers] of server {hello.source}"
             )
         if isinstance(hello, OperatorHello):
-            self.source, self.is_operator = hello.source, True
+            self.source = hello.source
+            self.is_operator = True
         else:
             self._require_founders(hello)
             self._invited = hello

@@ -52,7 +52,8 @@ class InspectedDatabase:
     """
 
     def __init__(self, path: Path, identity: Identity) -> None:
-        self._path, self.wal = path, _beside_target(path, "-wal")
+        self._path = path
+        self.wal = _beside_target(path, "-wal")
         self._record_checksum = self.last_checksum = 0
         with storage_errors(path, "use"), _read_only(path) as self._database:
             self.format = self._read_format()
@@ -102,7 +103,8 @@ class InspectedDatabase:
             raise self._of_another(f"server {owner}", f"server {identity.server}", "id, directory")
 
     def _check_watermark(self, is_open: bool) -> None:
-        path, wal = beside(self._path, watermark.SUFFIX), self.wal.name
+        path = beside(self._path, watermark.SUFFIX)
+        wal = self.wal.name
         if not path.exists():
             if is_open:  # otherwise the main file has everything
                 problem = f"its server was not stopped, so it needs {wal} and {path.name}"
@@ -172,7 +174,8 @@ class InspectedDatabase:
         if len(states) != 1:
             raise damaged(self._path, "it does not have exactly one term and vote")
         current_term, voted_for, last_index, checksum, note = states[0][:5]
-        base, first = self.record.base, self.record.base_checksum
+        base = self.record.base
+        first = self.record.base_checksum
         found = self._database.execute(
             f"SELECT position, term, command, checksum, {'kind' if has_kinds else 0} "  # noqa: S608
             "FROM entry WHERE position > ? ORDER BY position",
@@ -202,7 +205,8 @@ def _state_rows(database: sqlite3.Connection) -> list[object]:
 
 def _check_size(path: Path) -> None:
     """Refuse a cut file before SQLite sees it: it deletes the log of an empty database."""
-    file, size = beside(path, watermark.SUFFIX), path.stat().st_size
+    file = beside(path, watermark.SUFFIX)
+    size = path.stat().st_size
     mark = watermark.read_watermark(file) if file.exists() else None
     if size < max(_SMALLEST_PAGE, mark.size if mark else 0):
         raise damaged(path, "it is cut off, or an older copy" if size else "it is empty")
@@ -215,7 +219,8 @@ def _beside_target(path: Path, suffix: str) -> Path:
 
 @contextmanager
 def _read_only(path: Path) -> Iterator[sqlite3.Connection]:
-    log, index = _beside_target(path, "-wal"), _beside_target(path, "-shm")
+    log = _beside_target(path, "-wal")
+    index = _beside_target(path, "-shm")
     if (left := beside(path, "-wal")).exists() and left.resolve() != log.resolve():
         raise StorageError(f"{path} is a link, so {left.name} would be ignored: move it to {log}")
     drop_cache(path)
@@ -223,7 +228,8 @@ def _read_only(path: Path) -> Iterator[sqlite3.Connection]:
     _check_size(path)
     # Without "immutable", SQLite would create a write-ahead log; with it, it ignores one.
     mode = "mode=ro" if log.exists() else "immutable=1"
-    address, had_index = f"{path.absolute().as_uri()}?{mode}", index.exists()
+    address = f"{path.absolute().as_uri()}?{mode}"
+    had_index = index.exists()
     try:
         with closing(sqlite3.connect(address, uri=True, timeout=0)) as database:
             yield database

@@ -103,7 +103,8 @@ def client_limits(given: Mapping[str, int | str]) -> ClientLimits:
 
 
 def _output_limit(text: int | str) -> OutputLimit:
-    name, words = "client-output-buffer-limit", str(text).split()
+    name = "client-output-buffer-limit"
+    words = str(text).split()
     if len(words) != 4 or words[0] != "normal":
         raise ValueError(f"{name} must be 'normal HARD SOFT SECONDS', not {text!r}")
     return OutputLimit(*(parse_size(name, word) for word in words[1:]))

@@ -263,7 +263,8 @@ class LocalCluster:
         Raises:
             SettingsError: if they cannot be written.
         """
-        model, (port, client) = self.members[max(self.members)], self.unused_ports(2)
+        model = self.members[max(self.members)]
+        (port, client) = self.unused_ports(2)
         number = model.number + 1 if number is None else number
         path = self.directory / f"server-{number}" / SETTINGS
         if path.exists():

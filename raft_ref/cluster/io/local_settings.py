@@ -50,7 +50,8 @@ def write_founder_settings(paths: list[Path], links: Links, trace: bool, more: s
     addresses = [Address(HOST, port) for port in ports]
     servers = dict(enumerate(addresses[: len(paths)], start=1))
     clients = addresses[len(paths) :]
-    name, directory = secrets.token_hex(16), paths[0].parent.parent
+    name = secrets.token_hex(16)
+    directory = paths[0].parent.parent
     try:
         directory.mkdir(0o700, parents=True, exist_ok=True)
     except OSError as error:

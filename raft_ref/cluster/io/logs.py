@@ -108,7 +108,8 @@ def json_logs(server: int, to: TextIO) -> Iterator[None]:
     """While in the context, write everything that this process reports as lines of JSON."""
     handler = logging.StreamHandler(to)
     handler.setFormatter(_JsonFormatter(server))
-    root, own = logging.getLogger(), logging.getLogger(_ROOT)
+    root = logging.getLogger()
+    own = logging.getLogger(_ROOT)
     hooks = sys.excepthook, threading.excepthook, sys.unraisablehook, sys.stderr
     before = root.handlers, root.level, own.level, logging.raiseExceptions
     root.handlers = [handler]

@@ -141,7 +141,8 @@ class LiveNode:
 
     def _start_tasks(self) -> list[asyncio.Task[None]]:
         """Start the tasks that stand in for the server while it waits for its disk."""
-        timing, saving = self._settings.timing, self._saving
+        timing = self._settings.timing
+        saving = self._saving
         timeout = timing.request_timeout
         work = {
             "timeouts of requests": self._requests.watch(
@@ -209,7 +210,8 @@ class LiveNode:
     # --- the loop --------------------------------------------------------------------------------
 
     async def _serve(self, stop: asyncio.Event) -> None:
-        server, is_stopping = self.server, False
+        server = self.server
+        is_stopping = False
         while not server.may_stop:
             await self._wait()
             while self._has_news:  # a peer's run is recorded before any of its frames counts
@@ -235,7 +237,8 @@ class LiveNode:
         if self._inbox or self._has_news:
             return
         self._has_inputs.clear()
-        due, timer = min(self.server.deadline, self._loop.time() + MAX_WAIT), self._timer
+        due = min(self.server.deadline, self._loop.time() + MAX_WAIT)
+        timer = self._timer
         if timer is None or timer.when() > due:  # one that comes early does no harm
             if timer is not None:
                 timer.cancel()
@@ -249,7 +252,8 @@ class LiveNode:
     async def _act_on_news(self) -> None:
         """Act on what handshakes have shown."""
         self._has_news = False
-        others, storage = self._others, self._storage
+        others = self._others
+        storage = self._storage
         if others.verdict is not None and storage.record.ended is None:
             await self._end(others.verdict)
         runs = others.to_record()
@@ -266,10 +270,12 @@ class LiveNode:
 
     def _follow_members(self) -> None:
         """Connect to new members, and let go of removed ones."""
-        log, roster = self.server.replica.log, self.server.state_machine.roster
+        log = self.server.replica.log
+        roster = self.server.state_machine.roster
         if self._members_seen[0] is roster and self._members_seen[1] == log.configurations:
             return
-        self._members_seen, others = (roster, log.configurations), self._others
+        self._members_seen = (roster, log.configurations)
+        others = self._others
         others.announced = roster.contacts(log, self.server.state.last_applied)
         others.removed = frozenset(roster.removed)
         if self.server.config.id in others.removed:
@@ -284,7 +290,9 @@ class LiveNode:
         return {**self._state(), **self._clients.counts(), **self._metrics.totals()}
 
     def _state(self) -> Mapping[str, object]:
-        server, state, members = self.server, self.server.state, self.server.replica.members
+        server = self.server
+        state = self.server.state
+        members = self.server.replica.members
         base = server.snapshots.compaction.base
         return {
             "id": self._settings.config.id,
@@ -303,6 +311,7 @@ class LiveNode:
         }
 
     def _open_trace(self) -> TraceFile:
-        stored, path = self._storage, self._settings.trace_path
+        stored = self._storage
+        path = self._settings.trace_path
         founders = stored.identity.members
         return TraceFile(path, self.server.config, stored.persistent, stored.note, founders)

@@ -17,7 +17,8 @@ from raft_ref.types import Leader, NodeId
 
 def status_of(server: Server, settings: Settings, others: Acquaintances) -> ServerStatus:
     """The status of a server."""
-    state, download = server.state, server.snapshots.downloads.current
+    state = server.state
+    download = server.snapshots.downloads.current
     is_receiving = download is not None and download.file.index > state.commit_index
     return ServerStatus(
         server=server.config.id,
@@ -36,7 +37,9 @@ def status_of(server: Server, settings: Settings, others: Acquaintances) -> Serv
 
 
 def _member(server: Server, others: Acquaintances, member: NodeId) -> MemberStatus:
-    replica, leader, address = server.replica, server.state.role, others.address_of(member)
+    replica = server.replica
+    leader = server.state.role
+    address = others.address_of(member)
     about = member, None if address is None else str(address), replica.members.is_voter(member)
     if not isinstance(leader, Leader) or member == server.config.id:
         return MemberStatus(*about)

@@ -109,7 +109,8 @@ class PeerSender:
 
     async def _connect_and_send(self) -> Seconds:
         """Connect, and send until the connection breaks. Returns how long it lasted."""
-        clock, address = asyncio.get_running_loop().time, self.others.address_of(self.peer)
+        clock = asyncio.get_running_loop().time
+        address = self.others.address_of(self.peer)
         if address is None:
             return 0.0
         try:
@@ -120,7 +121,8 @@ class PeerSender:
                 self.metrics.untrusted.inc()
                 _log.warning("certificate refused", peer=self.peer, problem=problem_of(error))
             return 0.0
-        start, others = clock(), self.others
+        start = clock()
+        others = self.others
         connecting = Connecting(
             others.identity, self.peer, self.secret, others.introduction, has_had=others.has_had
         )

@@ -38,7 +38,8 @@ def report_batch(batch: Batch, server: Server, metrics: ServerMetrics) -> None:
     """Count the steps of a batch, and log changes of role and of members."""
     metrics.steps.inc(len(batch.steps))
     for step in batch.steps:
-        event, after = step.event, step.after
+        event = step.event
+        after = step.after
         reply = event.message if isinstance(event, Receive) else None
         if isinstance(reply, AppendEntriesReply) and not reply.success and server.is_leader:
             metrics.rejections.inc()
@@ -47,7 +48,8 @@ def report_batch(batch: Batch, server: Server, metrics: ServerMetrics) -> None:
             _log.info(f"became {role}", term=after.current_term, commit_index=after.commit_index)
     for entry in batch.change.entries if batch.change else ():
         if (members := entry.members) is not None:
-            voters, learners = sorted(members.voters), sorted(members.learners)
+            voters = sorted(members.voters)
+            learners = sorted(members.learners)
             _log.info("members changed", voters=voters, learners=learners)
 
 

@@ -226,11 +226,13 @@ class RespConnection:
             return SendReply(_error("ERR", "Protocol version is not an integer or out of range"))
         if len(words) > 1 and words[1] not in (b"2", b"3"):
             return SendReply(_error("NOPROTO", "unsupported protocol version"))
-        options, credentials = words[2:], None
+        options = words[2:]
+        credentials = None
         while options:
             name = options[0].upper()
             if name == b"AUTH" and len(options) >= 3:
-                credentials, options = options[1:3], options[3:]
+                credentials = options[1:3]
+                options = options[3:]
             elif name == b"SETNAME" and len(options) >= 2:
                 options = options[2:]
             else:

@@ -109,7 +109,8 @@ class CommandParser:
                 return None
             self._words.append(word)
             self._missing -= 1
-        command, self._words = tuple(self._words), []
+        command = tuple(self._words)
+        self._words = []
         self._parsed = 0
         return command
 
@@ -136,7 +137,8 @@ class CommandParser:
             if len(self._unread) - self._at >= MAX_INLINE:
                 raise ProtocolError("too big inline request")
             return None
-        line, self._at = bytes(self._unread[self._at : end]).strip(), end + 1
+        line = bytes(self._unread[self._at : end]).strip()
+        self._at = end + 1
         if _HTTP.match(line):
             raise ProtocolError("this port is for the Redis protocol, not for HTTP")
         return _inline_words(line)
@@ -189,7 +191,8 @@ def _inline_words(line: bytes) -> tuple[bytes, ...]:
     """The words of a line without surrounding whitespace, with quotes and escapes as in Redis."""
     if b'"' not in line and b"'" not in line:
         return tuple(line.split())
-    words, at = [], 0
+    words = []
+    at = 0
     while at < len(line):
         found = _INLINE_WORD.match(line, at)
         if found is None:

@@ -101,9 +101,12 @@ def entry_rows(start: Index, entries: Iterable[Entry], checksum: int) -> Iterato
     """The rows of entries; ``checksum`` is that of the entry before them."""
     for index, entry in enumerate(entries, start):
         if entry.payload is not None:
-            kind, text, head = _COMMAND, entry.payload, f"{index} {entry.term} "
+            kind = _COMMAND
+            text = entry.payload
+            head = f"{index} {entry.term} "
         else:
-            kind, text = _NOOP, ""
+            kind = _NOOP
+            text = ""
             if entry.members is not None:
                 kind = _CONFIGURATION
                 text = msgspec.json.encode(entry.members, order="deterministic").decode()

@@ -88,7 +88,8 @@ class SessionClient:
         """Apply a command of the store exactly once, and return its reply. Raises `ClientError`."""
         with self._lock:
             if self._process != os.getpid():  # two processes must not share a session
-                self._process, self._session = os.getpid(), None
+                self._process = os.getpid()
+                self._session = None
                 self.close()
             end = time.monotonic() + self._retry_for
             if is_query(name.encode() if isinstance(name, str) else name):
@@ -130,7 +131,8 @@ class SessionClient:
 
     def _retry(self, words: tuple[Word, ...], end: Seconds, *, is_write: bool = True) -> ReplyValue:
         """Send a command to one server after another, until its outcome is certain."""
-        pause, self._may_be_applied = FIRST_PAUSE, False
+        pause = FIRST_PAUSE
+        self._may_be_applied = False
         while True:
             try:
                 return self._send(words, min(self._timeout, max(end - time.monotonic(), pause)))

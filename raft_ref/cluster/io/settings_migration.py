@@ -22,7 +22,8 @@ def upgrade_settings(found: dict[str, Any], max_name: int) -> tuple[dict[str, An
     """
     name = found.get("cluster")
     if name is None:
-        problem, name = "the cluster has no name", _DEFAULT_NAME
+        problem = "the cluster has no name"
+        name = _DEFAULT_NAME
     elif isinstance(name, str) and not 0 < len(name) <= max_name:
         problem = f"the name of the cluster has {len(name)} characters, not 1 to {max_name}"
         name = sha256(name.encode()).hexdigest()

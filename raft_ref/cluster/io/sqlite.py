@@ -80,13 +80,15 @@ class SqliteStorage:
             if not path.exists():
                 self._create(identity)
             accept(found := InspectedDatabase(path, identity))
-            self.identity, self.record, self.runs = found.identity, found.record, found.runs
-            self.persistent, self.note = found.persistent, found.note
-            self._last_index, self._last_checksum = (
-                found.persistent.log.last_index,
-                found.last_checksum,
-            )
-            self._serial, self._least_size = found.serial, 0
+            self.identity = found.identity
+            self.record = found.record
+            self.runs = found.runs
+            self.persistent = found.persistent
+            self.note = found.note
+            self._last_index = found.persistent.log.last_index
+            self._last_checksum = found.last_checksum
+            self._serial = found.serial
+            self._least_size = 0
             sync(path)
             database = sqlite3.connect(
                 path, isolation_level=None, check_same_thread=False, timeout=0
@@ -149,7 +151,8 @@ class SqliteStorage:
     @contextmanager
     def _transaction(self, *, is_open: bool = True) -> Iterator[None]:
         """Commit the statements of the block under the next number, then raise the watermark."""
-        execute, serial = self._database.execute, self._serial + 1
+        execute = self._database.execute
+        serial = self._serial + 1
         self._is_sound = False
         with storage_errors(self._path, "write"):
             execute("BEGIN IMMEDIATE")
@@ -170,21 +173,24 @@ class SqliteStorage:
 
     def _change_record(self, change: Change, checksum: int | None) -> int | None:
         """``checksum`` is that of the entry before the change, if any; returns its new value."""
-        record, base = self.record, change.base
+        record = self.record
+        base = change.base
         if change.epoch is not None:
             record = replace(record, epoch=change.epoch)
         if base is not None:
             keeps_entries = change.start > base.index + 1
             at_base = self._checksum_at(base.index) or 0 if keeps_entries else 0
             record = replace(record, base=base, base_checksum=at_base)
-            checksum, self._has_compacted_rows = checksum if keeps_entries else 0, True
+            checksum = checksum if keeps_entries else 0
+            self._has_compacted_rows = True
         self._write_record(record)
         return checksum
 
     def _write_record(self, record: ServerRecord) -> None:
         row = record_row(record)
         self._database.execute("UPDATE record SET content = ?, checksum = ?", row)
-        self.record, self._record_checksum = record, row[1]
+        self.record = record
+        self._record_checksum = row[1]
 
     @property
     def _base_index(self) -> int:
@@ -258,7 +264,8 @@ class SqliteStorage:
 
     def _mark_open(self, stack: ExitStack) -> None:
         """Have the main file say that it is open. The watermark must be durable before that."""
-        execute, path = self._database.execute, beside(self._path, watermark.SUFFIX)
+        execute = self._database.execute
+        path = beside(self._path, watermark.SUFFIX)
         (self._record_checksum,) = execute("SELECT checksum FROM record").fetchone()
         watermark.reset_watermark(path, self._mark)  # without a size: the file may shrink now
         self._watermark = os.open(path, os.O_WRONLY)

@@ -44,7 +44,8 @@ async def join(settings: Settings, stop: asyncio.Event) -> None:
         StorageError: if the server is one of them, or the database cannot be created.
     """
     _require_database(settings)
-    admin, told = Admin(settings), ""
+    admin = Admin(settings)
+    told = ""
     while settings.joins and not settings.database_path.exists() and not stop.is_set():
         try:
             founders = await asyncio.to_thread(admin.founders)
@@ -115,7 +116,9 @@ def restored(
     settings: Settings, storage: SqliteStorage, snapshot: LoadedSnapshot | None, chance: Random
 ) -> Server:
     """The server with all that was stored."""
-    record, persistent, own = storage.record, storage.persistent, settings.config.id
+    record = storage.record
+    persistent = storage.persistent
+    own = settings.config.id
     founders = Members.all_voting(storage.identity.members)
     config = server_config(own, founders.voters | {own})
     log = replace(persistent.log, snapshot_members=persistent.log.snapshot_members or founders)
@@ -151,7 +154,8 @@ def stage_of(server: Server, storage: SqliteStorage) -> Stage:
 
 
 def _require_usable(settings: Settings, storage: InspectedDatabase) -> None:
-    path, term = settings.database_path, storage.persistent.current_term
+    path = settings.database_path
+    term = storage.persistent.current_term
     if storage.record.ended is not None:
         raise StorageError(f"{path} cannot be used again: {storage.record.ended}")
     if term > MAX_NUMBER:
@@ -168,7 +172,8 @@ def _require_usable(settings: Settings, storage: InspectedDatabase) -> None:
 
 def _require_no_later_snapshot(settings: Settings, found: InspectedDatabase) -> None:
     """Refuse a database that is older than a snapshot. Earlier formats have no watermark."""
-    path, last = settings.database_path, found.persistent.log.last_index
+    path = settings.database_path
+    last = found.persistent.log.last_index
     files = DirectoryFiles(settings.directory)
     later = written_after(last, files)
     if found.record.epoch == 0 == last:  # it has never run, so it has not received one either
@@ -183,7 +188,8 @@ def _require_no_later_snapshot(settings: Settings, found: InspectedDatabase) -> 
 
 def _require_database(settings: Settings) -> None:
     """Refuse to start without a database beside a trace or a snapshot: then it was lost."""
-    database, trace = settings.database_path, settings.trace_path
+    database = settings.database_path
+    trace = settings.trace_path
     if database.exists():
         return
     if database.is_symlink():

@@ -50,7 +50,8 @@ def require_valid(certificates: Certificates, server: NodeId) -> None:
             be used at all.
     """
     both = contexts(certificates)
-    to_accepting, to_connecting = ssl.MemoryBIO(), ssl.MemoryBIO()
+    to_accepting = ssl.MemoryBIO()
+    to_connecting = ssl.MemoryBIO()
     accepting = both.accepting.wrap_bio(to_accepting, to_connecting, server_side=True)
     connecting = both.connecting.wrap_bio(
         to_connecting, to_accepting, server_hostname=name_of(server)

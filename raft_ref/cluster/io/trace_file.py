@@ -96,7 +96,8 @@ class TraceFile:
         """Write again the lines in the note that the file lacks; False if it lacks more."""
         if not note:  # there was no change yet, or the last one was made without a trace
             return persistent == PersistentState()
-        offset, lines = int.from_bytes(note[:_OFFSET_SIZE], "big"), note[_OFFSET_SIZE:]
+        offset = int.from_bytes(note[:_OFFSET_SIZE], "big")
+        lines = note[_OFFSET_SIZE:]
         if self._size < offset:
             return False
         if self._size < offset + len(lines):
@@ -106,7 +107,8 @@ class TraceFile:
         return True
 
     def _allow_changes(self) -> None:
-        new, self._allows_changes = self._path.with_name(f".{self._path.name}.new"), True
+        new = self._path.with_name(f".{self._path.name}.new")
+        self._allows_changes = True
         try:
             with self._path.open("rb") as old, new.open("wb") as file:
                 first = json.loads(old.readline())

@@ -90,7 +90,8 @@ class Administration:
 
     def raise_protocol(self) -> None:
         """Append `PROTOCOL_ENTRY`, at most once a term, until it is applied."""
-        replica, state = self.replica, self.replica.state
+        replica = self.replica
+        state = self.replica.state
         if replica.state_machine.roster.protocol == VERSION or not self._leads:
             return
         if self._raised_in == state.current_term or transfer.is_in_progress(state):
@@ -140,7 +141,8 @@ class Administration:
                 assert_never(order)
 
     def _add(self, open_order: _OpenOrder, order: AddServer) -> _Progress:
-        replica, server = self.replica, order.server
+        replica = self.replica
+        server = order.server
         members = replica.members
         all_known = {**self.addresses, **replica.state_machine.roster.addresses}
         known = {each: all_known[each] for each in sorted(members.servers) if each in all_known}
@@ -181,7 +183,8 @@ class Administration:
 
     def _try_promotion(self, learner: NodeId, since: Seconds) -> str | None:
         """Append the promotion of a learner, or say why not."""
-        replica, leader = self.replica, self.replica.state.role
+        replica = self.replica
+        leader = self.replica.state.role
         assert isinstance(leader, Leader)
         members = replica.members
         new = Members(members.voters | {learner}, learners=members.learners - {learner})
@@ -190,7 +193,8 @@ class Administration:
         if obstacle := self._lack_of_majority(new, since):
             return obstacle
         if membership.refusal(replica.config, replica.state, leader, new) is not None:
-            has, commit_index = leader.match_index[learner], replica.state.commit_index
+            has = leader.match_index[learner]
+            commit_index = replica.state.commit_index
             self._pause_for(learner, has)
             return f"S{learner} has not caught up: it has {has:,} of {commit_index:,} entries"
         replica.step(ChangeRequest(new))
@@ -201,7 +205,8 @@ class Administration:
     def _pause_for(self, learner: NodeId, has: Index) -> None:
         """Under load, a learner may always be a little behind. If it has kept up for a round that
         was shorter than an election timeout, commands wait until it has the rest (§4.2.1)."""
-        now, timing = self.replica.now, self.replica.timing
+        now = self.replica.now
+        timing = self.replica.timing
         goal, began = self._rounds.get(learner, (0, -inf))
         if has >= goal and now >= self.paused_until + 4 * timing.election_timeout:
             if now - began < timing.election_timeout:
@@ -209,7 +214,8 @@ class Administration:
             self._rounds[learner] = self.replica.state.commit_index, now
 
     def _remove(self, open_order: _OpenOrder, server: NodeId) -> _Progress:
-        replica, members = self.replica, self.replica.members
+        replica = self.replica
+        members = self.replica.members
         new = Members(members.voters - {server}, learners=members.learners - {server})
         if not new.voters:
             return _refused(f"S{server} is the last voter: add or promote another first")
@@ -260,7 +266,8 @@ class Administration:
         return self._appended(open_order)
 
     def _appended(self, open_order: _OpenOrder) -> _Progress:
-        open_order.has_changed, open_order.since = True, self.replica.now
+        open_order.has_changed = True
+        open_order.since = self.replica.now
         return self._progress(open_order)  # a sole voter has committed it already
 
 

@@ -91,4 +91,7 @@ class PendingEffects:
 
     def clear(self) -> None:
         """Forget them."""
-        self.frames, self.replies, self.answers, self.jobs = [], [], [], []
+        self.frames = []
+        self.replies = []
+        self.answers = []
+        self.jobs = []

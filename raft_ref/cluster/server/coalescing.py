@@ -110,7 +110,8 @@ class Coalescer:
 
     def _record_sent(self, message: AppendEntries) -> None:
         if message.term == self._term and message.entries:
-            peer, last = message.destination, message.prev_log_index + len(message.entries)
+            peer = message.destination
+            last = message.prev_log_index + len(message.entries)
             self._sent[peer] = max(self._sent.get(peer, 0), last)
 
     def _has_unacknowledged(self, role: Role, peer: NodeId) -> bool:

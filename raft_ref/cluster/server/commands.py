@@ -91,7 +91,8 @@ def grouped(requests: Iterable[T], text_of: Callable[[T], str]) -> Iterator[list
         more = len(text_of(request).encode())
         if group and size + more > MAX_TEXT:
             yield group
-            group, size = [], 0
+            group = []
+            size = 0
         group.append(request)
         size += more
     if group:

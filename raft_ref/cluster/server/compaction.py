@@ -88,13 +88,16 @@ class Compaction:
             return None
         if applied <= (self.base.index if self.base else 0):
             return None
-        self._is_writing, self.entries, self.size = True, 0, 0
+        self._is_writing = True
+        self.entries = 0
+        self.size = 0
         return WriteSnapshot(applied, machine.freeze())
 
     def finish(self, result: JobResult, machine: StateMachine, retry_at: Seconds) -> None:
         """Take the result of that job. If it has failed, another begins at ``retry_at``."""
         machine.thaw()
-        self._is_writing, self._has_failed = False, not isinstance(result, SnapshotFile)
+        self._is_writing = False
+        self._has_failed = not isinstance(result, SnapshotFile)
         if not isinstance(result, SnapshotFile):
             self._not_before = retry_at
         elif self.base is None or result.index > self.base.index:
@@ -111,12 +114,14 @@ class Compaction:
         """The log now begins after this snapshot."""
         if file is not self.written:
             self.entries = self.size = 0
-        self.base, self.is_suspect = file, False
+        self.base = file
+        self.is_suspect = False
         if self.written is not None and self.written.index <= file.index:
             self.written = None
 
     def _has_grown(self, times: int) -> bool:
-        policy, last = self.policy, self.written or self.base
+        policy = self.policy
+        last = self.written or self.base
         if self.entries < policy.entries and self.size < policy.size:
             return False
         size = last.size if last else 0

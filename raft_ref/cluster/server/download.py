@@ -88,7 +88,8 @@ class Downloads:
 
     def offered(self, now: Seconds, offer: SnapshotOffer, base: SnapshotFile | None) -> None:
         """Begin or go on to receive a snapshot that the server needs."""
-        message, current = offer.message, self.current
+        message = offer.message
+        current = self.current
         file = received_file(message.last_included_index, offer.size, offer.checksum)
         if current is not None and _rank(message) < _rank(current.message):
             return
@@ -109,7 +110,8 @@ class Downloads:
         if len(chunk.data) != self._length(current, chunk.offset):
             return
         current.early[chunk.offset] = chunk.data
-        current.progress_at, current.patience = now, max(1, current.patience // 2)
+        current.progress_at = now
+        current.patience = max(1, current.patience // 2)
         while current.submitted in current.early:
             data = current.early.pop(current.submitted)
             self.effects.jobs.append(AppendChunk(current.file, current.submitted, data))
@@ -129,9 +131,11 @@ class Downloads:
             self._fail(now, current, result)
         elif isinstance(result, int):
             if isinstance(job, OpenDownload):
-                current.is_open, current.is_resumed = True, result > 0
+                current.is_open = True
+                current.is_resumed = result > 0
                 current.submitted = current.asked = result
-            current.stored, current.progress_at = result, now
+            current.stored = result
+            current.progress_at = now
             self._go_on(current)
         return None
 
@@ -146,7 +150,8 @@ class Downloads:
     def _retry(self, now: Seconds, current: Download) -> None:
         if now - current.progress_at < current.patience * self.timing.heartbeat_interval:
             return
-        current.progress_at, current.patience = now, min(2 * current.patience, MAX_PATIENCE)
+        current.progress_at = now
+        current.patience = min(2 * current.patience, MAX_PATIENCE)
         for offset in range(current.submitted, current.asked, self.chunk):
             if offset not in current.early:
                 self._ask(current, offset)

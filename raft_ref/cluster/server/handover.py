@@ -55,7 +55,8 @@ class Handover:
 
     def is_over(self, *, has_requests: bool) -> bool:
         """Whether the server may stop now."""
-        replica, timing = self.replica, self.replica.timing
+        replica = self.replica
+        timing = self.replica.timing
         if self._since is None:
             return False
         waited = replica.now - self._since

@@ -227,7 +227,9 @@ def _remove_older(job: RemoveOlder, files: SnapshotFiles) -> None:
 
 
 def _write(job: WriteSnapshot, files: SnapshotFiles) -> SnapshotFile | JobFailure:
-    name, size, checksum = _own_name(job.index), 0, sha256()
+    name = _own_name(job.index)
+    size = 0
+    checksum = sha256()
     if name in files.names() and not _is_snapshot(name, job.index, files):
         return JobFailure(f"{name} exists, and is no snapshot; the next entry gives another name")
     files.remove(name)

@@ -57,7 +57,8 @@ def _as_score(word: bytes) -> float | None:
         except OverflowError:
             return None
     else:
-        found, score = _DECIMAL.fullmatch(word), _as_decimal_score(word)
+        found = _DECIMAL.fullmatch(word)
+        score = _as_decimal_score(word)
     return None if found and score == 0 and found[1].strip(b"0.") else score
 
 

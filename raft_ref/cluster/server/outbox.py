@@ -42,7 +42,8 @@ class Outbox:
         queue = self._messages if isinstance(frame, RaftFrame) else self._requests
         if (latest := queue.latest) is not None and _contains(frame, latest):
             queue.drop_latest()
-        size, dropped = size_of(frame), 0
+        size = size_of(frame)
+        dropped = 0
         while queue and queue.size + size > MAX_QUEUED:
             queue.take()
             dropped += 1

@@ -115,18 +115,18 @@ class Replica:
         leader = self.state.role
         if isinstance(leader, Leader):
             first = self.state.log.first_index_of(self.state.current_term)
-            next_index, match_index = leader.next_index, leader.match_index
+            next_index = leader.next_index
+            match_index = leader.match_index
             for each in new:
-                next_index, match_index = (
-                    next_index.raised(each, first),
-                    match_index.raised(each, 0),
-                )
+                next_index = next_index.raised(each, first)
+                match_index = match_index.raised(each, 0)
             leader = replace(leader, next_index=next_index, match_index=match_index)
             self.state = replace(self.state, role=leader)
 
     def time_out(self) -> None:
         """Give the core the events of all timers that have elapsed."""
-        timers, now = self.timers, self.now
+        timers = self.timers
+        now = self.now
         if timers.transfer <= now:
             self.step(TransferTimeout())
         if timers.contact <= now:
@@ -191,7 +191,8 @@ class Replica:
         self._set_timers(before)
 
     def _apply(self, output: Apply) -> None:
-        entry, machine = output.entry, self.state_machine
+        entry = output.entry
+        machine = self.state_machine
         if entry.members is not None:
             machine.roster = machine.roster.with_members(self._applied_members, entry.members)
             self._applied_members = entry.members
@@ -203,10 +204,13 @@ class Replica:
         self._applied_members = self.members
 
     def _set_timers(self, before: NodeState) -> None:
-        role, timers, now = self.state.role, self.timers, self.now
+        role = self.state.role
+        timers = self.timers
+        now = self.now
         leads = isinstance(role, Leader)
         if leads and not isinstance(before.role, Leader):
-            self.heard, self.elected = {}, now
+            self.heard = {}
+            self.elected = now
             timers.restart_heartbeat(now)
         timers.keep(
             now,

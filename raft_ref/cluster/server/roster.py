@@ -79,9 +79,11 @@ class Roster(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True
         """The members as of the last applied entry or a later one, each with its address if that
         was announced."""
         later = [index for index in log.configurations if index > applied]
-        addresses, servers = dict(self.addresses), set[NodeId]()
+        addresses = dict(self.addresses)
+        servers = set[NodeId]()
         for index in (applied, *later):
-            members, before = log.members_at(index), log.entry_at(index - 1)
+            members = log.members_at(index)
+            before = log.entry_at(index - 1)
             servers |= members.servers if members else set()
             if index > applied and before and (new := announced(before.payload)):
                 addresses |= new.addresses

@@ -43,7 +43,8 @@ class ThriftyRounds:
 
     def is_redundant(self, message: Message) -> bool:
         """Note a message that has arrived. True if it only answers a round that is confirmed."""
-        state, source = self.replica.state, message.source
+        state = self.replica.state
+        source = message.source
         leader = state.role
         if not isinstance(message, AppendEntriesReply) or not isinstance(leader, Leader):
             return False
@@ -56,7 +57,9 @@ class ThriftyRounds:
 
     def leaving(self, messages: list[Message]) -> list[Message]:
         """The messages of a batch that are not held back, and earlier ones that are due."""
-        state, now, held = self.replica.state, self.replica.now, self._held
+        state = self.replica.state
+        now = self.replica.now
+        held = self._held
         leader = state.role
         if not isinstance(leader, Leader) or leader.reads.confirmed == leader.reads.round:
             held.clear()
@@ -78,7 +81,8 @@ class ThriftyRounds:
     def _quorum(self, leader: Leader) -> frozenset[NodeId] | None:
         """The servers that get a round at once; None for all."""
         replica = self.replica
-        members, chosen = replica.members, frozenset((replica.config.id,))
+        members = replica.members
+        chosen = frozenset((replica.config.id,))
         for each in self._fastest if leader.reads.round % RACE_EVERY else ():
             if not members.is_voter(each):
                 continue

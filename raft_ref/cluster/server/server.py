@@ -243,7 +243,8 @@ class Server:
             return
         if message.term == self.state.current_term:
             self.replica.heard[message.source] = self.replica.now
-            hint, matched = message.hint, leader.match_index[message.source]
+            hint = message.hint
+            matched = leader.match_index[message.source]
             if hint and hint.term is None and hint.index <= matched:
                 self._effects.frames.append((message.source, Reminder(message.term, matched)))
 
@@ -276,10 +277,12 @@ class Server:
 
     def _dispatch_requests(self) -> None:
         """Append waiting requests if this server leads, or else forward them to the leader."""
-        replica, requests = self.replica, self._requests
+        replica = self.replica
+        requests = self._requests
         if requests.is_idle:
             return
-        leader, term = replica.leader, replica.state.current_term
+        leader = replica.leader
+        term = replica.state.current_term
         waiting = requests.take_waiting(self._led_term)
         is_held = leader is None or requests.awaits_earlier_terms(
             term, replica.now, replica.timing.election_timeout
@@ -316,7 +319,8 @@ class Server:
     # --- the batch -------------------------------------------------------------------------------
 
     def _batch(self, before: NodeState) -> Batch:
-        effects, state = self._effects, self.replica.state
+        effects = self._effects
+        state = self.replica.state
         steps = self._coalescer.coalesce(self.replica.steps)
         sends: list[tuple[NodeId, Frame]] = []
         for message in self._rounds.leaving(_messages(steps)):
@@ -339,7 +343,8 @@ class Server:
             tuple(effects.jobs),
             change is not None and _only_adds_entries(before, state, change),
         )
-        self.replica.steps, self._requests.answers = [], []
+        self.replica.steps = []
+        self._requests.answers = []
         effects.clear()
         return batch
 

@@ -26,7 +26,8 @@ class SettledMembers:
 
     def config_for(self, config: Config, state: NodeState, event: Event) -> Config:
         """``config``, or one with which this step has the same result sooner."""
-        leader, log = state.role, state.persistent.log
+        leader = state.role
+        log = state.persistent.log
         if not isinstance(leader, Leader) or leader.transferee is not None:
             return config
         members = log.snapshot_members
@@ -45,7 +46,8 @@ class SettledMembers:
     def _fixed(self, config: Config, members: Members) -> Config | None:
         last = self._last
         if last is None or last[0] is not config or last[1] is not members:
-            fixed, voters = None, members.voters
+            fixed = None
+            voters = members.voters
             if config.single_server_changes and members.servers == voters and config.id in voters:
                 fixed = replace(config, servers=voters, single_server_changes=False)
             last = self._last = config, members, fixed

@@ -109,7 +109,8 @@ def image_in(file: SnapshotFile, read: Callable[[int, int], bytes]) -> MachineIm
     Raises:
         DamagedSnapshot: if it is too short or too long, or has another checksum or index.
     """
-    blocks, decoder = _verified_blocks(file, read), msgspec.msgpack.Decoder(_DataBlock)
+    blocks = _verified_blocks(file, read)
+    decoder = msgspec.msgpack.Decoder(_DataBlock)
     sessions: list[tuple[int, int, Reply]] = []
     store: dict[bytes, KeyContent] = {}
     try:
@@ -144,7 +145,8 @@ def _add_parts(store: dict[bytes, KeyContent], parts: Iterable[_ContainerPart]) 
 
 
 def _verified_blocks(file: SnapshotFile, read: Callable[[int, int], bytes]) -> Iterator[bytes]:
-    checksum, offset = sha256(), 0
+    checksum = sha256()
+    offset = 0
     while prefix := read(offset, _LENGTH_SIZE):
         length = int.from_bytes(prefix, "big")
         if length > MAX_BLOCK:
@@ -189,6 +191,7 @@ def _grouped(items: Iterable[T], size_of: Callable[[T], int]) -> Iterator[list[T
         size += size_of(item) + _ITEM_OVERHEAD
         if size >= BLOCK:
             yield group
-            group, size = [], 0
+            group = []
+            size = 0
     if group:
         yield group

@@ -62,7 +62,8 @@ class Snapshots:
 
     def advance(self) -> None:
         """Discard the entries of a snapshot that is written, and begin one that is due."""
-        replica, compaction = self._replica, self.compaction
+        replica = self._replica
+        compaction = self.compaction
         file = compaction.written
         if file is not None and compaction.may_discard(self._needed_from()):
             replica.step(Compact(file.index))
@@ -98,7 +99,9 @@ class Snapshots:
 
     def done(self, ended: JobDone) -> None:
         """Take the result of a job."""
-        replica, job, result = self._replica, ended.job, ended.result
+        replica = self._replica
+        job = ended.job
+        result = ended.result
         match job:
             case WriteSnapshot():
                 retry_at = replica.now + RETRY_AFTER * replica.timing.election_timeout
@@ -116,7 +119,8 @@ class Snapshots:
                 assert_never(job)
 
     def _offered(self, offer: SnapshotOffer) -> None:
-        replica, message = self._replica, offer.message
+        replica = self._replica
+        message = offer.message
         is_stale = message.term < replica.state.current_term
         if is_stale or message.last_included_index <= replica.state.commit_index:
             replica.step(Receive(message))  # the core answers it without the content
@@ -145,7 +149,8 @@ class Snapshots:
 
     def _needed_from(self) -> Index | None:
         """The first entry that one of a leader's followers needs."""
-        replica, leader = self._replica, self._replica.state.role
+        replica = self._replica
+        leader = self._replica.state.role
         if not isinstance(leader, Leader):
             return None
         since = replica.now - KEEP_FOR * replica.timing.election_timeout

@@ -54,7 +54,8 @@ def refusal(words: Words) -> Failed | None:
     """The error of a command that can only fail; None for one that must be replicated."""
     if not words:
         return Failed("ERR", "empty command")
-    name, count = words[0].upper(), len(words)
+    name = words[0].upper()
+    count = len(words)
     if name == SESSION:
         return None if count == 1 else _arity(name)
     if name == CALL:
@@ -125,8 +126,10 @@ class StateMachine:
 
     def restore(self, image: MachineImage) -> None:
         """Replace the state by an image, which nobody else may use."""
-        self.store, self.roster = image.store, image.roster
-        self._applied, self.digest = image.applied, image.digest
+        self.store = image.store
+        self.roster = image.roster
+        self._applied = image.applied
+        self.digest = image.digest
         self._sessions = OrderedDict(
             (number, _Session(sequence, reply)) for number, sequence, reply in image.sessions
         )
@@ -191,7 +194,8 @@ class StateMachine:
                 "OLDCALL", f"call {sequence} is older than the last one, {session.sequence}"
             )
         if sequence > session.sequence:
-            session.sequence, session.reply = sequence, self._execute(words)
+            session.reply = self._execute(words)
+            session.sequence = sequence
         return session.reply
 
 

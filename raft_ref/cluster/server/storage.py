@@ -119,7 +119,8 @@ def first_difference(before: Log, after: Log) -> Index:
 
 def changed(state: PersistentState, change: Change) -> PersistentState:
     """The state after a change."""
-    log, base = state.log, change.base
+    log = state.log
+    base = change.base
     if base is not None:
         log = Log(log.between(base.index, log.last_index), base.index, base.term, base.members)
     if change.start <= log.last_index:

@@ -128,7 +128,8 @@ class Faults:
     def _cut_one_way(self) -> None:
         """Cut all links to one server, or all links from it."""
         self.partitions += 1
-        one, is_deaf = self._target().config.id, self.chance.random() < 0.5
+        one = self._target().config.id
+        is_deaf = self.chance.random() < 0.5
         others = set(self.hosts) - {one}
         self._cut({(other, one) if is_deaf else (one, other) for other in others})
 

@@ -212,7 +212,8 @@ class Host:
 
     def start_job(self, job: jobs.FileJob) -> None:
         """Do a job after some time, unless the server crashes before."""
-        server, now = self.server, self.queue.now
+        server = self.server
+        now = self.queue.now
         if isinstance(job, jobs.WriteSnapshot):
             delay = self.chance.expovariate(1 / WRITE_TIME)
         else:

@@ -60,7 +60,8 @@ class Operator:
         self.schedule()
 
     def _order(self, members: Members) -> AdminOrder:
-        dice, anyone = self.chance.random(), self.chance.choice(sorted(members.servers))
+        dice = self.chance.random()
+        anyone = self.chance.choice(sorted(members.servers))
         if dice < 0.2:
             return TransferLeadership(self.chance.choice((anyone, None)))
         if dice < 0.4 and members.learners:

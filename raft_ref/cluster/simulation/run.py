@@ -34,7 +34,8 @@ TIMING = Timing(election_timeout=0.15, heartbeat_interval=0.05, request_timeout=
 SETTLE_TIME: Seconds = 2.5
 """The time without faults at the end of a run. Then all servers must agree."""
 
-MAX_ENTRIES, MAX_SIZE = 3, 150
+MAX_ENTRIES = 3
+MAX_SIZE = 150
 WINDOW = Window(max_entries=8, max_size=300)
 """Much lower than the limits in `replication`, so that short runs reach them."""
 
@@ -111,7 +112,8 @@ class SimulationRun:
 
     def run(self) -> None:
         """Run with faults, then without."""
-        scale, public = self.scale, list(self.hosts.values())
+        scale = self.scale
+        public = list(self.hosts.values())
         for host in self.hosts.values():
             host.start()
         for client in self._clients(public):

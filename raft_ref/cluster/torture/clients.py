@@ -213,7 +213,8 @@ async def _read(
     key: bytes, number: int, connection: TortureConnection, clock: Clock
 ) -> RecordedOperation | None:
     """Read a key; None if the reply is not certain."""
-    words, start = (b"GET", key), clock.now
+    words = (b"GET", key)
+    start = clock.now
     try:
         reply = await connection.call(words)
     except Unreachable:

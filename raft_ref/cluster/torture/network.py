@@ -185,7 +185,8 @@ class ProxyLink:
         asyncio.get_running_loop().call_later(seconds, self._deliver, number, frame)
 
     def _deliver(self, number: int, frame: bytes) -> None:
-        counts, destination = self._faults.counts, self._destination
+        counts = self._faults.counts
+        destination = self._destination
         if destination is None or destination.is_closing() or self._faults.is_cut(self._key):
             counts.lost += 1
             return

@@ -26,9 +26,11 @@ def stored(member: Member, committed: Index) -> tuple[Log, StateMachine]:
     Raises:
         StorageError: if they cannot be read.
     """
-    settings, machine = member.settings, StateMachine()
+    settings = member.settings
+    machine = StateMachine()
     with closing(SqliteStorage(settings.database_path, settings.identity)) as storage:
-        log, base = storage.persistent.log, storage.record.base
+        log = storage.persistent.log
+        base = storage.record.base
     if (snapshot := open_snapshot(settings.directory, base.file if base else None)) is not None:
         machine.restore(snapshot[1])
     for entry in log.between(0, committed):

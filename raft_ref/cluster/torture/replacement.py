@@ -33,7 +33,8 @@ class Replacements:
         """Add a new server, wait for its promotion, remove ``old``, and wait until that stops."""
         if self.is_busy:
             return
-        self.is_busy, number = True, max(self.cluster.members) + 1
+        number = max(self.cluster.members) + 1
+        self.is_busy = True
         proxy = await self.network.listen_for(number, *self.cluster.unused_ports(1))
         new = self.cluster.new_member(number, links=self.network.links, beside=self.present)
         self.network.targets[number] = new.address

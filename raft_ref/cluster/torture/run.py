@@ -179,9 +179,11 @@ class TortureRun:
     def outcome(self) -> TortureOutcome:
         """The outcome, once the servers have stopped."""
         committed = min(_number(info, "commit_index") for info in self._infos.values())
-        everyone, counts = self.cluster.members.values(), self.network.faults.counts
+        everyone = self.cluster.members.values()
+        counts = self.network.faults.counts
         events = remains.logged_events(everyone)
-        counts.snapshots, counts.installs = events["snapshot written"], events["snapshot received"]
+        counts.snapshots = events["snapshot written"]
+        counts.installs = events["snapshot received"]
         stored = {}
         for member in self.nemesis.present:
             try:
@@ -204,7 +206,8 @@ class TortureRun:
 
     async def _settle(self, clients: Sequence[asyncio.Task[None]]) -> None:
         """Wait until all clients have their replies, all keys were read, and the servers agree."""
-        awaited, within = "the replies to clients", SETTLES_WITHIN
+        awaited = "the replies to clients"
+        within = SETTLES_WITHIN
         try:
             async with asyncio.timeout(within) as timeout:
                 await asyncio.gather(*clients)

@@ -52,7 +52,8 @@ def shorten_examples(
     on_progress: Callable[[str], None],
 ) -> None:
     """Give the ``groups`` shorter examples, and then split those that hide a second bug."""
-    limits, attempts = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1])), count(1)
+    limits = chain(SHORTENING_RUNS, repeat(SHORTENING_RUNS[-1]))
+    attempts = count(1)
 
     def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
         deadline.check()
@@ -118,22 +119,23 @@ def with_saved_runs(
     """Return the groups with their files in ``keep``, and the seeds of the examples that a replay
     has not shown again. That replay adds the servers' output, if the ``deadline`` allows, and
     so does that of a run which has ``passed``."""
-    examples, unrepeated, usual = list[SimilarViolations](), set[int](), ""
+    examples = list[SimilarViolations]()
+    unrepeated = set[int]()
+    usual = ""
 
     def play(run: HarnessRun, schedule: RunSchedule) -> HarnessRun:
         return played(run, harness, directory, RunManner(schedule))
 
     for group in groups:
         assert group.run.world is not None
-        manner, again = RunManner(group.run.world.schedule, is_detailed=True), None
+        manner = RunManner(group.run.world.schedule, is_detailed=True)
+        again = None
         try:
             with enforced(deadline), deadline.phase("repeating a run"):
                 again = shown_by(played(group.run, harness, directory, manner), group)
                 if again and passed and again.run.files["harness"].stat().st_size:
-                    made, passed = (
-                        played(passed, harness, directory, RunManner(is_detailed=True)),
-                        None,
-                    )
+                    made = played(passed, harness, directory, RunManner(is_detailed=True))
+                    passed = None
                     usual = made.files["harness"].read_text("utf-8", "replace")
                 again = again and with_needed_losses(again, partial(play, group.run))
             if again is None:

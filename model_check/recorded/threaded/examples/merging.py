@@ -72,7 +72,8 @@ def explaining_first(group: SimilarViolations) -> tuple[bool, int, bool]:
 
 def _fits(group: SimilarViolations, cause: Sequence[SimilarViolations]) -> bool:
     """Return whether no experiment has told ``group`` from ``cause``."""
-    own, others = group.lost_forms, {form for it in cause for form in it.lost_forms}
+    own = group.lost_forms
+    others = {form for it in cause for form in it.lost_forms}
     is_split = kind_of(group.finding.signature) in (kind_of(it.finding.signature) for it in cause)
     return not (is_split or (own and others and own.isdisjoint(others)))
 

@@ -73,7 +73,8 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     def is_shown_by(self, run: HarnessRun) -> bool:
         """Return whether ``run`` has the saved kind of finding."""
-        rule, key = self.finding.violates, self.finding.key
+        rule = self.finding.violates
+        key = self.finding.key
         keys = {found.signature.key for found in run.findings if found.rule == rule}
         # A stall may have got the name of a dependency's bug since it was saved.
         return key in keys or (rule == PROGRESS and any(it.startswith(f"{key}/") for it in keys))
@@ -82,7 +83,8 @@ class SavedRun(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         """Return the last time up to which ``run`` is known to equal the saved run; None if it does
         so up to the saved finding."""
         records = run.world.records if run.world else ()
-        now, same = dict(checkpoints(records, (time for time, _ in self.checkpoints))), 0.0
+        now = dict(checkpoints(records, (time for time, _ in self.checkpoints)))
+        same = 0.0
         for time, checksum in sorted(self.checkpoints):
             if now[time] != checksum:
                 return same
@@ -104,7 +106,8 @@ class Replay(NamedTuple):
 
 def saved_text(group: SimilarViolations, harness: Harness) -> str:
     """Return the file for the example of ``group``, with a line for each item."""
-    run, finding = group.run, group.finding
+    run = group.run
+    finding = group.finding
     assert run.world is not None
     assert run.world.schedule is not None
     times = sorted({event.time for event in run.world.events if event.time < finding.time})

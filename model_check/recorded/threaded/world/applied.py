@@ -22,7 +22,8 @@ from model_check.recorded.threaded.sources import Moment, RunFinding, observed_f
 from model_check.recorded.threaded.world.notes import AppliedNote, LifeId, values_in
 from model_check.recorded.threaded.world.states import ReportedLife
 
-_ORDER, _SAFETY = "StateMachineOrder", "StateMachineSafety"
+_ORDER = "StateMachineOrder"
+_SAFETY = "StateMachineSafety"
 
 
 @dataclass
@@ -53,7 +54,8 @@ class _Batch(NamedTuple):
 
     def is_part_of(self, other: _Batch) -> bool:
         """Return whether ``other`` has these values, and further ones only where it may."""
-        own, others = self.values, other.values
+        own = self.values
+        others = other.values
         starts = range(len(others) if own and self.may_lack_start else 1)
         stop = len(own) if own and self.may_lack_end else None
         return any(others[start:][:stop] == own for start in starts)
@@ -107,7 +109,8 @@ class AppliedJudge:
     def repetitions(self) -> Iterator[tuple[str, AppliedNote, AppliedNote]]:
         """Yield each value that two entries apply, with the first note of each."""
         pairs = [(*pair, it) for it in self.segments for pair in it.values]
-        first, reported = dict[tuple[str, int], AppliedNote](), set[str]()
+        first = dict[tuple[str, int], AppliedNote]()
+        reported = set[str]()
         for value, note, segment in sorted(pairs, key=lambda triple: triple[1].t):
             # Only an index shows that two lives apply different entries.
             known = first.setdefault((value, id(segment) * (note.index is None)), note)
@@ -174,7 +177,8 @@ class AppliedJudge:
         after: AppliedNote,
         applied: Mapping[int, _Batch],
     ) -> None:
-        last, index = before.index or 0, after.index or 0
+        last = before.index or 0
+        index = after.index or 0
         what = "a snapshot up to index" if before.restore else "index"
         if before.resume:
             what = "its state machine has resumed at index"
@@ -199,7 +203,8 @@ class AppliedJudge:
         pairs = enumerate(zip(one, other, strict=False))
         if (at := next((at for at, (a, b) in pairs if a[0] != b[0]), None)) is None:
             return
-        (value, note), (other_value, other_note) = one[at], other[at]
+        value, note = one[at]
+        other_value, other_note = other[at]
         one_skips = any(later == value for later, _ in other[at:])
         other_skips = any(later == other_value for later, _ in one[at:])
         place = f"after {one[at - 1][0]}" if at else "first"
@@ -289,7 +294,8 @@ def _batches(segment: Segment) -> dict[int, _Batch]:
 
 def _indexed_notes(segment: Segment) -> list[AppliedNote]:
     """Return the entries of a segment, after its beginning if that has an index."""
-    start, notes = segment.snapshot, segment.notes
+    start = segment.snapshot
+    notes = segment.notes
     if start and start.resume:
         # Entries without a value may be replayed. With a first index of 0, that may mean none.
         last = start.index or 0
@@ -298,7 +304,8 @@ def _indexed_notes(segment: Segment) -> list[AppliedNote]:
 
 
 def _segments(notes: Sequence[AppliedNote]) -> list[Segment]:
-    segments, current = list[Segment](), dict[LifeId, Segment]()
+    segments = list[Segment]()
+    current = dict[LifeId, Segment]()
     for note in notes:
         if note.resume and note.life <= 1:  # it holds nothing, so the segment is whole
             continue

@@ -57,7 +57,8 @@ class ClientJudge:
             return None
         responded = history.found.found.impasse.refusals[0].operation.responded
         read = next(it for it in operations if it.get("responded") == responded)
-        shown, result = _answer(read), read.get("result")
+        shown = _answer(read)
+        result = read.get("result")
         if read["operation"] != "get":
             last = shown._replace(text=f"{shown.text}, which fits no order")
             return observed_finding(CLIENT_ANSWERS, _WRONG_COMPARISON, last, judge="history")
@@ -89,7 +90,8 @@ class ClientJudge:
 
     def lost_writes(self) -> Iterator[RunFinding]:
         """Yield a finding for the first acknowledged write that is lost."""
-        submitted, acknowledged = dict[str, int](), dict[str, int]()
+        submitted = dict[str, int]()
+        acknowledged = dict[str, int]()
         for position, note in enumerate(self.notes):
             if isinstance(note, AcknowledgedNote):
                 acknowledged[note.value] = position
@@ -119,13 +121,15 @@ class ClientJudge:
 
 def _answer(operation: Mapping[str, Any]) -> Moment:
     """Return the event at which a read or a compare-and-set returns."""
-    server, key = int(str(operation["client"]).rpartition(" ")[2]), operation["key"]
+    server = int(str(operation["client"]).rpartition(" ")[2])
+    key = operation["key"]
     result = operation.get("result")
     text = f"a read of {key} at server {server} returns {result or 'no value'}"
     if operation.get("source") == "local":
         text = f"in the end, all state machines have {result or 'no value'} for {key}"
     elif operation["operation"] != "get":
-        expected, does = operation.get("expected") or "no value", "succeeds" if result else "fails"
+        expected = operation.get("expected") or "no value"
+        does = "succeeds" if result else "fails"
         text = f"at server {server}, setting {key} from {expected} to {operation['value']} {does}"
     return Moment(operation.get("t", 0), int(operation["responded"]), server, text)
 

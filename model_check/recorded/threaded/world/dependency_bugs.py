@@ -18,14 +18,16 @@ from model_check.findings.stall import PROGRESS
 from model_check.recorded.threaded.sources import RunFinding
 from model_check.targets.known_bugs import dependency_bugs
 
-_LAST_LINES, _REPETITIONS = 24, 3
+_LAST_LINES = 24
+_REPETITIONS = 3
 _SERVER = re.compile(r" ms server (\d+)\] ")
 
 
 def with_dependency_bug(finding: RunFinding, printed: Path, program: Path) -> RunFinding:
     """Return ``finding``, with the name of a known bug in its key if the servers have ``printed``
     that bug's signs. If several bugs fit, one with an earlier sign wins."""
-    found, goal = finding.signature, finding.signature.key.removeprefix("majority-")
+    found = finding.signature
+    goal = finding.signature.key.removeprefix("majority-")
     if found.violates != PROGRESS or goal not in ("behind", "no-commit"):
         return finding
     bugs = sorted(dependency_bugs(program), key=lambda pair: not pair[1].earlier)

@@ -26,7 +26,8 @@ from model_check.recorded.threaded.world.notes import (
 from model_check.support.advice import Advice
 from spec.properties.accounting import lost_values, repeated_values
 
-LOST_WRITE, REPEATED_WRITE = "lost-write", "repeated-write"
+LOST_WRITE = "lost-write"
+REPEATED_WRITE = "repeated-write"
 
 
 def acknowledgement(note: AcknowledgedNote) -> Moment:
@@ -66,7 +67,8 @@ def with_advice(finding: RunFinding, kit: Kit) -> RunFinding:
 def held_findings(notes: Sequence[Note]) -> Iterator[RunFinding]:
     """Yield the writes that a state machine lacks in the end, or holds twice."""
     for note in notes_of(HeldNote, notes):
-        held, holder = values_in(note.values), f"server {note.server} holds"
+        held = values_in(note.values)
+        holder = f"server {note.server} holds"
         writes = {it.value: it for it in notes_of(AcknowledgedNote, notes) if it.t < note.until}
         if lost := lost_values(held, writes):
             text = f"in the end, {holder} later writes, but not {lost[0]}"

@@ -111,7 +111,8 @@ def _failure(note: FailureNote, kit: Kit) -> RunFinding:
         "spin": f"has a {kit.thread} that runs without end",
         "memory": "uses ever more memory",
     }
-    frames, key = own_frames(note.stack), str(note.kind)
+    frames = own_frames(note.stack)
+    key = str(note.kind)
     summary = f"server {note.server} {verbs[note.kind]}"
     # A limit interrupts a loop anywhere, so its message and its stack identify nothing.
     if note.kind not in LIMITS:
@@ -127,8 +128,10 @@ def _failure(note: FailureNote, kit: Kit) -> RunFinding:
 def _stall(note: StallNote, kit: Kit) -> RunFinding:
     """Return a stall. Its frames are no stack, but the places at which the goroutines of one server
     spin, hold a lock that others wait for, or wait for a lock or a receiver."""
-    server, blocked = next(iter(note.servers or ()), None), dict[tuple[str, str], str]()
-    text, clues = note.text, list[Clue]()
+    server = next(iter(note.servers or ()), None)
+    blocked = dict[tuple[str, str], str]()
+    text = note.text
+    clues = list[Clue]()
     if note.advice:
         text += f" ({kit.worded(note.advice)})"
     for name, dump in (note.stacks or {}).items():
@@ -160,7 +163,8 @@ def _lock_holders(paragraphs: Sequence[str]) -> Iterator[Clue]:
     waiters = Counter(calls[at][0] for at in waits.values())
     held = [it for at, it in enumerate(calls) if waiters[it[0]] and at not in waits.values()]
     for lock, owner, taken in sorted(held, key=lambda it: (it[1] in waits, -waiters[it[0]])):
-        stack, number = stacks.get(owner, ""), waiters[lock]
+        stack = stacks.get(owner, "")
+        number = waiters[lock]
         who = "a goroutine waits" if number == 1 else f"{number} goroutines wait"
         # A function such as Node.lock takes the lock for its caller.
         callers = (it for it in _FRAME.finditer(taken) if not _FOREIGN.match(it["file"]))

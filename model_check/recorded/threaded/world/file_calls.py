@@ -77,7 +77,8 @@ def _unsynced(
     path = next(known, name)
     since = dict[str, Mapping[str, Any]]()
     for call in reversed(calls):
-        kind, file = call["kind"].replace("truncate", "write"), call["file"]
+        kind = call["kind"].replace("truncate", "write")
+        file = call["file"]
         if kind == "sync" and file == (dirname(path) if change else path):
             break
         if file == path and (kind == "write" or kind not in since):

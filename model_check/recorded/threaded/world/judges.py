@@ -72,7 +72,8 @@ _USUAL_PACKETS = 1_000
 """The number of packets that cost as much as a usual run."""
 _USUAL_LOAD = 250
 """The same for the writes of a load."""
-_COST_OF_STALL, _COST_OF_LIMIT = 8, 60
+_COST_OF_STALL = 8
+_COST_OF_LIMIT = 60
 """The least `WorldRun.cost` of a stall, and that of a goroutine which reaches a limit."""
 _OF_SERVER = re.compile(r"\[[\d.]+ ms server ")
 _SHORTAGE = re.compile(
@@ -245,10 +246,13 @@ class _Judges:
         self._history = checked_history(encoded, history_file) if self._answers else None
 
     def verdict(self, *, is_detailed: bool) -> JudgedRun:
-        ended, world = self._ended, self._world
+        ended = self._ended
+        world = self._world
         found = [with_remarks(it, self._states, self._notes) for it in self._findings()]
         declined = DeclinedCalls(self._notes)
-        found, reasons = declined.findings(found), [*declined.reasons(found), *self._reasons()]
+        reported = declined.findings(found)
+        reasons = [*declined.reasons(found), *self._reasons()]
+        found = reported
         is_detailed = is_detailed or bool(found or self._doubted)
         run = WorldRun(
             checks=self._checks(),

@@ -76,7 +76,9 @@ def first_difference(
 
 def checkpoints(records: Sequence[Record], times: Iterable[float]) -> list[Checkpoint]:
     """Return a checkpoint for each distinct time, in order."""
-    found, checksum, position = [], 0, 0
+    found = []
+    checksum = 0
+    position = 0
     for time in sorted({*times}):
         while position < len(records) and records[position].time < time:
             checksum = zlib.crc32(records[position].text.encode(), checksum)

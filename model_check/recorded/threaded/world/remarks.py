@@ -53,7 +53,8 @@ def state_changes(notes: Sequence[Note]) -> Iterator[StateChange]:
             yield StateChange(it, "restore", f"server {it.server} restores a snapshot{end}")
     starts: dict[LifeId, int] = {}
     for note in notes_of(StateNote, notes):
-        start, log = starts.get(note.life_id), note.log or None
+        start = starts.get(note.life_id)
+        log = note.log or None
         if start is None and note.life > 1 and isinstance(note.term, int):
             end = f" and a log to index {log.start + len(log.add) - 1}" if log and log.add else ""
             text = f"server {note.server} first reports term {note.term}{end}"
@@ -104,7 +105,8 @@ def _changes_by_restarts(
         index = next(changed, None)
         # An entry of a later term may have come from a leader before the first sample.
         if index is not None and loaded.get(index, (0,))[0] <= before.log[index][0]:
-            now, then = entry_text(loaded.get(index)), entry_text(before.log[index])
+            now = entry_text(loaded.get(index))
+            then = entry_text(before.log[index])
             text = (
                 f"server {note.server} comes back with {now} at index {index}, where it had {then}"
             )

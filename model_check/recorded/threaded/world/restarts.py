@@ -29,10 +29,12 @@ def restart_findings(
 ) -> Iterator[RunFinding]:
     """Yield each sample that falls back behind an earlier life. ``leaders`` has the elections."""
     settled = {note.life_id: note.until for note in notes_of(SettledNote, notes)}
-    initial, bindings = dict[int, int](), dict[int, _Binding]()
+    initial = dict[int, int]()
+    bindings = dict[int, _Binding]()
     last = dict[tuple[int, int], tuple[int | None, int | str | None]]()
     for note in notes_of(StateNote, notes):
-        server, is_first = note.server, note.life_id not in last
+        server = note.server
+        is_first = note.life_id not in last
         term, vote = last.get(note.life_id, (None, None))
         term = term if note.term is UNSET else note.term
         vote = vote if note.vote is UNSET else note.vote

@@ -33,7 +33,8 @@ def entries_of_leaders(notes: Sequence[Note]) -> dict[int | None, dict[int, set[
     for note, index, entry in added_entries(notes):
         entries[note.server].add((index, entry))
     leaders = defaultdict[int | None, dict[int, set[IndexedEntry]]](dict)
-    terms, roles = dict[LifeId, int](), dict[LifeId, str]()
+    terms = dict[LifeId, int]()
+    roles = dict[LifeId, str]()
     for note in notes_of(StateNote, notes):
         if note.term is not UNSET:
             terms[note.life_id] = note.term
@@ -54,7 +55,8 @@ def added_entries(notes: Iterable[Note]) -> Iterator[tuple[StateNote, int, Repor
 
 def _is_nested(one: str | None, other: str | None) -> bool:
     """Return whether one entry has all values of the other."""
-    values, others = {*values_in(one)}, {*values_in(other)}
+    values = {*values_in(one)}
+    others = {*values_in(other)}
     return values <= others or values >= others
 
 
@@ -99,7 +101,8 @@ def numbering(notes: Sequence[Note]) -> tuple[int, int]:
         if commit is None and note.commit is not UNSET:
             commit = note.commit
         if note.log and note.log.add:
-            origin, (term, value) = note.log.first, note.log.add[0]
+            origin = note.log.first
+            (term, value) = note.log.add[0]
             is_empty = note.log.start == origin and (term > 0 or bool(value))
             return min(origin, 1) if note.life > 1 else origin, is_empty * (origin == commit == 0)
     return 1, 0

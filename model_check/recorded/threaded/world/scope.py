@@ -66,7 +66,8 @@ class CheckScope:
             self.warnings[kind] = first, runs + 1
         self._lacks.update(run.lacks)
         if run.servers:  # otherwise the run has not come to its end
-            own, before = {it.what: it for it in run.left_out}, self._left_out
+            own = {it.what: it for it in run.left_out}
+            before = self._left_out
             self._left_out = {it: own[it] for it in own if before is None or it in before}
         self._wire_obstacles.update(filter(None, [run.wire_obstacle]))
         self._unjudged_gaps += run.has_unjudged_gap

@@ -96,7 +96,8 @@ class StateJudge:
     ``has_disk_faults``, it also checks the order of terms within a log that a restart loads."""
 
     def __init__(self, notes: Sequence[Note], *, has_disk_faults: bool = False) -> None:
-        self._has_disk_faults, self._failed = has_disk_faults, set[LifeId]()
+        self._has_disk_faults = has_disk_faults
+        self._failed = set[LifeId]()
         self.lives: dict[LifeId, ReportedLife] = {}
         self.elections: dict[int, StateNote] = {}
         """By term, the first sample of its leader."""
@@ -162,11 +163,13 @@ class StateJudge:
         if (life := self.lives.get(note.life_id)) is None:
             life = self.lives[note.life_id] = ReportedLife(note.server)
         self.running[note.server] = life
-        was_leader, earliest = life.role == "leader", life.term
+        was_leader = life.role == "leader"
+        earliest = life.term
         if earliest is not None and life.role == "follower":
             earliest += 1
         if note.term is not UNSET:
-            life.term, self._highest_term = note.term, max(self._highest_term, note.term)
+            life.term = note.term
+            self._highest_term = max(self._highest_term, note.term)
         life.vote = life.vote if note.vote is UNSET else note.vote
         life.role = life.role if note.role is UNSET else note.role
         life.commit = life.commit if note.commit is UNSET else note.commit - self._commit_excess
@@ -175,7 +178,8 @@ class StateJudge:
         had_log = life.has_log
         added = self._change_log(life, note, note.log) if note.log else []
         if note.log is None:
-            life.log, life.has_log = {}, False
+            life.log = {}
+            life.has_log = False
         # Before its start, a server's role may be the zero value of a type that lists leader first.
         # A Raft that bootstraps in term 0 shows its leader by a client's entry.
         has_started = (life.term or 0) > 0 or any(_is_real(life.log[index]) for index in added)
@@ -214,7 +218,9 @@ class StateJudge:
             return [*new]
         log = {index: it for index, it in old.items() if lowest <= index < change.start}
         log |= {index: entry for index, entry in new.items() if index >= lowest}
-        life.log, life.has_log, life.is_compacted = log, True, life.is_compacted or is_cut
+        life.log = log
+        life.has_log = True
+        life.is_compacted = life.is_compacted or is_cut
         replaced = (index for index in old if index >= lowest and log.get(index) != old[index])
         if (index := next(replaced, None)) is not None:
             _require_indexes(note.server, old, log)
@@ -280,7 +286,8 @@ class StateJudge:
         # Only a sentinel may precede the entries that a start loads.
         if not (note.life > 1 and note.log and added and len(added) >= len(life.log) - 1):
             return
-        start, entry = f"server {note.server} restarts with", life.log[added[0]]
+        start = f"server {note.server} restarts with"
+        entry = life.log[added[0]]
         before = self.lives.get((note.server, note.life - 1))
         compacted = max((index for index in self.commits if index < note.log.first), default=None)
         # Some Rafts keep old entries that their snapshot covers, so the entry must have been gone.
@@ -300,19 +307,25 @@ class StateJudge:
     def _check_matching(self, life: ReportedLife, note: StateNote, added: Iterable[int]) -> None:
         """Compare each new entry, and the term before it, with the logs of the running servers."""
         for index in added:
-            entry, before = life.log[index], life.log.get(index - 1)
+            entry = life.log[index]
+            before = life.log.get(index - 1)
             for other in self.running.values():
                 if (theirs := other.log.get(index)) is None or theirs[0] != entry[0]:
                     continue
-                at, own = index, entry
+                at = index
+                own = entry
                 if theirs == entry and before and index - 1 in other.log:
-                    at, own, theirs = index - 1, before, other.log[index - 1]
+                    at = index - 1
+                    own = before
+                    theirs = other.log[index - 1]
                 if theirs == own:
                     continue
-                key, where = "previous-entry", f"at index {at}"
+                key = "previous-entry"
+                where = f"at index {at}"
                 one, two = entry_text(own), entry_text(theirs)
                 if at == index:
-                    key, where = "same-index", "there"
+                    key = "same-index"
+                    where = "there"
                     one, two = own[1] or "no command", theirs[1] or "no command"
                 self._report(
                     "LogMatching",
@@ -328,7 +341,8 @@ class StateJudge:
             return
         term = self._highest_term if life.leads is None else life.leads
         for index in range(max(life.checked + 1, next(iter(life.log))), life.commit + 1):
-            entry, known = life.log[index], self.commits.get(index)
+            entry = life.log[index]
+            known = self.commits.get(index)
             if known and known.entry != entry and self._awaits_snapshot(life, note):
                 life.checked = index - 1
                 return
@@ -366,7 +380,9 @@ class StateJudge:
         self, life: ReportedLife, index: int, commit: _Commit, now: StateNote
     ) -> None:
         """Check that ``life`` has a committed entry, if it leads a later term."""
-        term, log, leader = life.leads, life.log, life.server
+        term = life.leads
+        log = life.log
+        leader = life.server
         if term is None or term <= commit.term or not life.has_log:
             return
         # Another server may have dropped a sentinel.

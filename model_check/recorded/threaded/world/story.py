@@ -45,7 +45,9 @@ _DISK_FAULTS = frozenset({"disk-error", "damage", "loss"})
 _MOST_DISK_FAULTS = 3
 _PROBE = re.compile(r"\bz\b")
 """Matches the key of the commands that test the recovery."""
-_MOST_PROBES, _MOST_ELECTIONS, _MOST_CHANGES = 3, 5, 3
+_MOST_PROBES = 3
+_MOST_ELECTIONS = 5
+_MOST_CHANGES = 3
 _RECENT = 100
 """The time in milliseconds within which a call may have led to a crash."""
 _OF_LOAD = re.compile(r"\bk\d+\b")
@@ -224,7 +226,8 @@ def _with_losses(
     for event in others:
         own = [it for it in losses if (it.time, it.crashed) == (event.time, event.crashed)]
         losses = [it for it in losses if it not in own]
-        lost, files = [it.losses[0] for it in own], (it.files[0] for it in own)
+        lost = [it.losses[0] for it in own]
+        files = (it.files[0] for it in own)
         text = f"{event.text}, and loses {' and '.join(lost)}" if own else event.text
         yield event._replace(text=text, files=(*event.files, *files), losses=(*lost,))
     yield from losses  # a server that stops after an error of its disk has no item

@@ -38,7 +38,8 @@ class AppliedConfigurations:
         """``step``, with the configuration that its ``lines`` apply or report. Call this for the
         server's steps in order."""
         place, event = lines[-1]
-        members, committed = members_in(place, event), self.configurations.committed(event)
+        members = members_in(place, event)
+        committed = self.configurations.committed(event)
         if members is None or event.name == "InitState":
             return step
         self.index = min(self.index, event.state.commit)

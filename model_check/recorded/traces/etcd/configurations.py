@@ -139,7 +139,8 @@ class Configurations:
 
 def _first_starts(events: Iterable[PlacedEvent]) -> Iterator[PlacedEvent]:
     """The lines of each server before it does anything but start."""
-    seen, running = set[str](), set[str]()
+    seen = set[str]()
+    running = set[str]()
     for place, event in events:
         if event.name not in STARTING or (event.name == "InitState" and event.nid in seen):
             running.add(event.nid)
@@ -152,9 +153,11 @@ def _leaderships(events: Iterable[PlacedEvent]) -> dict[Term, _Leadership]:
     found = defaultdict[Term, _Leadership](_Leadership)
     # `source` is the last term in which each server has acknowledged its whole log. `durable` is
     # the value of `source` at the server's last write, to which a restart returns.
-    source, durable = defaultdict[str, Term](int), defaultdict[str, Term](int)
+    source = defaultdict[str, Term](int)
+    durable = defaultdict[str, Term](int)
     for place, event in events:
-        term, message = event.state.term, event.msg
+        term = event.state.term
+        message = event.msg
         match event.name:
             case "SendAppendEntriesResponse" if message and not message.reject:
                 source[event.nid] = term if message.index == event.log else source[event.nid]
@@ -163,7 +166,8 @@ def _leaderships(events: Iterable[PlacedEvent]) -> dict[Term, _Leadership]:
             case "InitState":
                 source[event.nid] = durable[event.nid]
             case "BecomeLeader":
-                found[term].source, found[term].last_inherited = source[event.nid], event.log
+                found[term].source = source[event.nid]
+                found[term].last_inherited = event.log
             case "ChangeConf":
                 found[term].own.append(_proposed(place, event))
             case _:

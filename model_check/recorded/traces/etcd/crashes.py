@@ -90,18 +90,24 @@ class _Batches:
     def add(self, place: Place, event: EtcdEvent) -> Iterator[_Crash]:
         message = event.msg
         if event.name == "InitState":
-            self.start, self.sent, self.may_replace = place, {}, False
+            self.start = place
+            self.sent = {}
+            self.may_replace = False
         elif event.name == "BecomeFollower" and self.start is not None:
             found = _Stored.of(event)
             batches = [*dropwhile(lambda each: not each.may_leave(found), self.latest)]
             if batches and (found != batches[-1].after or any(it.may_replace for it in batches)):
                 yield _Crash(self.start, batches, found)
-            self.start, self.stored = None, (place, found)
+            self.start = None
+            self.stored = (place, found)
             self.latest.clear()
         elif event.name == "Ready" and self.start is None and self.stored is not None:
-            (follows, before), after = self.stored, _Stored.of(event)
+            follows, before = self.stored
+            after = _Stored.of(event)
             self.latest.append(_Batch(place, before, after, self.sent, follows, self.may_replace))
-            self.stored, self.sent, self.may_replace = (place, after), {}, False
+            self.stored = (place, after)
+            self.sent = {}
+            self.may_replace = False
         elif message is not None and event.name.startswith("Send"):
             self.sent[place] = message
         elif message is not None and message.entries:  # the index of a snapshot is 0
@@ -126,7 +132,8 @@ class LostWrites:
         if not crashes:
             return
         doubtful = {message for each in crashes for message in _sent(each.batches).values()}
-        self._copies, self._arrived = Counter[EtcdMessage](), set[EtcdMessage]()
+        self._copies = Counter[EtcdMessage]()
+        self._arrived = set[EtcdMessage]()
         for _, event in events:
             if event.msg is not None and event.msg in doubtful:
                 self._copies[event.msg] += event.name.startswith("Send")
@@ -136,7 +143,8 @@ class LostWrites:
 
     def _add(self, crash: _Crash) -> None:
         """Record the batches before ``crash`` as torn or as void, by the state that it has left."""
-        found, batches = crash.found, self._unconfirmed(crash.batches)
+        found = crash.found
+        batches = self._unconfirmed(crash.batches)
         starts = [first for first, each in enumerate(batches) if each.may_leave(found)]
         if not starts:
             return  # all was written, or the server has broken a promise: the rules say which

@@ -67,7 +67,8 @@ def read_records(records: Iterable[tuple[Place, EtcdEvent | Loose]]) -> Trace:
             "no line has an event of etcd's, which writes them if it is built with the tag with_tla"
         )
     servers = _first_configuration(event for _, event in found)
-    steps, addresses = TraceSteps(), set(servers)
+    steps = TraceSteps()
+    addresses = set(servers)
     for step in _steps(SpillingList(with_explicit_changes(found))):
         steps.append(step)
         addresses |= {step.server, *step.addresses}
@@ -87,7 +88,8 @@ def _steps(found: SpillingList[PlacedEvent]) -> Iterator[TraceStep]:
     lost = LostWrites(found)
     if lost.void:
         found = SpillingList(each for each in found if each[0] not in lost.void)
-    term_at, configurations = _snapshot_terms(event for _, event in found), Configurations(found)
+    term_at = _snapshot_terms(event for _, event in found)
+    configurations = Configurations(found)
     assemblers: dict[NodeId, StepAssembler] = {}
     for place, event in found:
         server = number_of(place, event.nid)

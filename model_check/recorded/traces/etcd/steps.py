@@ -106,7 +106,8 @@ class StepAssembler:
             self.steps[-1].lines.append((place, event))
         self.last = event
         if event.name == "Ready" and not self.is_starting:
-            self.is_open, self.durable = False, len(self.steps)
+            self.is_open = False
+            self.durable = len(self.steps)
 
     def _require_same_role(self, place: Place, event: EtcdEvent) -> None:
         """After a change of role, a server keeps the new role to the end of the step."""
@@ -206,7 +207,8 @@ class StepAssembler:
         members = members_in(place, event) or Members(numbers_of(place, event.change.newconf))
         state = replace(_state_in(event), last_log_index=UNSET)
         entries = self.applied.configurations.bootstrapped.get(event.nid, [])
-        self.applied.first, self.applied.index = members, event.state.commit
+        self.applied.first = members
+        self.applied.index = event.state.commit
         if len(entries) == event.log > 0:
             log = LogChange(1, tuple(each.entry for each in entries))
             state = replace(state, base=LogBase(0, 0, NO_MEMBERS), log=log)

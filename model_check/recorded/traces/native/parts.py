@@ -202,7 +202,8 @@ class Parts:
 
     def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> list[MessageSent]:
         """The message of a ``send`` line, as a list; empty if the server sends it to itself."""
-        message, part = self.message(place, line.message), line.message
+        message = self.message(place, line.message)
+        part = line.message
         if source_of(message) != server:
             raise TraceError(
                 f"server {line.server!r} sends a message from {part.source!r} to "

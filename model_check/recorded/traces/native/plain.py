@@ -47,7 +47,9 @@ from raft_ref import ClientRequest, HeartbeatTimeout, LeaseExpired, ReadRequest
 _decode_request = msgspec.json.Decoder(PlainRequest).decode
 _decode_reply = msgspec.json.Decoder(PlainReply).decode
 _LINES = {kind.type: line for line, kind in EVENT_LINES.items()}
-_PROPOSAL, _READ, _EXPIRY = _LINES[ClientRequest], _LINES[ReadRequest], _LINES[LeaseExpired]
+_PROPOSAL = _LINES[ClientRequest]
+_READ = _LINES[ReadRequest]
+_EXPIRY = _LINES[LeaseExpired]
 _CHANGING = "commit_index", "log", "last_log_index", "last_log_term"
 _fixed_fields = attrgetter(
     *(it for it in ObservedFieldsPart.__struct_fields__ if it not in _CHANGING)
@@ -83,9 +85,14 @@ class PlainLines:
         self.log_end = step.observed.log.start - 1 + len(step.observed.log.entries)
         observed = replace(step.observed, log=LogChange(1))
         self._previous = TraceStep(step.place, step.server, HeartbeatTimeout(), observed)
-        self._server, self._rank, self._file = step.server, step.place.rank, step.place.file
-        self._fixed_fields, self._requests = _fixed_fields(state), requests
-        self._numbers, self._kinds, self._store = parts.numbers, parts.kinds.understood, store
+        self._server = step.server
+        self._rank = step.place.rank
+        self._file = step.place.file
+        self._fixed_fields = _fixed_fields(state)
+        self._requests = requests
+        self._numbers = parts.numbers
+        self._kinds = parts.kinds.understood
+        self._store = store
         self._steps: list[PlainStep] = []
 
     def add(self, place: Place, line: AnyTraceLine) -> bool:
@@ -154,7 +161,8 @@ class PlainLines:
     ) -> tuple[int, int, list[PlainEntry], int | None, int | None] | None:
         """Return the commit index, log start, entries, last index and last term for a `PlainStep`,
         and advance `log_end`. Return None if the change of state is not plain."""
-        log, commit = state.log, state.commit_index
+        log = state.log
+        commit = state.commit_index
         if log is UNSET or commit is UNSET or _fixed_fields(state) != self._fixed_fields:
             return None
         entries = _plain_entries(log.entries) if log.entries else []

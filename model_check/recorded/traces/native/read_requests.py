@@ -80,7 +80,8 @@ class ReadRequests:
     """The requests of one trace. The lines of each server must come in their order."""
 
     def __init__(self, parts: Parts, has_all_sends: Callable[[NodeId], bool]) -> None:
-        self._parts, self._has_all_sends = parts, has_all_sends
+        self._parts = parts
+        self._has_all_sends = has_all_sends
         self._begun = Counter[NodeId]()
         self._pending: dict[NodeId, dict[ReadId, int]] = defaultdict(dict)
         """Each server's pending reads, oldest first, each with ``_begun`` at its beginning."""
@@ -120,7 +121,8 @@ class ReadRequests:
         fields = self._fields(place, part, server, part.source)
         if fields is None:
             return self._parts.sent(place, server, line, cause)
-        peer, digest = self._parts.address(place, part.destination), repr(fields)
+        peer = self._parts.address(place, part.destination)
+        digest = repr(fields)
         if isinstance(fields.index, UnsetType):
             number = self._asked(server, fields.id)
         else:
@@ -136,7 +138,8 @@ class ReadRequests:
         fields = self._fields(place, part, server, part.destination)
         if fields is None:
             return None
-        peer, digest = self._parts.address(place, part.source), repr(fields)
+        peer = self._parts.address(place, part.source)
+        digest = repr(fields)
         if isinstance(fields.index, UnsetType):
             number = self._heard(server, peer, fields.id)
         else:
@@ -190,7 +193,8 @@ class ReadRequests:
     def _heard(self, server: NodeId, asker: NodeId, name: int | str) -> ReadRequestId:
         """The number of a request that ``server`` receives. A repeated id counts as a duplicate,
         unless the lines so far show that ``asker`` has reused it."""
-        use, own = self._uses.get((server, asker, name)), self._uses.get((asker, asker, name))
+        use = self._uses.get((server, asker, name))
+        own = self._uses.get((asker, asker, name))
         if use is None or (own and 0 < use.since < own.number):
             use = self._new(server, asker, name, own.number if own else 0)
         return use.number

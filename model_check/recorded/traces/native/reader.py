@@ -227,7 +227,8 @@ class _Reader:
         for server in self._last:
             self._leave_plain(server, has_output=False)
             self._store(server)
-        numbers, kinds = self._parts.numbers, self._parts.kinds
+        numbers = self._parts.numbers
+        kinds = self._parts.kinds
         notes = list(self._parts.notes)[:1]
         if self.header.chronological and self._is_joined:
             notes.append('a file has the first line twice, so "chronological" was left out')
@@ -280,7 +281,8 @@ class _Reader:
         claims = self._claims[server]
         is_exact = claims.is_synchronous and claims.has_all_steps and self._unknown is None
         if is_exact and shows_everything(line.state) and not isinstance(cause, Start):
-            parts, requests = self._parts, self._requests
+            parts = self._parts
+            requests = self._requests
             self._plain[server] = PlainLines(step, line.state, parts, requests, self._store_plain)
 
     def _add_write(self, place: Place, server: NodeId, line: PersistLine) -> None:

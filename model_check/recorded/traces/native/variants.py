@@ -153,7 +153,9 @@ class Variants:
     def _without_logger_fields(
         self, record: Loose, kind: type[Struct], *, is_wary: bool
     ) -> dict[str, Any]:
-        value, own, kept = record.value, _OWN[kind], {}
+        value = record.value
+        own = _OWN[kind]
+        kept = {}
         # A logger's context has any names, but comes with a prefix, a time or a level.
         others = (each for each in value if plain(each) not in own)
         is_wary = is_wary or not (record.has_prefix or any(map(is_logger_field, others)))

@@ -51,7 +51,8 @@ class RoutineCluster:
         followed = self._followed.pop(server, None)
         if followed is None or not followed.has_stepped:
             return
-        traced, belief = self.servers[server], followed.belief
+        traced = self.servers[server]
+        belief = followed.belief
         traced.estimated = replace(traced.estimated, beliefs=(belief,))
         self.properties.has_reached(server, belief.log, belief.commit_index)
         if followed.promised is not None:

@@ -45,13 +45,17 @@ class RoutineReads:
         *,
         leads: bool,
     ) -> None:
-        self._id, self._members, self._leads = server, members, leads
-        self._initial, self._lease = reads, lease
+        self._id = server
+        self._members = members
+        self._leads = leads
+        self._initial = reads
+        self._lease = lease
         self._is_alone = members.is_quorum(frozenset({server}))
         expired = lease.expired if lease else 0
         answered = dict(reads.answered.items())
         self._rounds = Rounds(reads.sent, reads.received, answered, reads.confirmed, expired)
-        self._commit, self._step_count = reads.commit_index, 0
+        self._commit = reads.commit_index
+        self._step_count = 0
         self._pending = {each.id: (0, each) for each in reads.pending}
         """The unanswered reads by id, each with the number of steps before it began."""
         self._last_leased_step = 0
@@ -90,12 +94,16 @@ class RoutineReads:
             self._lease = _with_promise(lease, step, term)
 
     def _new_read(self, read: int) -> tuple[int, PendingRead]:
-        sent, asked = self._rounds.sent, self._initial.last_request
+        sent = self._rounds.sent
+        asked = self._initial.last_request
         return self._step_count, PendingRead(read, sent, self._commit, last_request=asked)
 
     def _as_leader(self, step: PlainStep) -> Rounds:
-        old, reply = self._rounds, step.received
-        sent, answered, confirmed = old.sent, old.answered, old.confirmed
+        old = self._rounds
+        reply = step.received
+        sent = old.sent
+        answered = old.answered
+        confirmed = old.confirmed
         number = reply.round if reply else 0
         if reply and number and (number > confirmed or self._is_alone):
             answered = {**answered, reply.source: max(number, answered.get(reply.source, 0))}
@@ -108,7 +116,8 @@ class RoutineReads:
         return Rounds(sent, old.received, answered, confirmed, max(old.expired, step.expired or 0))
 
     def _as_follower(self, step: PlainStep) -> Rounds | None:
-        old, received = self._rounds, self._rounds.received
+        old = self._rounds
+        received = self._rounds.received
         if step.received is not None:
             received = max(received, step.received.round)
         for each in step.sent:

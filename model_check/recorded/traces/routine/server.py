@@ -66,7 +66,8 @@ hold trivially."""
 def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
     """Whether a server may begin to take routine steps: no election, transfer or change that
     takes effect on apply is under way."""
-    evidence, log = belief.evidence, belief.log
+    evidence = belief.evidence
+    log = belief.log
     if belief.role not in ("leader", "follower") or belief.current_term < max(1, log.last_term):
         return False
     if belief.commit_index < max(belief.base, log.beginning.last_index):
@@ -101,17 +102,25 @@ class RoutineServer:
         cluster: ClusterProperties,
     ) -> None:
         """``belief`` is settled, and its log is a prefix of ``trunk``."""
-        self._id, self._initial, self._members = server, belief, members
-        self.trunk, self._chains, self._cluster = trunk, chains, cluster
+        self._id = server
+        self._initial = belief
+        self._members = members
+        self.trunk = trunk
+        self._chains = chains
+        self._cluster = cluster
         evidence = belief.evidence
-        self._leads, self._term = belief.role == "leader", belief.current_term
+        self._leads = belief.role == "leader"
+        self._term = belief.current_term
         self._base = max(belief.base, belief.log.beginning.last_index)
-        self._last, self._commit = belief.log.last_index, belief.commit_index
+        self._last = belief.log.last_index
+        self._commit = belief.commit_index
         self._applied = evidence.last_applied
         self._match = dict(evidence.match_index.items())
-        self._confirmed, self._claimed = evidence.confirmed_index, evidence.leader_commit
+        self._confirmed = evidence.confirmed_index
+        self._claimed = evidence.leader_commit
         """How far requests have matched a follower's log, and the highest leaderCommit in them."""
-        self._highest_claimed, self._acknowledged = 0, -1
+        self._highest_claimed = 0
+        self._acknowledged = -1
         """On the fast path only: the highest leaderCommit in any request, even one that does not
         match; and the highest index that the server has acknowledged."""
         self._heard: set[NodeId] = set()
@@ -130,7 +139,8 @@ class RoutineServer:
         added = step.entries if step.start == self._last + 1 else self._added_in(step)
         if added is None:
             return False
-        end, commit = self._last + len(added), step.commit_index
+        end = self._last + len(added)
+        commit = step.commit_index
         if not self._commit <= commit <= end:  # COMMIT-MONOTONIC
             return False
         source = None if step.received is None else step.received.source
@@ -148,7 +158,10 @@ class RoutineServer:
         as_role = self._as_leader if self._leads else self._as_follower
         if not as_role(step, added):
             return False
-        self._last, self._commit, self._applied, self.has_stepped = end, commit, applied, True
+        self._last = end
+        self._commit = commit
+        self._applied = applied
+        self.has_stepped = True
         if source is not None:
             self._heard.add(source)
         if reads and rounds:
@@ -174,7 +187,8 @@ class RoutineServer:
     def _try_append(self, added: list[PlainEntry]) -> bool:
         """Extend the trunk by the entries that it lacks. Return False if ``added`` conflicts with
         the trunk, or violates Log Matching. New entries stay even if the step is then refused."""
-        trunk, last = self.trunk, self._last
+        trunk = self.trunk
+        last = self._last
         held = min(trunk.last - last, len(added))
         if held and added[:held] != trunk.between(last, last + held):
             return False
@@ -213,19 +227,23 @@ class RoutineServer:
     def _try_commit(self, commit: Index) -> bool:
         """Record the entries up to ``commit`` as committed; return False if that may violate a
         property. This changes shared state, so it must be a step's last condition."""
-        trunk, term = self.trunk, self._term
+        trunk = self.trunk
+        term = self._term
         if commit == self._commit or (commit <= trunk.committed and trunk.committed_in <= term):
             return True
         if not self._cluster.commits(self._id, self._commit, trunk.prefix(commit), term):
             return False
         if commit > trunk.committed:
-            trunk.committed, trunk.committed_in = commit, term
+            trunk.committed = commit
+            trunk.committed_in = term
         return True
 
     # --- a leader ---
 
     def _as_leader(self, step: PlainStep, added: list[PlainEntry]) -> bool:
-        term, commit, match = self._term, step.commit_index, self._match
+        term = self._term
+        commit = step.commit_index
+        match = self._match
         if added and any(each.term != term for each in added):  # LEADER-ENTRY-TERM
             return False
         if (received := step.received) is not None:
@@ -261,7 +279,8 @@ class RoutineServer:
         if request is None or request.term != self._term or request.leader_commit > commit:
             return False
         # APPEND-TRUTHFUL
-        first, entries = request.prev_log_index, request.entries
+        first = request.prev_log_index
+        entries = request.entries
         if not (first or entries):  # every log matches this
             return not request.prev_log_term
         if first < self._base or first + len(entries) > end:
@@ -277,7 +296,9 @@ class RoutineServer:
     # --- a follower ---
 
     def _as_follower(self, step: PlainStep, added: list[PlainEntry]) -> bool:
-        confirmed, claimed, commit = self._confirmed, self._claimed, step.commit_index
+        confirmed = self._confirmed
+        claimed = self._claimed
+        commit = step.commit_index
         request = None if step.received is None else step.received.request
         if step.received and (request is None or request.term != self._term):
             return False  # FOLLOWER-CURRENT-TERM, REJOIN
@@ -299,13 +320,15 @@ class RoutineServer:
                 return False
         if not self._try_commit(commit):
             return False
-        self._confirmed, self._claimed = confirmed, claimed
+        self._confirmed = confirmed
+        self._claimed = claimed
         self._note(request, step.sent)
         return True
 
     def _holds_all(self, request: PlainRequest, added: int) -> bool:
         """Whether the log has all entries of ``request``, and has grown by no others."""
-        first, trunk = request.prev_log_index, self.trunk
+        first = request.prev_log_index
+        trunk = self.trunk
         end = first + len(request.entries)
         if not end:
             return not (added or request.prev_log_term)
@@ -321,7 +344,8 @@ class RoutineServer:
             self._highest_claimed = request.leader_commit
         for sent in replies:
             if sent.reply and sent.reply.success and sent.reply.match_index > self._acknowledged:
-                self.promised, self._acknowledged = sent, sent.reply.match_index
+                self.promised = sent
+                self._acknowledged = sent.reply.match_index
 
     # --- back to the rules ---
 
@@ -331,9 +355,13 @@ class RoutineServer:
         before = self._initial.evidence
         has_applied = self._applied != before.last_applied
         applied = self._applied if has_applied else 0
-        highest, effective = before.highest_commit, before.effective_index
-        reads, silent, contact = self._reads, before.silent_peers, before.in_contact
-        leaders, by_log = set() if self._leads else self._heard, before.in_log_contact
+        highest = before.highest_commit
+        effective = before.effective_index
+        reads = self._reads
+        silent = before.silent_peers
+        contact = before.in_contact
+        leaders = set() if self._leads else self._heard
+        by_log = before.in_log_contact
         evidence = changed(
             before,
             reads=reads and reads.reads,

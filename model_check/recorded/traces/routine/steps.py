@@ -118,7 +118,8 @@ class PlainMessage(MessageId, array_like=True, gc=False):
         ends: dict[str, Any] = {"source": self.source, "destination": self.destination}
         if self.request is None:
             assert self.reply is not None
-            fields, hint = msgspec.structs.asdict(self.reply), self.reply.hint
+            fields = msgspec.structs.asdict(self.reply)
+            hint = self.reply.hint
             fields["hint"] = hint and ConflictHint(index=hint.index, term=hint.term)
             return AppendEntriesReply(**ends, **fields)
         fields = msgspec.structs.asdict(self.request)
