@@ -1,4 +1,7 @@
-"""Beliefs: the states in which a server may be at some moment of a trace.
+"""The states in which a Raft server may be, as far as its *trace*, its own log of its steps, shows.
+
+The trace checker tests each logged step against Raft's rules, and needs the server's state for
+that. One possible state is a *belief*. This module defines it, and `estimator` advances it.
 
 A line may omit fields, so the checker keeps a set of possible states for each server. For example,
 if a line shows that a RequestVote arrives, but neither the vote nor a reply, the server may have

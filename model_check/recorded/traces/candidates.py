@@ -1,4 +1,8 @@
-"""The states in which a server may be after a step that was observed only in part.
+"""Lists the states in which a Raft server may be after a step that it has logged only in part.
+
+The checker of *traces*, a real cluster's logs of its steps, accepts a step if any values of the
+omitted fields make it legal. It starts from a *belief*, one possible state before the step, and
+tries each *candidate* for the state after it.
 
 `candidates` yields every combination of a term, role, vote, log, snapshot index and commit index.
 An observed field has one value. Any other field has the values that the event may have caused. For

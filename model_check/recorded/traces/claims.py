@@ -1,4 +1,7 @@
-"""*Claims* are a trace's guarantees about its own logging, which decide what the trace can prove.
+"""The guarantees that a *trace*, a real Raft's log of its steps, gives about its own logging.
+
+The trace's first line makes these *claims*. They decide which rules the checker can apply, and
+whether a step that seems illegal proves a bug.
 
 By default, any line of a trace may be missing, and a step of Raft may show as several: a thread
 may write to disk, send or apply later than the step that caused it. So a step that seems to break a

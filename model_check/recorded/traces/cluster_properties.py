@@ -1,4 +1,8 @@
-"""The properties of Figure 3 that are about all servers together, checked over a whole trace.
+"""Checks the safety properties of Figure 3 over a *trace*, a real Raft cluster's log of its steps.
+
+These properties, such as Election Safety, relate several servers. The rules for one server's step
+are checked elsewhere. A line may omit fields, so each server has several possible states, called
+*beliefs*.
 
 `ClusterProperties` remembers the first leader of each term, each server's votes, the first entry
 with each index and term, and the first entry committed at each index. A later fact that differs is

@@ -1,4 +1,8 @@
-"""Matches each message that arrives in a trace with a sent message, to detect invented messages.
+"""Detects messages that arrive in a *trace*, a real Raft cluster's log of its steps, but were never
+sent.
+
+A network may lose, repeat and reorder messages, but cannot invent one. So `monitor` matches each
+arrival with an earlier sending.
 
 `Delivery.add` stores each sent message under a key that leaves out its entries. `was_sent` looks an
 arrival up, and accepts a missing message if its sender may have sent it without a line. If the

@@ -1,4 +1,9 @@
-"""Describes the steps of a trace and the states of its servers in words."""
+"""Puts the steps of a *trace*, a real Raft cluster's log of what its servers did, into words.
+
+The trace checker's findings and the explorer quote these texts, such as "S1 compacts its log". A
+state comes in two forms: the fields that a line shows (`ObservedFields`), and a complete state that
+the checker considers possible (`Belief`).
+"""
 
 from __future__ import annotations
 

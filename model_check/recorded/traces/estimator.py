@@ -1,4 +1,9 @@
-"""Estimates in which states a server may be, and checks the steps that it may have taken.
+"""Tracks the states in which a Raft server may be while its *trace*, its log of its steps, is
+checked.
+
+A line may omit fields, so the checker keeps a set of possible states, the *beliefs*. A step is
+legal if Raft's rules allow it from some belief to some state that agrees with the line. A belief
+also has *evidence*: the history that the rules need, such as the votes received.
 
 `EstimatedServer.possible_steps` pairs each belief with each of its `candidates`, and runs the rules
 on the pair. `EstimatedServer.after` makes the results of the legal pairs the new beliefs. Other

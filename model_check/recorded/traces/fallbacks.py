@@ -1,4 +1,8 @@
-"""Checks a trace, and enables the fallbacks that it needs.
+"""Checks a *trace*, a real Raft's log of its steps, and tolerates known safe deviations from the
+paper.
+
+Many correct implementations break a rule of Figure 2 in a harmless way, and their users should not
+have to list those ways. A *profile* is the set of deviations that a check allows.
 
 A *fallback* is a built-in deviation from the paper (`spec.monitor.fallbacks`) that may be enabled
 automatically. `judge_with_fallbacks` checks the trace, and for the first fault of each name checks

@@ -1,4 +1,7 @@
-"""Reads a trace from files, and records which files and lines were used or skipped.
+"""Reads the files given to ``raft-ref trace``, in which the servers of a Raft have logged their
+steps.
+
+The result is one `Trace`, with an account of which files and lines were used or skipped.
 
 `read_trace` groups the files into *logs*: one file, or the files of a rotated log in order. It
 passes each log's records to the reader of the format, and skips all other lines. Skipped input that

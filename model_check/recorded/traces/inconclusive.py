@@ -1,4 +1,8 @@
-"""Detects steps that cannot be checked because the trace shows too little.
+"""Detects the steps in a *trace*, a real Raft's log of its steps, that show too little to be
+checked.
+
+For example, a request arrives, and no line tells which entries it carries. `monitor` then calls the
+step inconclusive, since it can neither pass it nor report it.
 
 Each public function tests for one cause. It returns the reason for the user, or None if the cause
 does not apply. ``beliefs`` are the server's possible states before the step. A trace may begin with

@@ -1,4 +1,7 @@
-"""Explains the steps of a threaded server, whose effects and messages may show late in a trace.
+"""Keeps the trace checker from reporting a correct Raft server whose threads log its effects late.
+
+A *trace* is a real cluster's log of its steps. Its lines may omit fields, so a server has several
+possible states, called *beliefs*.
 
 In Figure 2, a step changes the state and sends its messages at once. With threads, a step *comes
 apart*: the term may show before the vote, and a message may leave when the server is already in

@@ -1,4 +1,8 @@
-"""Lookahead: a trace shows much about a step only later, or in the lines of other servers.
+"""Looks ahead in a *trace*, a real Raft's log of its steps, for values that a step's own lines
+omit.
+
+The checker must try every possible value of an omitted field. Later lines, and those of other
+servers, often leave only a few.
 
 A trace is read to its end before it is checked, so many omitted values need not be guessed.
 `Lookahead.upcoming` summarises the rest of a server's steps as an `Upcoming`, which is computed

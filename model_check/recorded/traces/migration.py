@@ -1,4 +1,7 @@
-"""The first lines of traces that were written for the first release.
+"""Upgrades the header of a *trace*, a real Raft's log of its steps, from raft-ref's first release.
+
+The header is the trace's first line. Today it lists *claims*: guarantees about the logging, such as
+that no line is missing. Without them, the checker reports fewer steps as violations.
 
 That release had no claims: it took every trace to show each step whole, with no line missing, and
 ``"unobserved": ["sends"]`` excepted the messages that are sent. A first line with ``unobserved`` is

@@ -1,4 +1,9 @@
-"""Notes the milestones that the lines of a trace show; see `model_check.adequacy`.
+"""Notes whether a *trace*, a real Raft's log of its steps, shows enough for a pass to mean
+something.
+
+A trace without a change of leader cannot violate Leader Completeness, however wrong the code is. So
+the checker collects *milestones*: events such as an election, a commit, and an election after a
+commit. `model_check.adequacy` makes the verdict inconclusive if a needed one is missing.
 
 A field that no line shows gives no milestone, since the check assumes the best about it.
 """

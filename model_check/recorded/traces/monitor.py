@@ -1,4 +1,8 @@
-"""Checks a trace's steps in order against the rules, and tracks each server's possible states.
+"""Checks the steps of a *trace*, a real Raft cluster's log of what its servers did, one at a time.
+
+`judge` feeds it the steps in causal order. A line may omit fields, so the monitor keeps a set of
+possible states for each server, its *beliefs*. The *fast path* (`routine`) accepts ordinary
+replication without them.
 
 `TraceMonitor.check` takes one step. It verifies that an arriving message was sent, and checks what
 the line proves by itself. It then asks the `TracedServer` for the legal ways to take the step,

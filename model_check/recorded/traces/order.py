@@ -1,4 +1,9 @@
-"""Sorts the steps of a trace for checking, so that each message is sent before it arrives."""
+"""Merges the logged steps of a Raft cluster's servers into one causal order, for the trace checker.
+
+Threads and separate log files may record a message's arrival before its sending. In the order of
+the lines, the checker would take that message for a forgery. So `in_order` keeps each server's own
+order, and holds back an arrival until the step that sends it has been yielded.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Completes the outputs of a step in a trace from the log that its server is believed to have.
+"""Rebuilds what a Raft server has sent and applied in a step that it has logged only in part.
+
+The checker of such logs, called *traces*, can apply Raft's rules only to complete outputs. It
+completes them from the server's states before and after the step, as it has estimated them. A log's
+*base* is the last entry that its snapshot covers.
 
 `outputs_of` returns the outputs that the rules will see. It fills in what the trace omits, such as
 the entries of a message of which only the number was logged.

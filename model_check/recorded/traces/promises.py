@@ -1,4 +1,6 @@
-"""Checks that a server keeps the term, vote and entries that it has acknowledged to others.
+"""Checks that a Raft server never goes back on a term, vote or entry that it has told others of.
+
+The input is a *trace*, the server's own log of its steps, in which any line may be missing.
 
 A vote, an acknowledgement, a candidacy and the leadership of a term are *promises* to other
 servers. A promise must be durable before its message leaves (Figure 2, "updated on stable storage

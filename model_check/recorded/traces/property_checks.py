@@ -1,4 +1,9 @@
-"""Checks a step of a trace against the properties, and against what other lines have shown.
+"""Checks that a step in a *trace*, a real Raft cluster's log of its steps, agrees with earlier
+steps.
+
+The *rules* say whether one step of one server is legal, and `monitor` applies them. This module
+adds the *properties*, such as Election Safety, which relate steps and servers. A *deviation* is a
+safe departure from the paper, and the *profile* lists those that the check allows.
 
 The monitor calls `PropertyChecks` at several points of a step. Before the rules, `check_sender`
 checks what an arriving message proves about its sender, and `check_line` whether the server

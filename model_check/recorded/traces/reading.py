@@ -1,4 +1,9 @@
-"""A summary of reading a trace: which files and lines were used, skipped or not understood."""
+"""An account of which input the trace checker has used, skipped or not understood.
+
+A *trace*, a Raft's log of its steps, may be spread over several files and mixed with other output.
+`files` fills in these records as it reads. The report shows them, so that a user notices if a pass
+rests on only a part of the input.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""LinearizableReads, as far as a trace shows what happened before a read began.
+"""Detects stale reads in a *trace*, a real Raft cluster's log of its steps.
+
+A linearizable read must reflect every commit that happened before it began. The servers share no
+clock, so that order is inferred from their messages.
 
 `TracedReads` works like a Lamport clock whose value is the highest known commit. Each server has
 one, each message carries its sender's, and an arrival raises the receiver's. A read remembers the

@@ -1,4 +1,8 @@
-"""Finds the built-in deviations that may explain a violation.
+"""Finds the known safe deviations from the paper that may explain a violation in a Raft's *trace*.
+
+A trace is a real cluster's log of its steps. A *deviation* relaxes one rule, as some correct
+library does. Checking the whole trace again with each would be slow, so this module narrows the
+choice.
 
 If a line does not show a field, the rules choose its value. So a deviation may come to light later,
 and under another rule: a leader commits by a smaller quorum without showing its commit index, and

@@ -1,5 +1,8 @@
-"""Tracks one server's possible states and its disk, and decides whether a broken rule is a proven
-violation or only a potential one.
+"""Follows one Raft server through its *trace*, its log of its steps, and decides whether a broken
+rule proves a bug.
+
+A line may omit fields, so the server has a set of possible states, its *beliefs*. Whole lines may
+be missing too. A broken rule that a missing line could explain is only a *potential violation*.
 
 The monitor drives a `TracedServer` through each step. `prepare` records the cause, such as a
 completed write. `allowed_steps` returns the legal *ways* to take the step, each a `CheckedStep`

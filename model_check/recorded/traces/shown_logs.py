@@ -1,4 +1,8 @@
-"""Computes a server's log from a line of a trace and the log before that line.
+"""Rebuilds a server's Raft log from its *trace*, the lines in which it has recorded its steps.
+
+A line need not repeat the whole log. It shows a `LogChange`, "as before up to an index, and then
+these entries", and may show a new *base*, the last entry that a snapshot covers. The trace checker
+applies these to the log that it had for the server.
 
 A log is a `Chain`, which keeps the entries that its server compacts. They tell what the server's
 late messages may have contained, and let all servers go on sharing their prefixes. A chain gets a

@@ -1,4 +1,7 @@
-"""Collections that spill to a temporary file, so that a trace of any length fits into memory.
+"""Dictionaries and lists that move their older items to a temporary file.
+
+The checker of *traces*, a real Raft cluster's logs of its steps, uses them so that millions of
+steps fit into memory.
 
 Nothing of a trace can be forgotten: a message may arrive at any time after it was sent, and a
 server that restarts may apply its first entry again. But old items are rarely needed. So the newest

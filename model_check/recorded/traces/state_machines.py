@@ -1,4 +1,8 @@
-"""Checks the order in which a server's state machine applies entries and loads snapshots.
+"""Checks that a Raft server applies entries and loads snapshots in order, and answers no read
+early.
+
+The input is a *trace*, the server's own log of its steps. `monitor` passes each step to the
+server's `TracedStateMachine`.
 
 A trace shows these in ``apply`` and ``restore`` lines. A thread may apply and load long after the
 steps that caused it, so the lines are compared with each other, and not with their steps.

@@ -1,4 +1,7 @@
-"""Decides whether a leader's request that the trace has not shown may explain a changed vote.
+"""Decides whether a server that seems to vote twice in a term may have a harmless reason.
+
+The input is a *trace*, a real Raft cluster's log of its steps. Its *claims* say which kinds of
+lines are never missing. A *deviation* is a safe departure from the paper that the check allows.
 
 Some deviations clear or move a vote once the server hears from the leader of the term. That request
 may have no line, be in a file that is checked later, or be of an unknown kind. So a changed vote

@@ -1,4 +1,10 @@
-"""The result of checking a trace: its verdict, with the violation or the reason for doubt."""
+"""The result of checking a *trace*, a real Raft cluster's log of its steps, against Raft's rules.
+
+`judge` builds a `TraceVerdict`, and `answer` and `report` present it. The trace *violates* Raft if
+it proves a step illegal. It is *inconclusive* if it shows too little to check a step, or to have
+tested the main properties. Otherwise it *conforms*. A *potential violation* is a step that is
+illegal unless a line is missing or late.
+"""
 
 from __future__ import annotations
 

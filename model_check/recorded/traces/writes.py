@@ -1,4 +1,8 @@
-"""Tracks the state that a server's ``persist`` lines have stored, and finds losses at a restart.
+"""Checks that a Raft server still has, after a restart, what it had stored before the crash.
+
+The input is a *trace*, the server's own log of its steps, in which a ``persist`` line reports a
+completed write. A *belief* is one state in which the server may be, and a *way* is one legal choice
+of the values that a step's lines omit.
 
 `StoredVote` follows the term and the vote, and `StoredLog` the log and the snapshot. In each,
 ``add`` sees every step, ``store`` sees a completed write, and the ``lost_...`` methods compare a

@@ -1,4 +1,9 @@
-"""Collects from a recording what each server acknowledges, and what it later reveals of its log.
+"""Collects what each Raft server acknowledges, and what it later reveals of its log.
+
+The input is a recording of a cluster's messages, which shows no server's state. So a lost entry
+appears only as a contradiction between two messages. In a *one-way* protocol such as etcd's, a
+response is a message of its own. The *tree* has the leaders' logs, as far as their requests show
+them.
 
 `AcknowledgementChecks` is called for each delivery, reply and vote, and has two jobs.
 

@@ -1,4 +1,8 @@
-"""Checks that no server commits, applies or acknowledges more than its messages justify.
+"""Checks, on a recording of a Raft cluster's messages, that nothing is committed or applied too
+early.
+
+In a *one-way* protocol such as etcd's, an acknowledgement is a message of its own that names an
+index, so it is checked too. A *line* is a line number in the recording.
 
 `CommitChecks` has three entry points: `send` for a leader's request, `acknowledges` for a one-way
 acknowledgement, and `apply`. Each compares the index with bounds that `ClusterKnowledge` computes

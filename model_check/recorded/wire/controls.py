@@ -1,8 +1,13 @@
-"""Control runs that are judged by their messages; see `model_check.findings.controls`.
+"""Tests that the checker of recorded Raft messages could have failed on a run that it has passed.
 
-Where a control cannot be staged, `noticed_in_record` alters the record of a real run. It appends a
-restart of all servers, and then repeats the run's first election, with each server in the part of
-the next. That is the record of servers which have lost their state, in their own field names:
+A pass means little if the checker cannot read this implementation's messages. So a *control* plants
+known damage, such as a forgotten vote, and the checker must notice it
+(`model_check.findings.controls`). ``lab`` and ``maelstrom`` use this module for that.
+
+`noticed_in` examines a run in which the servers were really damaged. Where that cannot be staged,
+`noticed_in_record` alters the record of a real run. It appends a restart of all servers, and then
+repeats the run's first election, with each server in the part of the next. That is the record of
+servers which have lost their state, in their own field names:
 
 - In the same term, the election shows a second vote.
 - In a later term, it shows candidates and voters with empty logs, so a lost entry.

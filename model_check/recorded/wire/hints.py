@@ -1,11 +1,15 @@
 """Suggests why a recorded Raft cluster has stopped committing.
 
+The input is a recording of the cluster's messages. The hints are shown beside the verdict, as
+advice on where to look.
+
 A rejection or an election is always safe, so these patterns are hints and never violations. For
 example, if followers start elections just after they have answered their leader, AppendEntries
 probably does not reset the election timer. Line numbers in the recording serve as its clock.
 
-The tree has each leader's log as runs: for each term, the range of indexes up to ``high``.
-``knowledge.highest`` is the highest committed index, first shown in ``highest_line``.
+The *tree* has each leader's log, as far as its requests show it: for each term, a range of indexes
+up to ``high``. ``knowledge.highest`` is the highest committed index, first shown in
+``highest_line``.
 
 Two hints are given even without a stall: a follower accepts a heartbeat that does not match its
 log, or rejects an entry that it has acknowledged. Both are safe, but often the first sign of a bug.

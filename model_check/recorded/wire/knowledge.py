@@ -1,4 +1,5 @@
-"""Computes the highest index that each server can know to be committed (§5.3, §5.4).
+"""Computes, from a recording of a Raft cluster's messages, the highest index that each server can
+know to be committed (§5.3, §5.4).
 
 This module reads recorded messages, and reports nothing; `commits` reports the servers that exceed
 these bounds. For example, a follower accepts a request that ends at index 4 and has leaderCommit=6.

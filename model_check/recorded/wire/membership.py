@@ -1,4 +1,7 @@
-"""Works out whose votes and acknowledgements count, at each point of a leader's log (§6).
+"""Works out whose votes and acknowledgements count in a Raft cluster whose members change (§6).
+
+The input is a *wire*, a recording of the cluster's messages. It shows no server's state, so the
+configurations are read from the entries that leaders send.
 
 On construction, `Membership` finds the first voters, which are declared or inferred. It replays the
 changes in each leader's log on them, which gives a list of configurations for each term. The checks

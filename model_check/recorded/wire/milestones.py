@@ -1,4 +1,11 @@
-"""The milestones that recorded messages show; see `model_check.adequacy`."""
+"""Finds out whether a recording of a Raft cluster's messages shows enough for a pass to mean
+something.
+
+A run without a change of leader cannot violate Leader Completeness, however wrong the code is. So
+after the checks, this module lists the *milestones* that occurred: events such as an election, a
+commit, and an election after a commit. `model_check.adequacy` makes the verdict inconclusive if a
+needed one is missing.
+"""
 
 from __future__ import annotations
 

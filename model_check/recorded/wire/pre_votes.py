@@ -10,8 +10,8 @@ server's first RequestVote of a term, `campaign` adds ever weaker grants until t
 - Grants from an earlier attempt at the same term: inconclusive, since messages show no timeouts.
 
 Without a quorum even then, the rule PREVOTE-QUORUM is broken. A leadership transfer is exempt, and
-so is a server that has not asked for pre-votes since its last start. After a late start, grants may
-be missing, so a lack of them is only inconclusive.
+so is a server that has not asked for pre-votes since its last start. If the recording began in a
+running cluster, grants may be missing, so a lack of them is only inconclusive.
 
 A server in term 4 asks for pre-votes with term 5, or in some implementations with term 4. The check
 accepts both until a quorum of grants shows the first convention. Recordings in etcd's format are

@@ -1,4 +1,9 @@
-"""Puts a line of a recording into words, where a finding quotes it as evidence."""
+"""Puts a recorded Raft message into words, to quote it as evidence of a violation.
+
+The checker of recorded messages cites the lines that contradict each other. Each `QuotedRecord` has
+such a line's event, its fields under the implementation's own names, and a remark on what it shows.
+Names and values come from the user's file, so each is cut to a fixed length.
+"""
 
 from __future__ import annotations
 

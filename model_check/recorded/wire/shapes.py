@@ -1,5 +1,8 @@
 """Recognises which field of a recorded Raft message has which meaning, from the names and types.
 
+``raft-ref wire`` checks a *wire*, a recording of the messages of an unmodified Raft, and each
+implementation names its fields differently. A field's *role* is its meaning in Figure 2.
+
 A *value* is a request, a reply, a log entry or an applied command. Its *shape* maps roles to
 fields, such as ``prev_log_index`` to ``PrevIdx``. `ShapeTable.shape` computes it once for all
 values with the same field names and types, and `ValueShape.read` extracts the contents.

@@ -4,8 +4,8 @@ The votes must reach a leader before its first request of a term. For example, o
 that sends AppendEntries with its own vote and one other breaks ELECT-QUORUM. If it has not even
 asked for votes in that term, it breaks APPEND-LEADER.
 
-After a late start, votes may be missing, except those of a server that ``was_seen_below`` their
-term, that is, recorded in an earlier term.
+If the recording began in a running cluster (a *late start*), votes may be missing. Only those of a
+server that ``was_seen_below`` their term, that is, in an earlier term, must be there.
 """
 
 from __future__ import annotations

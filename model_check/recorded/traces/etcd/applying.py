@@ -1,4 +1,8 @@
-"""Adds to the steps in an etcd trace the configurations that each server applies and reports.
+"""Infers at which steps a server of etcd's Raft applies a membership change, from its logged
+events.
+
+In etcd, a configuration takes effect when its entry is applied. The trace checker must know that
+moment to count quorums, so the reader of etcd's traces adds it to each step here.
 
 A line shows the server's voters, but not the index of their entry.
 `AppliedConfigurations.completed` looks for the last committed configuration entry with those

@@ -1,4 +1,8 @@
-"""Completes the lines that etcd writes about membership changes, from the next lines of the server.
+"""Fills the gaps in the events that etcd's Raft logs about membership changes.
+
+This is an early pass of the reader that turns such a log into steps for the trace checker.
+``ChangeConf`` says that a leader appends a configuration entry, and ``ApplyConfChange`` that a
+server applies one. Neither is complete by itself, so each waits for the next lines of its server.
 
 Afterwards, there is exactly one ``ChangeConf`` for each configuration entry that a leader appends,
 and ``conf`` in an ``ApplyConfChange`` is the new configuration.

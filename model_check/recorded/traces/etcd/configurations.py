@@ -1,4 +1,8 @@
-"""Infers the configuration entries of a trace of etcd, and when each server applies them.
+"""Reconstructs the membership changes in a *trace* of etcd's Raft, its log of its own events.
+
+The trace checker needs the voters of each configuration entry to count quorums, but etcd logs no
+entries. It logs a proposed change as the event ``ChangeConf``, and a server's current voters as the
+field ``conf``.
 
 A ``ChangeConf`` names the servers to add and remove. Its outcome is not logged: a joint
 configuration, a direct change, or none if the application cancels it. `Configurations` finds it in

@@ -1,4 +1,7 @@
-"""Finds out how much of the last batches before a crash had reached the disk.
+"""Works out which writes a crash has lost, from the events that etcd's Raft logs.
+
+A server may rightly restart in an older state than it last logged. The reader of etcd's traces must
+find those lost steps, or the checker would report the restart as a bug.
 
 etcd logs ``Ready`` when it hands a *batch* of writes and messages to the application. With
 ``AsyncStorageWrites``, several batches may be waiting, and they are written in order. So a crash

@@ -1,4 +1,11 @@
-"""The types of the lines in etcd's traces. `reader` explains what each line shows."""
+"""The JSON of the events that etcd's Raft logs if it is built with the tag ``with_tla``.
+
+The trace checker reads such a log to test a real run against Raft's rules. The types here keep
+etcd's field names, and the functions convert its servers, votes and messages into raft-ref's. In an
+event, ``name`` is its kind, such as ``BecomeLeader``, ``nid`` the server, ``log`` that server's
+last index, and ``msg`` the message that it sends or receives. `reader` explains at which moment of
+a step each kind is logged.
+"""
 
 from __future__ import annotations
 

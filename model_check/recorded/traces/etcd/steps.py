@@ -1,4 +1,9 @@
-"""Groups the lines of an etcd trace into steps of servers. `reader` says what each line shows.
+"""Groups the events that etcd's Raft logs into steps, which the trace checker tests against the
+rules.
+
+A *step* is one cause, such as a message that arrives, with the server's new state and all that it
+sends. etcd logs each of these parts as a line of its own. The line ``Ready`` says that it hands its
+writes and messages to the application. `reader` says what the other lines show.
 
 etcd does not log where a step begins, so `StepAssembler.add` infers it. A ``Receive...``,
 ``BecomeCandidate``, ``Replicate`` or ``ChangeConf`` begins one, as does a heartbeat that no message

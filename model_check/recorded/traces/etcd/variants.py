@@ -1,4 +1,11 @@
-"""Finds etcd's trace events among other lines of a log, and repairs their spelling."""
+"""Picks the trace events of etcd's Raft out of an application's log, and repairs their spelling.
+
+The trace checker takes logs as users have them: an event may be bare JSON, or the field ``event``
+of a logger's line, among unrelated lines. `FORMAT` tells the general reader of logs how to
+recognise and decode one. An object that looks like an event but does not decode comes back as
+`Loose`. `EtcdWords` then corrects its spelling, and counts the names that remain unknown, since
+they may make the verdict inconclusive.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Collects the parts of one step of a trace, which may be spread over several lines."""
+"""Collects the lines that make up one step of a server, while a Raft's log of its steps is read.
+
+In raft-ref's trace format, a line such as ``receive`` begins a step, and the server's next ``send``
+and ``apply`` lines are that step's outputs. `reader` adds them to a mutable `StepDraft`, and takes
+the finished `TraceStep` from it when the server's next step begins.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Reads a trace's first line, which names its servers and claims, and explains invalid lines."""
+"""Reads and validates the first line of a *trace*, a real Raft's log of its steps.
+
+This header names the servers, and states what the logging guarantees, such as ``complete`` for the
+events of which no line is missing. Each server's file may begin with its own copy. The module also
+turns the decoding error of any line into a `TraceError` that points to the format's page.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The lines of a trace in the format of raft-ref, as types; see ``spec/formats/trace_format.md``.
+"""The JSON lines in which a Raft implementation logs its steps for ``raft-ref trace`` to check.
+
+Such a *trace* begins with a `Header`. A `StepLine` gives the cause of a server's step, such as a
+message that arrives, and may show the state after it. Lines such as `SendLine` then give the
+outputs of that step. See ``spec/formats/trace_format.md``.
 
 The types are the schema: every line is checked against them, and
 ``spec/formats/schemas/trace.schema.json`` is generated from them.

@@ -1,4 +1,7 @@
-"""Reads the parts of a line in the format of raft-ref: causes, messages and states.
+"""Converts the cause, message or state in one line of a *trace*, a real Raft's log of its steps.
+
+`reader` calls this for traces in raft-ref's own JSON format, and assembles the results into steps
+for the checker.
 
 `Parts` converts the types of `lines` to those of `steps`, and replaces the names of servers by
 numbers. A message is first decoded strictly, and then with the spelling of its fields repaired. If

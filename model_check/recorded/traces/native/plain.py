@@ -1,7 +1,11 @@
-"""Fast parser for replication and reads under a stable leader. Other lines go to `reader`.
+"""A fast parser for the commonest lines of a *trace*, a real Raft's log of its steps.
 
-A line is *plain* if it fits into a `PlainStep`, the compact form that the fast path (`routine`)
-checks.
+Nearly all of a long trace is replication and reads under a stable leader. Such a line is *plain*:
+it changes at most the log and the commit index, and so fits into a compact `PlainStep`. The
+checker's fast path (`routine`) accepts those without running the rules.
+
+`reader` offers a server's lines to `PlainLines.add`, and parses a line itself if that returns
+False.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Parses ReadIndex requests and replies, and replaces their ids by increasing numbers.
+"""Renumbers the ReadIndex messages in a *trace*, a real Raft's log of its steps, as it is read.
+
+With these messages, a follower asks its leader at which index it may serve a read (dissertation
+§6.4).
 
 The rules need ids that rise (`raft_ref.messages.ReadIndex`). Real ones are random, or are used
 again once their read has ended. So each *use* of an id gets the next number. For example, a

@@ -1,4 +1,9 @@
-"""Reads traces in the format of raft-ref; see ``spec/formats/trace_format.md``.
+"""Parses a *trace*, the JSON lines in which a Raft's servers log their steps, for the trace
+checker.
+
+This is the reader of raft-ref's own format; see ``spec/formats/trace_format.md``. The header, a
+trace's first line, names the servers and makes *claims* about the logging, such as that no line is
+missing.
 
 `read_records` passes each line after the header to `_Reader.add`. A line such as ``receive`` begins
 a step of its server, and output lines such as ``send`` and ``apply`` join that server's last step.

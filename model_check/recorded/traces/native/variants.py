@@ -1,4 +1,7 @@
-"""Finds a trace's lines among other lines of a log, and repairs what a strict decoder refuses.
+"""Picks the lines of a Raft's *trace*, its JSON log of its steps, out of an application's log.
+
+Users write a trace with their own logger, so its lines may be mixed with others, have extra fields,
+or be spelt differently. The checker accepts them as they are.
 
 `Variants.format` tells a trace's lines from a logger's by their field names (`_is_record`). It errs
 towards the trace: a line with a misspelt event is then an error, and is not silently skipped.

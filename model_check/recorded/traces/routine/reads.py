@@ -1,4 +1,8 @@
-"""Tracks a server's heartbeat rounds, leases and reads on the fast path of the trace checker.
+"""Checks a Raft server's reads and leases on the fast path of the trace checker.
+
+A *trace* is a real cluster's log of its steps. The *fast path* accepts the steps under a stable
+leader by a few comparisons, and leaves all others to the full check of the rules. *Evidence* is the
+history that those rules need, which this module must be able to hand back.
 
 This follows `spec.observation.extensions.reads` while the term, the role and the members stay the
 same. A step takes constant time, however many reads are pending: whether a read is confirmed is

@@ -1,4 +1,8 @@
-"""Checks one server's steps on the fast path, with simple comparisons in place of the rules.
+"""Accepts a Raft server's ordinary steps by simple comparisons: the trace checker's fast path.
+
+Nearly all of a *trace*, a real cluster's log of its steps, is *routine*: replication and reads
+under a stable leader. The full check is far slower, since it runs every rule on each *belief*, a
+state in which the server may be.
 
 A server whose belief `is_settled` becomes a `RoutineServer`, which keeps only its last index,
 commit index and a few more numbers; its entries are in the shared `Trunk`. `RoutineServer.take`

@@ -1,4 +1,9 @@
-"""`PlainStep`: the compact form of the steps that the trace checker's fast path tries to accept.
+"""A compact form, `PlainStep`, for the commonest steps in a *trace*, a real Raft's log of its
+steps.
+
+A trace may have millions of steps, nearly all under a stable leader. `native.plain` parses those
+into this form, and the checker's fast path accepts them without running the rules. If it cannot,
+`PlainStep.after` expands the step for the full check.
 
 Such a step changes at most the log and the commit index. Its only messages are AppendEntries and
 their replies, with no other fields than those declared here.

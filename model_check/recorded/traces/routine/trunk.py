@@ -1,4 +1,7 @@
-"""A *trunk* is a log that several servers share on the fast path; each holds a prefix of it.
+"""One copy of the Raft log that several servers share while their logged steps are checked.
+
+Under a stable leader, every server's log is a prefix of the leader's. The trace checker's fast path
+therefore keeps that log once, as a *trunk*, and checks each entry only once.
 
 For example, a leader with 10 entries and followers with 9 and 7 use one trunk of 10 entries. Each
 server stores only its own last index.
