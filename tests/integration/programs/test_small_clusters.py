@@ -25,7 +25,7 @@ def test_a_small_cluster_passes_and_names_what_it_cannot_show(tmp_path, servers,
     made = run_and_check(harness, EVEN_SPLIT, tmp_path, frozenset())
     assert (made.findings, made.inconclusive_reason) == ([], "")
     assert "ElectionSafety" in made.world.checks
-    assert {it.what: it.how for it in made.world.left_out}[lacks] == "use 3 servers"
+    assert {it.what: it.advice for it in made.world.left_out}[lacks].key == "use-three-servers"
 
 
 def test_a_single_server_without_its_sync_loses_a_write(tmp_path):
