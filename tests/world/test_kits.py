@@ -8,6 +8,7 @@ import pytest
 
 import model_check
 from model_check.adapters import SOURCES
+from model_check.recorded.threaded import kits
 from model_check.recorded.threaded.harness import Harness
 from model_check.recorded.threaded.kits import GO_KIT, PROGRAM_KIT
 from model_check.recorded.threaded.world.notes import read_refusal
@@ -32,9 +33,9 @@ ONLY_IN_GO = re.compile(
 
 def given_keys():
     """Return the keys of all advice that the world and the code which judges its runs can give."""
-    package = Path(model_check.__file__).parent
-    sources = [path.read_text() for path in (*package.rglob("*.py"), *KIT.glob("world/*.go"))]
-    of_world = (text for text in sources if re.search(r"threaded|package main|GO_KIT", text))
+    python = (path.read_text() for path in Path(model_check.__file__).parent.rglob("*.py"))
+    of_world = [text for text in python if f"from {kits.__package__}." in text]
+    of_world += (path.read_text() for path in KIT.glob("world/*.go"))
     return {key for text in of_world for key in re.findall(r'(?:Advice|advise)\("(.*?)"', text)}
 
 
