@@ -74,7 +74,7 @@ def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
     for files in adapter_variants(library):
         assert files.keys() & {"go.sum", "Cargo.lock", "pom.xml"}
     assert run(["conform", "--library", "list"]) == 0
-    assert f"{library.name}\n  package      {library.package}" in capsys.readouterr().out
+    assert f"{library.name}\n  package     {library.package}" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("words", ["--library list", "--library list -v", "-v --library list"])
@@ -229,7 +229,8 @@ def test_printed_commands_name_the_library(compiled, capsys):
         run(shlex.split("schedule run --library toy --source fork --html page --show pytest")) == 1
     )
     (test, summary), page = capsys.readouterr(), Path("page").read_text("utf-8")
-    assert "toy in fork (--library toy --source fork)" in summary
+    assert "checked     toy in fork" in summary
+    assert "adapter     --library toy --source fork" in summary
     assert "'--library', 'toy', '--source', 'fork'" in test
     assert ".txt --library toy --source fork" in page
     assert str(cache.cache_directory()) not in test + summary + page

@@ -236,10 +236,11 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
     schedule = tmp_path / "schedule.json"
     assert run(["conform", "explore", "--save-schedule", str(schedule), *FORGOTTEN_VOTE]) == 1
     out = capsys.readouterr().out
-    assert "violates: RESTART-VOTE after 3 actions" in out
+    assert out.startswith("violates: ")
+    assert "^ breaks RESTART-VOTE" in out
     assert "A server keeps its vote of the current term across a restart." in out
     counted = *reported_rules(frozenset()), "TIMER-RESET", "TIMER-KEEP"  # the toy draws no timeouts
-    assert f"rules        all {len(counted)}, on" in out
+    assert f"rules       all {len(counted)}, on" in out
     again = ["conform", "replay", str(schedule), "--property", "LogMatching"]
     assert run([*again, "--json", "-", "--", *TOY]) == 1
     report = json.loads(capsys.readouterr().out)

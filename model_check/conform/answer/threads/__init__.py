@@ -160,9 +160,10 @@ def _caveats(outcome: ThreadedOutcome) -> Iterator[Row]:
 
 def _describe_sample(result: ThreadedResult) -> str:
     search = result.search
-    share = (search.runs - search.scenes) / WORLD_RUNS["quick"]
-    if search.scenes and share < 1:
-        return f"only {share:.0%} of the usual random runs (quick_share)"
+    planned = search.runs - search.scenes
+    usual = WORLD_RUNS["quick"]
+    if search.scenes and planned < usual:
+        return f"only {planned / usual:.0%} of the usual random runs (quick_share)"
     return "random runs"
 
 
